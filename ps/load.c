@@ -22,6 +22,7 @@ struct sink {
     struct table *into; /* the table, or its copies */
     const struct ckpt_table *saved;
     const struct wire_load *how; /* NULL: as it is */
+    bool carries_sums;           /* the saved state is of another optimiser */
     struct rng noise;
     float *row;                 /* [dim] a row on its way */
     float *flushed;             /* [dim] its weights without tiny values; they follow `row` */
@@ -70,14 +71,15 @@ static void copy_members(const struct sink *sink, const float *saved, float *w)
         copy_columns(sink->how, p.dim, p.old, saved + (is_repeated(sink->how) ? 0 : m * p.old), w + m * p.dim);
 }
 
-static const float *converted(const struct sink *sink, size_t slot, const float *saved)
+/* The n saved values as this slot of the table's optimiser needs them. */
+static const float *converted(const struct sink *sink, size_t slot, size_t n, const float *saved)
 {
     const struct wire_load *how = sink->how;
     if (!how || !how->converts_state) return saved;
     const struct optimizer_cfg *cfg = &sink->server->tables[sink->table].optimizer;
     const struct optim_conversion c = {{how->state_factor[0], how->state_factor[1]},
                                        how->old_initial_state};
-    for (size_t j = 0; j < smaller(sink->saved->slot_width[slot], sink->saved->dim); j++)
+    for (size_t j = 0; j < smaller(n, sink->saved->dim); j++)
         sink->slot[j] = optim_convert(cfg, &c, slot, saved[j]);
     return sink->slot;
 }
@@ -96,13 +98,51 @@ static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, si
     const struct server_table *table = &sink->server->tables[sink->table];
     for (size_t k = 0; k < table->layout.n_slots; k++) {
         size_t width = table->layout.width[k], old = sink->saved->slot_width[k];
-        const float *saved = converted(sink, k, rows->slots[k] + i * old);
+        const float *saved = converted(sink, k, old, rows->slots[k] + i * old);
         if (width == table->dim && old == sink->saved->dim)
             copy_members(sink, saved, state);
         else /* one value for the whole row */
             copy_columns(sink->how, width, old, saved, state);
         state += width;
     }
+}
+
+/* Sets *mean to the mean of the saved sums over the columns that are loaded, if there are any. */
+static void average_loaded(const struct sink *sink, const float *sums, float *mean)
+{
+    const size_t dim = sink->server->tables[sink->table].dim;
+    float *loaded = sink->flushed; /* the table has the weights by now */
+    double total = 0;
+    size_t n = 0;
+    for (size_t j = 0; j < dim; j++) loaded[j] = -1;
+    copy_members(sink, sums, loaded);
+    for (size_t j = 0; j < dim; j++) {
+        if (loaded[j] < 0) continue;
+        total += (double)loaded[j];
+        n++;
+    }
+    if (n) *mean = (float)(total / (double)n);
+}
+
+/* Moves the sums of squared gradients from the last slot of the checkpoint's optimiser to that of the table's.
+ * A single sum for a whole row is the mean over its columns. */
+static void carry_sums(const struct sink *sink, const struct ckpt_rows *rows, size_t i, float *state)
+{
+    const struct server_table *table = &sink->server->tables[sink->table];
+    const size_t from = sink->saved->n_slots - 1, to = table->layout.n_slots - 1;
+    const size_t old = sink->saved->slot_width[from], width = table->layout.width[to];
+    const float *sums = converted(sink, to, old, rows->slots[from] + i * old);
+    for (size_t j = old; j < sink->saved->dim; j++) sink->slot[j] = sums[0];
+    (width == table->dim ? copy_members : average_loaded)(sink, sink->slot, state + table->layout.floats - width);
+}
+
+/* Whether the plan converts a state whose slots are not those of the table's optimiser. */
+static bool carries_sums(const struct server_table *table, const struct ckpt_table *saved,
+                         const struct wire_load *how)
+{
+    const struct optim_layout own = optim_layout(table->optimizer.kind, saved->dim);
+    if (!how || !how->keep_state || !how->converts_state || !own.n_slots || !saved->n_slots) return false;
+    return own.n_slots != saved->n_slots || own.width[0] != saved->slot_width[0];
 }
 
 /* w = shrink w + noise z, z a normal number that depends on seed, table, key and place. */
@@ -175,7 +215,10 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
         table_changed(table, r, w);
     }
     if (sink->server->spec.only_scores) return ST_OK;
-    if (!sink->how || sink->how->keep_state) fill_state(sink, rows, i, state);
+    if (sink->carries_sums)
+        carry_sums(sink, rows, i, state);
+    else if (!sink->how || sink->how->keep_state)
+        fill_state(sink, rows, i, state);
     if (sink->how && sink->how->anchors) anchor(sink, w, state);
     tiny_flush_states(info->layout.floats, state, state);
     return ST_OK;
@@ -261,7 +304,8 @@ static enum status find_table(const struct server_table *table, const struct ckp
         if (strcmp(saved->name, name) != 0) continue;
         *out = i;
         bool resize = how && (how->resize || how->n_columns || is_repeated(how));
-        if (how && !how->keep_state && (resize || saved->dim == table->dim)) return ST_OK;
+        bool takes_any_slots = how && (!how->keep_state || carries_sums(table, saved, how));
+        if (takes_any_slots && (resize || saved->dim == table->dim)) return ST_OK;
         if (resize || saved->dim == table->dim)
             return check_slots(table, saved, resize, err);
         return error_set(err, ST_MISMATCH,
@@ -319,6 +363,7 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     if (sink->how && !sink->how->source[0]) return ST_OK;
     TRY(find_table(&s->tables[sink->table], c, sink->how, &from, err));
     sink->saved = ckpt_table(c, from);
+    sink->carries_sums = carries_sums(&s->tables[sink->table], sink->saved, sink->how);
     sink->into = sink->shard->tables[sink->table];
     sink->noise = rng_named(s->spec.seed, RNG_HOT_NOISE, s->tables[sink->table].name);
     TRY(reserve(sink, ckpt_table_rows(c, from), err));

@@ -256,7 +256,8 @@ enum status resume_check_settings(struct settings *now, const char *path,
             snprintf(remedy, sizeof remedy,
                      "undo the change and run `mtps calibrate %.150s -o NEW`",
                      shell_word(now->run_dir).text);
-        earlier_run_hint(err, st, remedy, now->run_dir);
+        earlier_run_hint(err, st, remedy,
+                         settings_may_share_tables(then, now) ? now->run_dir : NULL);
     }
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);

@@ -398,6 +398,16 @@ static void warn_of_added_features(const struct session *session)
                  first, n > 1 ? ", like the other added ones," : "");
 }
 
+static void warn_of_growth(const struct session *session)
+{
+    if (session->learnt && session->learnt->change == CHANGE_GROWS)
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: the grown model learns only from the new rows; "
+            "its new weights may need the old rows too, above all if dim is much larger: "
+            "for that, set hot_start.relearn: true for one run");
+}
+
 static enum status start_model(struct job *j, struct run_start *start, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -452,6 +462,7 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
     if (st == ST_OK && j->leader && !start->run) job_shape_warn(j);
     if (st == ST_OK && j->leader) warn_of_masked_tasks(j->session);
     if (st == ST_OK && j->leader && !start->run) warn_of_added_features(j->session);
+    if (st == ST_OK && j->leader && !start->run) warn_of_growth(j->session);
     if (st == ST_OK && j->leader && !start->run) log_ignored_eviction(j->session);
     return job_agree(j, st, "planning the hot start", err);
 }

@@ -16,6 +16,7 @@
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 #include "data/raw/raw.h"
+#include "worker/hot/hot_source.h"
 #include "worker/publish/publisher.h"
 
 static const char *id_path(const struct settings *s, char out[PATH_MAX])
@@ -120,6 +121,7 @@ enum status fresh_start(struct job *j, const char *id, struct error *err)
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));
     TRY(earlier_run_move(s->run_dir, err));
+    TRY(hot_source_forget_plans(s->run_dir, err));
     return id ? file_write_atomic(id_path(s, path), id, strlen(id), err) : ST_OK;
 }
 

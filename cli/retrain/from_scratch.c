@@ -184,8 +184,8 @@ static enum status find_repeats(const struct session *s, struct scratch_facts *f
                                 struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
-    const bool needs_all = s->learnt->change == CHANGE_ADDS_FEATURES ||
-                           s->learnt->change == CHANGE_KEEPS_WEIGHTS;
+    const bool needs_all =
+        s->learnt->change != CHANGE_NONE && s->learnt->change != CHANGE_OTHER;
     const uint64_t n_skipped = decided && !needs_all ? decided->count : 0;
     struct found_rows rows = {0};
     if (f->is_refused || dataset_rows(s->train) > n_skipped)

@@ -25,8 +25,8 @@ struct optim_conversion optim_conversion_make(const struct optimizer_cfg *now,
                                               const struct optimizer_cfg *then,
                                               double gradients, uint64_t updates)
 {
-    assert(now->kind == then->kind && gradients >= 0);
     const struct optimizer_entry *e = optimizer_entry(now);
+    assert((now->kind == then->kind || !e->convert) && gradients >= 0);
     struct optim_conversion c = {.old_initial = (double)optim_initial_state(then)};
     for (size_t s = 0; s < OPTIM_MAX_SLOTS && e->slots[s].name; s++)
         c.factor[s] = e->slots[s].has_squares ? gradients * gradients : gradients;

@@ -1,5 +1,6 @@
-/* Converts the state of an optimiser (optim.h) to other settings of the same optimiser, or
- * to gradients of another size. The weights never change. */
+/* Converts the state of an optimiser (optim.h) to other settings of the same optimiser, or to gradients of
+ * another size. A sum of squares may also come from another optimiser, and `slot` is then its new place.
+ * The weights never change. */
 #ifndef MTPS_MATH_OPTIM_CONVERT_H
 #define MTPS_MATH_OPTIM_CONVERT_H
 

@@ -243,7 +243,10 @@ enum status earlier_run_hint(struct error *err, enum status st, const char *reme
     return error_hint(
         err, st,
         "%s, or add --fresh to train from scratch and move the old run aside "
-        "(--run-dir NEW leaves it in place); "
-        "for a hot start from its embeddings, add --fresh --set hot_start.from=%s",
-        remedy, shell_word(run_dir).text);
+        "(--run-dir NEW leaves it in place)%s%s",
+        remedy,
+        run_dir
+            ? "; for a hot start from its embeddings, add --fresh --set hot_start.from="
+            : "",
+        run_dir ? shell_word(run_dir).text : "");
 }

@@ -28,7 +28,8 @@ bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
                       char out[PATH_MAX]);
 
-/* The hint of every refusal to resume. `remedy` says how the run could go on. Gives st back. */
+/* The hint of every refusal to resume. `remedy` says how the run could go on. `run_dir` is offered as the source
+ * of a hot start, and is NULL if that would load nothing. Gives st back. */
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,
                              const char *run_dir);
 

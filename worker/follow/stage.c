@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/config/presets/presets.h"
 #include "common/store/earlier_run.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
@@ -104,6 +105,8 @@ struct differences {
     char *
         text; /* lists those other than in the lanes (mem_free); NULL if there are none */
     bool only_shape;
+    bool loses_tables; /* a hot start would load none of them */
+    bool loses_all; /* only one model is `lr`, so it would load no dense tensor either */
 };
 
 static enum status list_differences(const char *config, const struct settings *now,
@@ -116,10 +119,14 @@ static enum status list_differences(const char *config, const struct settings *n
     enum status st = settings_diff_resume(then, now, &out->text, &n, err);
     const char *numerics = changed_numerics(then, now);
     const char *key = numerics ? numerics : changed_shape(then, now);
+    out->loses_tables = !settings_may_share_tables(then, now);
+    out->loses_all =
+        preset_lacks_embeddings(&then->model) != preset_lacks_embeddings(&now->model);
     settings_destroy(then);
     if (st != ST_OK || n) return st;
     mem_free(out->text);
-    *out = (struct differences){key ? mem_strdup(key) : NULL, key && !numerics};
+    *out = (struct differences){.text = key ? mem_strdup(key) : NULL,
+                                .only_shape = key && !numerics};
     return out->text || !key ? ST_OK : no_memory(err);
 }
 
@@ -452,11 +459,14 @@ static enum status check_refusal(const struct planning *p, struct error *err)
         error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", run_dir,
                   p->differences.text);
         if (!p->facts.follows)
-            return earlier_run_hint(err, ST_MISMATCH, "undo the change", run_dir);
+            return earlier_run_hint(err, ST_MISMATCH, "undo the change",
+                                    p->differences.loses_tables ? NULL : run_dir);
         return error_hint(
             err, ST_MISMATCH,
-            "add --set hot_start.mode=all to continue with the change by a hot start, "
-            "or add --fresh to train from scratch and move the old run aside, or undo the change");
+            "add --set hot_start.mode=%s, "
+            "or add --fresh to train from scratch and move the old run aside, or undo the change",
+            p->differences.loses_all ? "cold to continue with an untrained model"
+                                     : "all to continue with the change by a hot start");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",

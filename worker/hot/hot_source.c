@@ -1,22 +1,26 @@
 #include "worker/hot/hot_source.h"
 
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/os/address.h"
+#include "common/base/os/file.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
 
-void hot_source_describe(const struct ckpt *source, json_t *plan)
+void hot_source_describe(const struct settings *s, const struct ckpt *source,
+                         json_t *plan)
 {
     const struct ckpt_meta *meta = ckpt_meta(source);
     struct manifest m;
     char digest[33];
     json_object_set_new(plan, "step", json_integer((json_int_t)meta->step));
     json_object_set_new(plan, "sha256", json_string(ckpt_sha256(source)));
+    if (hot_source_has_old_plan(s, source)) return;
     json_object_set_new(plan, "run_uuid", json_string(meta->run_uuid));
     if (manifest_read(ckpt_path(source), &m, NULL) != ST_OK) return;
     digest_hex(&m.digest, digest);
@@ -38,6 +42,39 @@ static bool plan_has(const json_t *plan, const char *key, const char *value)
 {
     const char *stored = json_string_value(json_object_get(plan, key));
     return stored && !strcmp(stored, value);
+}
+
+/* Later releases also store the source's run_uuid. With a NULL source, any source will do. */
+static bool holds_old_plan(const char *run_dir, const struct ckpt *source)
+{
+    json_t *plan = hot_source_read_plan(run_dir);
+    const bool is_old = json_object_get(plan, "sha256") &&
+                        !json_object_get(plan, "run_uuid") &&
+                        (!source || plan_has(plan, "sha256", ckpt_sha256(source)));
+    json_decref(plan);
+    return is_old;
+}
+
+bool hot_source_has_old_plan(const struct settings *s, const struct ckpt *source)
+{
+    char path[PATH_MAX];
+    if (s->follow.enabled) return holds_old_plan(s->run_dir, source);
+    /* Only the preview of a new run plans a hot start in the folder of a finished one. */
+    snprintf(path, sizeof path, "%s/result.json", s->run_dir);
+    if (!s->split_by && file_exists(path)) return false;
+    if (holds_old_plan(s->run_dir, source)) return true;
+    if (!s->split_by) return s->holdout && holds_old_plan(s->holdout->run_dir, NULL);
+    snprintf(path, sizeof path, "%s", s->run_dir);
+    return holds_old_plan(dirname(path), NULL);
+}
+
+enum status hot_source_forget_plans(const char *run_dir, struct error *err)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/hot_start.json", run_dir);
+    if (file_exists(path)) TRY(file_remove_tree(path, err));
+    snprintf(path, sizeof path, "%s/" SETTINGS_HOLDOUT_DIR "/hot_start.json", run_dir);
+    return file_exists(path) ? file_remove_tree(path, err) : ST_OK;
 }
 
 /* Plans up to release 0.5.0 have only the step, and those up to 0.12.0 also the SHA-256. */

@@ -4,13 +4,21 @@
 
 #include <jansson.h>
 
+#include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* Adds those members to a plan. */
-void hot_source_describe(const struct ckpt *source, json_t *plan);
+/* Adds those members to a plan. One that replaces an old plan gets only the old members, so it stays one. */
+void hot_source_describe(const struct settings *s, const struct ckpt *source,
+                         json_t *plan);
 
 /* Reads the plan of a run's hot start (a new reference), or gives NULL. */
 json_t *hot_source_read_plan(const char *run_dir);
+
+/* Whether release 0.12.0 or an earlier one has begun this hot start, or the other training of its data.holdout.
+ * Without a checkpoint it is planned again, and must get the rows and the optimiser's state that it began with. */
+bool hot_source_has_old_plan(const struct settings *s, const struct ckpt *source);
+/* Deletes the plans that a run without a checkpoint has left, so that the next run is a new one. */
+enum status hot_source_forget_plans(const char *run_dir, struct error *err) MUST_USE;
 
 /* Whether `from` now stands for another model than the run began from. An erasure makes no other model, nor does a
  * new training with the same bits. It is false if the source cannot be read, or if it is the run itself. */

@@ -17,6 +17,7 @@
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
+#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
@@ -137,6 +138,8 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     enum status st = hot_model_change(s->schema, then, from, &change, err);
     if (st == ST_OK) {
         if (change != CHANGE_NONE && now->hot_start.relearn) change = CHANGE_OTHER;
+        if (change == CHANGE_GROWS && hot_source_has_old_plan(now, from))
+            change = CHANGE_OTHER;
         const bool keeps_periods = keeps_periods_through(now, change);
         const bool is_finished = has_finished(s->learnt, then, &progress);
         s->learnt->change = keeps_periods ? change : CHANGE_NONE;
@@ -232,7 +235,7 @@ static void review_features(struct choice *c)
 {
     const struct schema *s = c->session->schema;
     struct learnt_slots today = {0};
-    if (c->change != CHANGE_KEEPS_WEIGHTS && c->change != CHANGE_OTHER) return;
+    if (c->change == CHANGE_NONE || c->change == CHANGE_ADDS_FEATURES) return;
     c->has_lost_feature = tally_lacks_feature(s, &c->before);
     c->replaces_sums = c->has_lost_feature || c->change == CHANGE_OTHER ||
                        s->settings->hot_start.rename.n;

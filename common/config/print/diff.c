@@ -8,6 +8,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/os/same_place.h"
 #include "common/config/config.h"
+#include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
 #include "common/config/same_meaning.h"
 
@@ -438,6 +439,75 @@ static void ignore_kept_weights(struct flat *f, const struct hot_start_cfg *then
         if (keeps_weights(l, then, now)) l->effect.shapes = 0;
 }
 
+/* Whether both values are sizes, or equally long lists of sizes, and none has shrunk. */
+static bool is_no_smaller(const char *then, const char *now)
+{
+    static const char separators[] = ", []";
+    for (char *old_end, *new_end;; then = old_end, now = new_end) {
+        then += strspn(then, separators);
+        now += strspn(now, separators);
+        if (strtoul(now, &new_end, 10) < strtoul(then, &old_end, 10)) return false;
+        if (old_end == then || new_end == now) return !*then && !*now;
+    }
+}
+
+static bool ends_with(const char *key, const char *end)
+{
+    return strlen(key) >= strlen(end) && !strcmp(key + strlen(key) - strlen(end), end);
+}
+
+/* Whether the key model.blocks.NAME.count is that of experts of a mixture. A block without a count has
+ * another name than its first copy, so it would not be loaded. */
+static bool counts_written_experts(const struct settings *then, const char *key)
+{
+    const struct block_cfg *first = then->model.blocks, *end = first + then->model.n_blocks;
+    for (const struct block_cfg *b = first; b < end; b++) {
+        char own_key[512];
+        snprintf(own_key, sizeof own_key, "model.blocks.%s.count", b->name);
+        if (!b->count || strcmp(key, own_key) != 0) continue;
+        for (const struct block_cfg *mixture = b + 1; mixture < end; mixture++) {
+            const struct node *experts = node_get(mixture->kind.value, "experts");
+            for (size_t i = 0; experts && i < (experts->n ? experts->n : 1); i++) {
+                const char *name = experts->n ? experts->items[i]->text : experts->text;
+                if (name && settings_names_fit(&(struct list_cfg){.v = &name, .n = 1}, b->name)) return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether the key tables.NAME.dim is that of trained embeddings. Longer vectors from a side table replace the old ones. */
+static bool is_trained_dim(const struct diff_side *old, const char *key)
+{
+    char path[512];
+    snprintf(path, sizeof path, "%.*svectors", (int)(strlen(key) - strlen("dim")), key);
+    const char *vectors = look_up(&old->sorted, path);
+    return !vectors || !*vectors;
+}
+
+/* Whether the line has a number of experts, the widths of layers or a table's dim. Where `layers` is no list, as
+ * in model.cross, it is a depth. */
+static bool can_grow(const struct flat_line *l, const struct diff_side *old, const struct settings *then)
+{
+    const char *key = l->option->key;
+    if (is_under(l->key, "tables")) return !strcmp(key, "dim") && is_trained_dim(old, l->key);
+    if (!is_under(l->key, "model") && !is_under(l->key, "tasks") && !is_under(l->key, "features")) return false;
+    if (ends_with(l->key, ".layers")) return *l->value == '[' || ends_with(l->key, ".mlp.layers");
+    if (is_under(l->key, "model.blocks")) return ends_with(l->key, ".mlp.out") || counts_written_experts(then, l->key);
+    return !strcmp(key, "count") || !strcmp(key, "own") || !strcmp(key, "shared");
+}
+
+/* Ignores the sizes that have grown. `f` has the lines of either side, since only one of them may write a table. */
+static void ignore_growth(struct flat *f, const struct diff_side *old, const struct diff_side *new,
+                          const struct settings *checkpoint)
+{
+    for (struct flat_line *l = f->lines; l < f->lines + f->n; l++) {
+        const char *then = value_of(&old->sorted, l->key), *now = value_of(&new->sorted, l->key);
+        if (then && now && strcmp(then, now) != 0 && can_grow(l, old, checkpoint) && is_no_smaller(then, now))
+            l->effect.shapes = 0;
+    }
+}
+
 static enum status differs_only_by(struct arena *a, const struct settings *checkpoint, const struct settings *now,
                                    enum model_change change, bool *out, struct error *err)
 {
@@ -447,11 +517,16 @@ static enum status differs_only_by(struct arena *a, const struct settings *check
     ignore_harmless(&old.lines, checkpoint, now);
     ignore_harmless(&new.lines, checkpoint, now);
     if (change == CHANGE_ADDS_FEATURES) ignore_extra_features(&old, &new, &old);
-    if (change == CHANGE_KEEPS_WEIGHTS) {
+    if (change == CHANGE_KEEPS_WEIGHTS || change == CHANGE_GROWS) {
         TRY(apply_renames(a, &checkpoint->hot_start, &now->hot_start, &old, err));
         ignore_extra_features(&new, &old, &old);
         ignore_kept_weights(&old.lines, &checkpoint->hot_start, &now->hot_start);
         ignore_kept_weights(&new.lines, &checkpoint->hot_start, &now->hot_start);
+    }
+    /* The new columns of a retrieval model start near 0, and the new rows alone cannot train them. */
+    if (change == CHANGE_GROWS && now->n_ranking_tasks == now->n_tasks) {
+        ignore_growth(&old.lines, &old, &new, checkpoint);
+        ignore_growth(&new.lines, &old, &new, checkpoint);
     }
     struct buffer text = {0};
     bool unused = false;
@@ -473,4 +548,17 @@ enum status settings_model_change(const struct settings *checkpoint, const struc
         if (st != ST_OK || is_all) return st;
     }
     return ST_OK;
+}
+
+static bool has_ids(const struct settings *s)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].kind == FEATURE_ID) return true;
+    return false;
+}
+
+bool settings_may_share_tables(const struct settings *checkpoint, const struct settings *now)
+{
+    return has_ids(checkpoint) && has_ids(now) &&
+           preset_lacks_embeddings(&checkpoint->model) == preset_lacks_embeddings(&now->model);
 }

@@ -9,12 +9,18 @@ enum model_change {
     CHANGE_ADDS_FEATURES,
     /* No weight starts anew, as with a removed feature, a declared rename or another seed. */
     CHANGE_KEEPS_WEIGHTS,
+    /* A model without retrieval gets more experts, wider layers or a larger dim, and otherwise keeps its weights. */
+    CHANGE_GROWS,
     CHANGE_OTHER
 };
 /* How the model differs from the checkpoint's, apart from data.one_pass and the tasks that only one of them has. */
 enum status settings_model_change(const struct settings *checkpoint,
                                   const struct settings *now, enum model_change *out,
                                   struct error *err) MUST_USE;
+
+/* Whether both models have tables of one kind, embeddings or the weights of `lr`, so that a hot start may load some. */
+bool settings_may_share_tables(const struct settings *checkpoint,
+                               const struct settings *now);
 
 enum diff_part {
     /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give

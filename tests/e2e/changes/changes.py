@@ -104,7 +104,7 @@ hot("other beta of ftrl", CONVERTED, "optimiser/sparse", FTRL, {SPARSE: {"ftrl":
 hot("l2 of ftrl removed", CONVERTED, "optimiser/sparse", FTRL, {SPARSE: {"ftrl": {"lr": 0.1, "l2": 1}}})
 hot("lower initial accumulator", CONVERTED, "optimiser/sparse", ADAGRAD,
     {SPARSE: {"adagrad": {"lr": 0.1, "initial_accumulator": 1}}})
-hot("adagrad to ftrl", RESET, "optimiser/sparse", FTRL, ADAGRAD)
+hot("adagrad to ftrl", CONVERTED, "optimiser/sparse", FTRL, ADAGRAD)
 hot("ftrl to adam", RESET, "optimiser/sparse", {SPARSE: {"adam": {"lr": 0.02}}}, FTRL)
 hot("other dense optimiser", RESET, "optimiser/dense", {DENSE: {"ftrl": {"lr": 0.05}}}, MODE_ALL)
 hot("state reset on request", RESET, "optimiser/sparse optimiser/dense",

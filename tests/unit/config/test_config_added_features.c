@@ -1,4 +1,4 @@
-/* common/config/print/diff.h: which changes only add features to a model, and which keep all its weights. */
+/* common/config/print/diff.h: which changes only add features to a model, keep all its weights, or grow it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -72,8 +72,68 @@ static void each_change_has_its_kind(UNUSED void **state)
     settings_destroy(then);
 }
 
+#define EXPERTS(keys, reader)                                                            \
+    "model={type: blocks, output: [t], blocks: [{name: e, of: [a], " keys "}, "          \
+    "{name: m, " reader "}, {name: t, mlp: {out: 1}}]}"
+#define MIXTURE "mixture: {experts: [e]}, of: [a]"
+
+static void only_larger_sizes_are_growth(UNUSED void **state)
+{
+    static const char MMOE[] =
+        "model={type: mmoe, experts: {count: 4, layers: [64]}, towers: {layers: [32]}}";
+    static const char PLE[] =
+        "model={type: ple, experts: {own: 1, shared: 2, levels: 2, layers: [8]}, towers: {layers: []}}";
+    static const char DNN[] =
+        "model={type: dnn, bottom: {layers: [128, 64]}, cross: {layers: 1}}";
+    static const struct {
+        const char *before, *sets[2];
+        bool grows;
+    } changes[] = {
+        {MMOE, {"model.experts.count=10"}, true},
+        {MMOE, {"model.experts.count=3"}, false},
+        {MMOE, {"model.experts.layers=[128]", "model.towers.layers=[33]"}, true},
+        {MMOE, {"model.experts.layers=[128]", "model.towers.layers=[31]"}, false},
+        {MMOE, {"model.experts.layers=[64, 64]"}, false},
+        {MMOE, {"model.gates.layers=[8]"}, false},
+        {MMOE, {"tables.default.dim=32"}, true},
+        {MMOE, {"tables.a.dim=32"}, true},
+        {MMOE, {"tables.default.dim=32", "tables.a.dim=8"}, false},
+        {MMOE, {"tables.default.dim=32", "features=[{names: [a, b]}]"}, true},
+        {MMOE, {"tables.default.dim=32", "features=[{names: [a, b, c, x]}]"}, false},
+        {MMOE, {"model.experts.count=8", "model.type=omoe"}, false},
+        {MMOE, {"model.members=2"}, false},
+        {MMOE, {"tasks.click.own_dim=8"}, false},
+        {PLE, {"model.experts.own=2", "model.experts.shared=3"}, true},
+        {PLE, {"tasks.click.own=2"}, true},
+        {PLE, {"model.experts.levels=3"}, false},
+        {DNN, {"model.bottom.layers=[128, 128]"}, true},
+        {DNN, {"model.bottom.layers=[256, 32]"}, false},
+        {DNN, {"model.cross.layers=2"}, false},
+        {EXPERTS("mlp: {layers: [4]}, count: 2", MIXTURE),
+         {EXPERTS("mlp: {layers: [8]}, count: 3", MIXTURE)},
+         true},
+        {EXPERTS("mlp: {layers: [4]}, count: 2", "add: {}"),
+         {EXPERTS("mlp: {layers: [4]}, count: 3", "add: {}")},
+         false},
+        {EXPERTS("cross: {layers: 1}", MIXTURE),
+         {EXPERTS("cross: {layers: 2}", MIXTURE)},
+         false}};
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        const char *const sets[] = {changes[i].before, changes[i].sets[0],
+                                    changes[i].sets[1]};
+        struct settings *then = parse(sets, 1), *now = parse(sets, sets[2] ? 3 : 2);
+        enum model_change change;
+        assert_int_equal(settings_model_change(then, now, &change, NULL), ST_OK);
+        if (change != (changes[i].grows ? CHANGE_GROWS : CHANGE_OTHER))
+            fail_msg("change %zu", i);
+        settings_destroy(now);
+        settings_destroy(then);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_change_has_its_kind)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_change_has_its_kind),
+                                       cmocka_unit_test(only_larger_sizes_are_growth)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -467,7 +467,7 @@ static enum status review_patterns(const struct schema *now, const struct settin
         before.features[i] = aligned_entry(before.features[i], 0, now, ckpt);
     enum status st = arena_status(&a, "features", err);
     if (st == ST_OK) st = settings_model_change(&before, &after, &listed, err);
-    if (st == ST_OK && listed == CHANGE_KEEPS_WEIGHTS) {
+    if (st == ST_OK && (listed == CHANGE_KEEPS_WEIGHTS || listed == CHANGE_GROWS)) {
         *change = listed;
         st = review_blocks(now, &before, change, err);
     }
@@ -489,7 +489,7 @@ enum status hot_model_change(const struct schema *now, const struct settings *th
             view.features[view.n_features++] =
                 aligned_entry(then->features[i], k, now, ckpt);
     enum status st = settings_model_change(&view, now->settings, out, err);
-    if (st == ST_OK && (*out == CHANGE_ADDS_FEATURES || *out == CHANGE_KEEPS_WEIGHTS))
+    if (st == ST_OK && *out != CHANGE_NONE && *out != CHANGE_OTHER)
         st = review_blocks(now, &view, out, err);
     else if (st == ST_OK && *out == CHANGE_OTHER)
         st = review_patterns(now, then, ckpt, out, err);

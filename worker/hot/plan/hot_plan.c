@@ -512,15 +512,26 @@ static void list_skipped(struct planning *pl)
     }
 }
 
+/* The target that best explains why nothing is loaded: a table that both models have, or else the first one. */
+static const struct hot_target *first_unloaded(const struct hot_plan *p)
+{
+    for (size_t i = 0; i < p->n_tables; i++)
+        if (p->targets[i].source) return &p->targets[i];
+    return p->targets;
+}
+
 static enum status check_loaded(struct planning *pl)
 {
     struct hot_plan *p = pl->p;
     for (size_t i = 0; i < p->n; i++) p->n_loaded += p->targets[i].action == HOT_LOADED;
     if (p->n_loaded || pl->restarted || pl->h->mode == HOT_COLD) return ST_OK;
-    error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded", p->path);
+    const struct hot_target *t = first_unloaded(p);
+    error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded (%s: %s)", p->path, t->name,
+              t->reason);
     return error_hint(pl->err, ST_MISMATCH,
-                      "run `mtps hotstart plan` to see why, or set hot_start.mode=cold to train "
-                      "from scratch");
+                      "set hot_start.mode=cold to train from scratch; %s",
+                      t->is_table ? "hot_start.rename loads a table under another name (docs/spec/hot-start-rules.md)"
+                                  : "hot_start.mode=all loads the dense tensors that both models have");
 }
 
 /* By hot_start.rows.max_age, and by what the table evicts. */

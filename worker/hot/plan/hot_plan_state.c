@@ -6,6 +6,7 @@
 
 #include "common/kinds/optimizer.h"
 #include "model/assemble/tables.h"
+#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/state/train_state.h"
@@ -143,11 +144,12 @@ static double choose_factor(bool has_means, struct hot_factor f)
 /* ---- one target ---- */
 
 /* An imported table may have other slots than its checkpoint's configuration says. */
-static bool has_slots(const struct planning *pl, const struct hot_target *t)
+static bool has_slots(const struct planning *pl, const struct hot_target *t,
+                      enum optimizer_kind kind)
 {
     if (!t->is_table) return true;
     const struct ckpt_table *saved = ckpt_table(pl->ckpt, t->place);
-    const struct optim_layout layout = optim_layout(t->optimizer.kind, saved->dim);
+    const struct optim_layout layout = optim_layout(kind, saved->dim);
     bool same = layout.n_slots == saved->n_slots;
     for (size_t i = 0; same && i < layout.n_slots; i++)
         same = !strcmp(layout.name[i], saved->slot_name[i]) &&
@@ -155,10 +157,22 @@ static bool has_slots(const struct planning *pl, const struct hot_target *t)
     return same;
 }
 
+/* Whether the whole state follows from the weights and the last slot, which sums the squared gradients. */
+static bool sums_squares(const struct optimizer_cfg *cfg)
+{
+    const struct optimizer_entry *e = optimizer_entry(cfg);
+    const size_t n_slots = optim_layout(cfg->kind, 1).n_slots;
+    return n_slots == (e->anchor ? 2 : 1) && e->slots[n_slots - 1].has_squares &&
+           !e->has_means;
+}
+
 /* Why a state that fits the gradients must still be converted, or NULL. */
 static const char *other_meaning(struct planning *pl, const struct hot_target *t,
                                  const struct optimizer_cfg *then)
 {
+    if (then->kind != t->optimizer.kind)
+        return hot_text(pl, "%s takes over the sums of squared gradients from %s",
+                        optimizer_names[t->optimizer.kind], optimizer_names[then->kind]);
     const char *key = optim_other_meaning(&t->optimizer, then);
     if (key) return hot_text(pl, "the optimiser's `%s` changed", key);
     bool is_moved = t->shrink != 1 || t->noise != 0 || t->shift != 0;
@@ -168,11 +182,14 @@ static const char *other_meaning(struct planning *pl, const struct hot_target *t
 
 /* Returns why the state must be reset, or NULL. *converted says why it is converted. */
 static const char *fit_state(struct planning *pl, struct hot_target *t,
-                             const struct train_state *old, const char **converted)
+                             const struct train_state *old, bool may_carry_sums,
+                             const char **converted)
 {
     const struct optimizer_cfg then =
         optimizer_of(pl->then.settings, t->source, t->is_table);
-    if (then.kind != t->optimizer.kind || !has_slots(pl, t))
+    const bool carries_sums = may_carry_sums && t->is_table && sums_squares(&then) &&
+                              sums_squares(&t->optimizer);
+    if ((then.kind != t->optimizer.kind && !carries_sums) || !has_slots(pl, t, then.kind))
         return "the checkpoint holds the state of a different optimiser";
     if (!optim_layout(then.kind, 1).n_slots) return NULL;
     const struct hot_factor f = factor_of(pl, t);
@@ -213,13 +230,15 @@ enum status hot_fit_states(struct planning *pl)
         (const char **)arena_take(pl->p->arena, n + 1, sizeof *converted);
     if (!converted) return hot_no_memory(pl);
     TRY(train_state_read(pl->ckpt, &old, pl->err));
+    const bool may_carry_sums = !hot_source_has_old_plan(pl->now.settings, pl->ckpt);
     /* All tensors share Adam's count of updates, and fresh moments need a fresh count. */
     const char *why_adam_restarts = NULL;
     for (size_t i = 0; i < n; i++) {
         struct hot_target *t = &pl->p->targets[i];
         t->optimizer = optimizer_of(pl->now.settings, t->name, t->is_table);
         if (t->action != HOT_LOADED) t->keep_state = false;
-        const char *misfit = t->keep_state ? fit_state(pl, t, &old, &converted[i]) : NULL;
+        const char *misfit =
+            t->keep_state ? fit_state(pl, t, &old, may_carry_sums, &converted[i]) : NULL;
         if (misfit) reset(pl, t, misfit);
         if (misfit && counts_dense_updates(t)) why_adam_restarts = misfit;
     }
