@@ -24,7 +24,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/resume_changes.h"
 #include "worker/vectors/fill.h"
 

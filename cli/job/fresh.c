@@ -16,7 +16,7 @@
 #include "common/store/earlier_run.h"
 #include "common/store/journal.h"
 #include "data/raw/raw.h"
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/publish/publisher.h"
 
 static const char *id_path(const struct settings *s, char out[PATH_MAX])

@@ -18,7 +18,7 @@
 #include "common/config/shape.h"
 #include "common/config/table/options.h"
 #include "common/store/earlier_run.h"
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/report/report.h"
 #include "worker/resume_changes.h"
 

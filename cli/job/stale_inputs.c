@@ -5,7 +5,7 @@
 #include "common/base/os/same_place.h"
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_peek.h"
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 
 /* A store that the run no longer needs must not hold its result back for long. */
 enum { STORE_PATIENCE_S = 3 };

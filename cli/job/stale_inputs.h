@@ -4,7 +4,7 @@
  *   side tables, event logs and vectors          already refused a change (own_files.h).
  *   test files                                   They are scored again.
  *   the files of one pass, and of pretraining    Those with a new time are compared with their recorded samples.
- *   the source of a hot start                    Its manifest is compared (worker/hot/hot_source.h).
+ *   the source of a hot start                    Its manifest is compared (worker/hot/plan/hot_source.h).
  *
  * A change in the last two rows gives a warning. An input that cannot be read gives none, because the run no longer
  * needs it. Only the leader calls these functions. */

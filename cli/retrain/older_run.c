@@ -10,7 +10,7 @@
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 
 /* The run that --hot has started it from, or NULL. */
 static const char *source_of(const struct settings *then, const struct retrain_config *c)

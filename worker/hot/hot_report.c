@@ -9,8 +9,8 @@
 #include "common/base/mem.h"
 #include "common/base/row_bytes.h"
 #include "model/blocks/block.h"
-#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_names.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/hot/plan/rates.h"
 
 /* What each epoch does to a loaded table with evict.each_epoch, or NULL. */

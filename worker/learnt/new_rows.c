@@ -17,8 +17,8 @@
 #include "data/prepared/learnt/verdict.h"
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
-#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_changes.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
 

@@ -6,9 +6,9 @@
 
 #include "common/kinds/optimizer.h"
 #include "model/assemble/tables.h"
-#include "worker/hot/hot_source.h"
 #include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_plan_impl.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/state/train_state.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "worker/hot/hot_source.h"
+#include "worker/hot/plan/hot_source.h"
 
 #include <libgen.h>
 #include <limits.h>

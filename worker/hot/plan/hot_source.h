@@ -1,6 +1,6 @@
 /* Identifies the model that a hot start began from, by the members of RUN/hot_start.json. */
-#ifndef MTPS_WORKER_HOT_HOT_SOURCE_H
-#define MTPS_WORKER_HOT_HOT_SOURCE_H
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_SOURCE_H
+#define MTPS_WORKER_HOT_PLAN_HOT_SOURCE_H
 
 #include <jansson.h>
 
