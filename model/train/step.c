@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "common/math/fmath.h"
+#include "common/math/gemm/scratch.h"
 #include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
@@ -390,7 +391,11 @@ static void run_groups(void *arg, size_t thread)
 {
     const struct model_work *w = arg;
     const struct member_step *s = w->step_of[thread];
-    if (s != NULL) thread_step(s, thread - s->w->group.first);
+    if (s == NULL) return;
+    const size_t in_group = thread - s->w->group.first;
+    gemm_lend_scratch(s->w->thread[in_group].gemm_scratch);
+    thread_step(s, in_group);
+    gemm_lend_scratch(NULL);
 }
 
 /* Of a task's log variance s: a label costs c exp(-s) loss + s / 2. */

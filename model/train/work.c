@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "common/base/os/control_group.h"
+#include "common/math/gemm/scratch.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/layer1/layer1_kernels.h"
@@ -25,6 +26,13 @@ enum { SHORT_CHUNK = 3 * NET_BLOCK };
 static bool needs_whole_lane(const struct model *m)
 {
     return model_has_surgery(m) || list_loss_is_used(m);
+}
+
+/* The floats that each thread lends to its matrix products. */
+static size_t gemm_scratch_floats(const struct model *m)
+{
+    enum { FEW_WEIGHTS = 32 * 1024 };
+    return m->net.n_params > FEW_WEIGHTS ? GEMM_SCRATCH : 0;
 }
 
 static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
@@ -128,6 +136,8 @@ static enum status make_threads(struct lane_work *w, struct error *err)
         ARENA_ARRAY(&w->arena, t->keys, w->chunk_rows);
         ARENA_ARRAY(&w->arena, t->factor, m->n_tasks);
         if (m->bf16 != NULL) ARENA_WITH(mem_array, &w->arena, t->scratch, SUMS_SCRATCH);
+        if (gemm_scratch_floats(m) > 0)
+            ARENA_WITH(mem_array, &w->arena, t->gemm_scratch, gemm_scratch_floats(m));
         t->view->weights = w->weights;
         t->view->item_grads = w->item_grads;
         t->view->keys = m->net.dropout ? t->keys : NULL;
@@ -300,7 +310,7 @@ uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t
     for (size_t i = 0; i < m->n_inputs; i++)
         floats += input_floats(m, &m->inputs[i], caps);
     if (m->sides != NULL) floats += softmax_floats(m, caps->max_rows, negatives);
-    return groups * floats * sizeof(float);
+    return (groups * floats + n_threads * gemm_scratch_floats(m)) * sizeof(float);
 }
 
 void model_work_destroy(struct model_work *w)

@@ -15,6 +15,7 @@ struct work_thread {
     uint64_t *keys;                        /* [chunk_rows] of dropout */
     double *factor;                        /* [K] what multiplies a task's gradient */
     uint32_t *scratch;                     /* of struct sums; NULL in f32 */
+    float *gemm_scratch;                   /* NULL: the products are small */
     bool moderate; /* all gradients that it wrote in this step are */
 };
 

@@ -8,6 +8,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
+#include "common/math/gemm/scratch.h"
 
 static const float *advanced(const float *x, size_t floats)
 {
@@ -61,6 +62,20 @@ size_t gemm_l1_bytes(void)
     if (bytes < LEAST) bytes = LEAST;
     atomic_store_explicit(&known, (size_t)bytes, memory_order_relaxed);
     return (size_t)bytes;
+}
+
+/* ---- scratch space ---- */
+
+static _Thread_local float *lent_scratch;
+
+void gemm_lend_scratch(float *scratch)
+{
+    lent_scratch = scratch;
+}
+
+float *gemm_scratch(void)
+{
+    return lent_scratch;
 }
 
 /* ---- the steps before and after a product ---- */

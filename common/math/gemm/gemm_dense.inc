@@ -187,30 +187,30 @@ static inline void move_right(struct gemm *part, size_t n)
     if (part->mask != NULL) part->mask += n;
 }
 
-/* Computes the terms [p, p + k) of g. */
-static void dense_block(const struct gemm *g, size_t p, size_t k)
+/* Computes some terms of g from p on. `panel` begins as gemm_terms() of those, and is used up. */
+static void run_panels(const struct gemm *g, size_t p, struct gemm *panel)
 {
-    struct gemm panel = gemm_terms(g, p, k);
+    const size_t k = panel->k;
     for (size_t j = 0; j < g->n; j += PANEL) {
         size_t next = j + PANEL < g->n ? j + PANEL : 0, next_p = next > 0 ? p : p + k;
         struct ahead next_b = {NULL, 0};
-        if (j > 0) move_right(&panel, PANEL);
-        panel.n = smaller(g->n - j, PANEL);
+        if (j > 0) move_right(panel, PANEL);
+        panel->n = smaller(g->n - j, PANEL);
         if (g->packed != NULL) {
             size_t ld = panel_width(g->n - j), next_ld = panel_width(g->n - next);
             if (next_p < g->k)
                 next_b =
                     (struct ahead){g->packed + next * g->k + next_p * next_ld, next_ld};
-            run_panel(&panel, g->packed + j * g->k + p * ld, ld, next_b);
+            run_panel(panel, g->packed + j * g->k + p * ld, ld, next_b);
             continue;
         }
-        panel.b.v = operand_at(g->b, p, j).v;
+        panel->b.v = operand_at(g->b, p, j).v;
         if (!g->b.trans && next_p < g->k)
             next_b = (struct ahead){operand_at(g->b, next_p, next).v, g->b.ld};
-        if (reads_b_in_place(&panel))
-            run_panel(&panel, panel.b.v, panel.b.ld, next_b);
+        if (reads_b_in_place(panel))
+            run_panel(panel, panel->b.v, panel->b.ld, next_b);
         else
-            copy_and_run_panel(&panel, next_b);
+            copy_and_run_panel(panel, next_b);
     }
 }
 
@@ -249,6 +249,9 @@ static void dense_product(const struct gemm *g)
     size_t m = block_size(g->m, DENSE_M, TILE_ROWS), k = block_size(g->k, DENSE_K, 8);
     for (size_t i = 0; i < g->m && j < g->n; i += m) {
         const struct gemm rows = gemm_part(g, i, smaller(m, g->m - i), j, g->n - j);
-        for (size_t p = 0; p < g->k; p += k) dense_block(&rows, p, smaller(k, g->k - p));
+        for (size_t p = 0; p < g->k; p += k) {
+            struct gemm terms = gemm_terms(&rows, p, smaller(k, g->k - p));
+            run_panels(&rows, p, &terms);
+        }
     }
 }

@@ -1,10 +1,13 @@
 /* The body that the f32 kernels share. The including file includes one header of
  * common/math/simd and defines KERNELS, NAME and RUNS_HERE(). */
+#include <assert.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/base/red_zone.h"
 #include "common/math/gemm/gemm_kernels.h"
+#include "common/math/gemm/scratch.h"
 #include "common/math/prefetch.h"
 #include "common/base/smaller.h"
 #include "common/math/transpose.h"
@@ -32,9 +35,28 @@ static inline size_t block_size(size_t n, size_t most, size_t multiple)
     return round_up((n + blocks - 1) / blocks, multiple);
 }
 
+/* What a product has not yet taken of the thread's scratch space. */
+struct scratch {
+    float *next, *end;
+};
+
+/* Each piece begins a cache line, and a red zone follows it. */
+static void *scratch_take(struct scratch *s, size_t bytes)
+{
+    float *piece = s->next;
+    s->next += round_up(bytes, LINE * sizeof(float)) / sizeof(float) + RED_ZONE_FLOATS;
+    assert(s->next <= s->end);
+    red_zone_clear(piece, bytes);
+    red_zone_mark((char *)piece + bytes,
+                  (size_t)(s->next - piece) * sizeof(float) - bytes);
+    return piece;
+}
+
 #include "common/math/gemm/gemm_pack.inc"
 #include "common/math/gemm/gemm_dense.inc"
 #include "common/math/gemm/gemm_zeros.inc"
+#include "common/math/gemm/gemm_blocks.inc"
+#include "common/math/gemm/gemm_lists.inc"
 
 /* A contiguous column of c is computed as a row, which fills the vectors. */
 static void column_product(const struct gemm *g)
@@ -46,9 +68,29 @@ static void column_product(const struct gemm *g)
     dense_product(&t);
 }
 
+NEVER_INLINE void large_product(const struct gemm *g)
+{
+    const struct scratch scratch = {gemm_scratch(), gemm_scratch() + GEMM_SCRATCH};
+    const bool swaps = swapping_pays(g), skips = swaps || skipping_pays(g);
+    if (skips && listing_pays(g, swaps))
+        listed_product(g, swaps, scratch);
+    else if (swaps)
+        swap_and_skip(g);
+    else if (skips)
+        skipping_product(g);
+    else if (strips_pay(g))
+        product_by_strips(g, scratch);
+    else if (copying_a_pays(g))
+        product_with_copied_a(g, scratch);
+    else
+        dense_product(g);
+}
+
 static void run(const struct gemm *g)
 {
-    if (swapping_pays(g))
+    if (g->k >= 128 && g->m >= 32 && g->n >= 64 && gemm_scratch() != NULL)
+        large_product(g);
+    else if (swapping_pays(g))
         swap_and_skip(g);
     else if (skipping_pays(g))
         skipping_product(g);

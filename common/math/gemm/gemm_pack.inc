@@ -53,6 +53,20 @@ static inline struct gemm_operand operand_at(struct gemm_operand x, size_t row,
     return x;
 }
 
+/* As pack_block, for an operand that is probably not in the cache. */
+static void copy_block(struct gemm_operand x, size_t m, size_t n, float *to, size_t ld)
+{
+    enum { AHEAD = 8 }; /* rows */
+    if (x.trans) {
+        pack_block(x, m, n, to, ld);
+        return;
+    }
+    for (size_t i = 0; i < m; i++) {
+        for (size_t j = 0; j < n; j += LINE) PREFETCH_FAR(x.v + (i + AHEAD) * x.ld + j);
+        pack_block(operand_at(x, i, 0), 1, n, to + i * ld, ld);
+    }
+}
+
 enum { PIECE = 32 }; /* rows of a panel that are packed together */
 
 /* Packs the piece of b[k, n] that begins at (p, j), where b is stored in the listed rows. */

@@ -5,6 +5,7 @@
 #if defined(__aarch64__)
 #include <arm_neon.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/base/compiler.h"
 
@@ -59,6 +60,18 @@ ALWAYS_INLINE simd simd_where_positive(simd test, simd v)
 ALWAYS_INLINE unsigned simd_nonzeros(simd v)
 {
     return vaddvq_u32(vbicq_u32((uint32x4_t){1, 2, 4, 8}, vceqzq_f32(v)));
+}
+
+ALWAYS_INLINE size_t simd_list_nonzeros(simd v, size_t first, float *values,
+                                        uint8_t *places)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < SIMD_WIDTH; i++) {
+        values[n] = v[i];
+        places[n] = (uint8_t)(first + i);
+        n += v[i] != 0;
+    }
+    return n;
 }
 #endif
 

@@ -86,4 +86,18 @@ ALWAYS_INLINE unsigned simd_nonzeros(simd v)
     return (unsigned)(bits[0] | bits[1] | bits[2] | bits[3]);
 }
 
+/* Stores the elements that are not zero, and their places counted from `first`. Returns their
+ * number. It may overwrite SIMD_WIDTH entries of both arrays. */
+ALWAYS_INLINE size_t simd_list_nonzeros(simd v, size_t first, float *values,
+                                        uint8_t *places)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < SIMD_WIDTH; i++) {
+        values[n] = v[i];
+        places[n] = (uint8_t)(first + i);
+        n += v[i] != 0;
+    }
+    return n;
+}
+
 #endif

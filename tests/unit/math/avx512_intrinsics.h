@@ -72,6 +72,21 @@ static inline __m512 _mm512_maskz_mov_ps(__mmask16 k, __m512 a)
     return a;
 }
 
+static inline __m512i _mm512_maskz_compress_epi32(__mmask16 k, __m512i a)
+{
+    __m512i kept = {0};
+    size_t n = 0;
+    EACH_LANE if (k >> i & 1) kept[n++] = a[i];
+    return kept;
+}
+
+#define _mm512_maskz_compress_ps(k, a) (__m512) _mm512_maskz_compress_epi32(k, (__m512i)a)
+
+static inline void _mm512_mask_cvtepi32_storeu_epi8(uint8_t *p, __mmask16 k, __m512i a)
+{
+    EACH_LANE if (k >> i & 1) p[i] = (uint8_t)a[i];
+}
+
 static inline __mmask16 _mm512_cmp_ps_mask(__m512 a, __m512 b, int how)
 {
     unsigned k = 0;

@@ -13,10 +13,11 @@
 #include "common/math/bf16/bf16.h"
 #include "common/math/gemm/blas.h"
 #include "common/math/gemm/gemm_kernels.h"
+#include "common/math/gemm/scratch.h"
 #include "common/math/simd/simd_plain.h"
 #include "tests/unit/math/avx512.h"
 
-enum { FLOATS = 1 << 19, GAP = 3 };
+enum { FLOATS = 9 << 16, GAP = 3 };
 enum {
     TRANS_A = 1,
     TRANS_B = 2,
@@ -206,6 +207,45 @@ static void test_zeros_change_no_bit_across_blocks(void **state)
     check_bits(*state, (struct shape){530, 64, 130}, ZEROS_IN_A | ZEROS_IN_B | TRANS_A);
 }
 
+/* The scratch space begins with NaN, and the product must use it. */
+static void check_with_scratch(struct space *s, struct shape d, unsigned form)
+{
+    float *scratch = mem_array(GEMM_SCRATCH, sizeof *scratch);
+    assert_non_null(scratch);
+    memset(scratch, 0xff, GEMM_SCRATCH * sizeof *scratch);
+    gemm_lend_scratch(scratch);
+    check_bits(s, d, form);
+    gemm_lend_scratch(NULL);
+    assert_false(isnan(scratch[0]));
+    mem_free(scratch);
+}
+
+static void test_copies_in_scratch_space_change_no_bit(void **state)
+{
+    check_with_scratch(*state, (struct shape){131, 397, 261}, TRANS_A | START | IN_PLACE);
+    check_with_scratch(*state, (struct shape){145, 193, 128},
+                       TRANS_A | TRANS_B | BIAS | MASK);
+    check_with_scratch(*state, (struct shape){33, 515, 1024 - GAP},
+                       START | BIAS | RELU | MASK);
+}
+
+static void test_lists_of_nonzeros_change_no_bit(void **state)
+{
+    struct space *s = *state;
+    const unsigned swapped = TRANS_A | ZEROS_IN_B;
+    memset(s->sparse + 1000, 0, 2000 * sizeof(float));         /* empty lists */
+    memcpy(s->sparse + 4000, s->numbers, 500 * sizeof(float)); /* full ones */
+    check_with_scratch(s, (struct shape){129, 771, 197},
+                       ZEROS_IN_A | START | BIAS | RELU);
+    check_with_scratch(s, (struct shape){259, 512, 129}, ZEROS_IN_A | TRANS_A | MASK);
+    check_with_scratch(s, (struct shape){515, 259, 131}, swapped | START | IN_PLACE);
+    /* The lists of these do not fit in the scratch space at once. */
+    for (size_t i = 0; i < FLOATS; i += 3) s->sparse[i] = s->numbers[i];
+    check_with_scratch(s, (struct shape){256, 512, 480},
+                       ZEROS_IN_A | TRANS_A | BIAS | RELU);
+    check_with_scratch(s, (struct shape){512, 256, 480}, swapped);
+}
+
 static void test_parts_give_the_bits_of_the_whole(void **state)
 {
     struct space *s = *state;
@@ -307,6 +347,8 @@ int main(void)
         TEST(test_products_of_many_blocks_are_one_chain),
         TEST(test_zeros_change_no_bit),
         TEST(test_zeros_change_no_bit_across_blocks),
+        TEST(test_copies_in_scratch_space_change_no_bit),
+        TEST(test_lists_of_nonzeros_change_no_bit),
         TEST(test_parts_give_the_bits_of_the_whole),
         TEST(test_every_back_end_agrees_with_doubles),
         TEST(test_selecting_blas_changes_only_the_products_of_training),
