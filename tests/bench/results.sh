@@ -19,6 +19,7 @@ section() { # TITLE command...: prints the tables and the description of the mac
 }
 section Training tests/bench/peers/training.sh "$rounds" "$dir"
 section "Models from blocks" tests/bench/peers/blocks.sh "$rounds" "$dir"
+section "Large networks" "$python" tests/bench/peers/in_turn.py --dir "$dir"
 printf '\n### Counters\n\n'
 "$python" tests/bench/counters.py "$MTPS" --rounds "$rounds"
 section Scoring tests/bench/peers/scoring.sh "$rounds" "$dir"

@@ -12,9 +12,10 @@ from typing import Any
 
 import jax
 import jax.numpy as jnp
+import networks
 import numpy as np
 from jax import Array
-from timing import samples_per_second
+from timing import log_steps, samples_per_second
 
 DIM, DEEP = 16, (256, 192, 128, 64)
 BATCH = {"w2": 1024, "deep": 2048, "attention": 1024, "click": 1024, "pepnet": 1024, "finalmlp": 1024, "bst": 1024}
@@ -47,6 +48,8 @@ def make_blocks(workload: str) -> Net:
 
 
 def make_net(workload: str) -> Net:
+    if shape := networks.NETWORKS.get(workload):
+        return {workload: {"cross": layers(*[shape.embedded] * (shape.cross_layers + 1)), "network": layers(*shape.widths)}}
     if workload in BLOCKS:
         return make_blocks(workload)
     if workload == "w2":  # its 8 experts of one layer are one product
@@ -60,10 +63,10 @@ def make_net(workload: str) -> Net:
     return {"attention": layers(4 * DIM, 64, 16, 1), "network": layers(9 * DIM, 256, 128, 1)}
 
 
-def mlp(stack: Layers, x: Array) -> Array:
+def mlp(stack: Layers, x: Array, activation: str = "relu") -> Array:
     """The last layer has no activation."""
     for weights, bias in stack[:-1]:
-        x = jax.nn.relu(x @ weights + bias)
+        x = getattr(jax.nn, activation)(x @ weights + bias)
     return x @ stack[-1][0] + stack[-1][1]
 
 
@@ -108,7 +111,20 @@ def bst(net: Net, rows: Array) -> Array:
     return mlp(net["network"], jnp.concatenate([rows[:, :IDS].reshape(n, -1), x.reshape(n, -1)], 1))
 
 
+def described(shape: networks.Network, net: Net, rows: Array) -> Array:
+    x = first = rows.reshape(len(rows), -1)
+    for layer in net["cross"]:
+        x = first * mlp([layer], x) + x
+    if shape.has_pairs:
+        i, j = np.tril_indices(shape.ids, -1)
+        x = jnp.concatenate([x, (rows @ rows.swapaxes(1, 2))[:, i, j]], 1)
+    return mlp(net["network"], x, shape.activation)
+
+
 def logits(net: Net, rows: Array, batch: Batch) -> Array:
+    for name, shape in networks.NETWORKS.items():
+        if name in net:
+            return described(shape, net[name], rows)
     for model in (pepnet, finalmlp, bst):
         if model.__name__ in net:
             return model(net[model.__name__], rows)
@@ -151,16 +167,20 @@ def update_rows(table: Array, squares: Array, ids: Array, gradients: Array) -> t
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("workload", choices=list(BATCH))
+    parser.add_argument("workload", choices=[*BATCH, *networks.NETWORKS])
     parser.add_argument("--seconds", type=float, default=3)
+    parser.add_argument("--log-steps", type=Path, help="train without end, and write the time of each step to this file")
     args = parser.parse_args()
-    file = "blocks.npz" if args.workload in BLOCKS else f"{args.workload}.npz"
-    data, size = dict(np.load(args.folder / file)), BATCH[args.workload]
+    if shape := networks.NETWORKS.get(args.workload):
+        data, size, dim = shape.arrays(args.folder), networks.BATCH, shape.dim
+    else:
+        file = "blocks.npz" if args.workload in BLOCKS else f"{args.workload}.npz"
+        data, size, dim = dict(np.load(args.folder / file)), BATCH[args.workload], DIM
     starts = range(0, len(data["ids"]) - size, size)
     batches = [{name: jnp.array(array[i : i + size]) for name, array in data.items()} for i in starts]
     net = make_net(args.workload)
     mean, square = jax.tree.map(jnp.zeros_like, net), jax.tree.map(jnp.zeros_like, net)
-    table = jnp.array(rng.normal(0, 0.01, (data["ids"].max() + 1, DIM)), "f4")
+    table = jnp.array(rng.normal(0, 0.01, (data["ids"].max() + 1, dim)), "f4")
     squares = jnp.full_like(table, 1e-6)
 
     def step(i: int) -> None:
@@ -170,7 +190,10 @@ def main() -> None:
         table, squares = update_rows(table, squares, batch["ids"], gradients)
         table.block_until_ready()
 
-    print(samples_per_second(step, size, args.seconds))
+    if args.log_steps:
+        log_steps(step, args.log_steps)
+    else:
+        print(samples_per_second(step, size, args.seconds))
 
 
 if __name__ == "__main__":

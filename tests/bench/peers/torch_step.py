@@ -8,9 +8,10 @@ import argparse
 from itertools import pairwise
 from pathlib import Path
 
+import networks
 import numpy as np
 import torch
-from timing import samples_per_second
+from timing import log_steps, samples_per_second
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -138,13 +139,35 @@ class BST(Blocks):
         return self.last(self.network(torch.cat([single.flatten(1), encoded.flatten(1)], 1)))
 
 
+class Described(nn.Module):
+    """A network of networks.py."""
+
+    batch = networks.BATCH
+
+    def __init__(self, shape: networks.Network) -> None:
+        super().__init__()
+        self.cross = nn.ModuleList(nn.Linear(shape.embedded, shape.embedded) for _ in range(shape.cross_layers))
+        i, j = torch.tril_indices(shape.ids, shape.ids, -1)
+        self.pairs = i * shape.ids + j if shape.has_pairs else None
+        activation = {"relu": nn.ReLU(inplace=True), "silu": nn.SiLU()}[shape.activation]
+        self.network = nn.Sequential(*[layer for n, m in pairwise(shape.widths) for layer in (nn.Linear(n, m), activation)][:-1])
+
+    def forward(self, rows: Tensor, _pooling: None) -> Tensor:
+        x = first = rows.flatten(1)
+        for layer in self.cross:
+            x = torch.addcmul(x, first, layer(x))
+        if self.pairs is not None:
+            x = torch.cat([x, torch.bmm(rows, rows.transpose(1, 2)).flatten(1).index_select(1, self.pairs)], 1)
+        return self.network(x)
+
+
 MODELS = {"w2": KuaiRandMMoE, "deep": DeepMMoE, "pepnet": PEPNet, "finalmlp": FinalMLP, "bst": BST}
 
 
 @torch.no_grad()
 def adagrad(table: Tensor, squares: Tensor, ids: Tensor, gradients: Tensor) -> None:
     distinct, position = torch.unique(ids, return_inverse=True)
-    summed = torch.zeros(len(distinct), DIM).index_add_(0, position, gradients)
+    summed = torch.zeros(len(distinct), table.shape[1]).index_add_(0, position, gradients)
     square = squares.index_select(0, distinct).addcmul_(summed, summed)
     squares.index_copy_(0, distinct, square)
     table.index_copy_(0, distinct, table.index_select(0, distinct).addcdiv_(summed, square.sqrt_(), value=-0.05))
@@ -153,18 +176,22 @@ def adagrad(table: Tensor, squares: Tensor, ids: Tensor, gradients: Tensor) -> N
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("workload", choices=list(MODELS))
+    parser.add_argument("workload", choices=[*MODELS, *networks.NETWORKS])
     parser.add_argument("--threads", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=3)
     parser.add_argument("--precision", choices=["f32", "bf16"], default="f32")
+    parser.add_argument("--log-steps", type=Path, help="train without end, and write the time of each step to this file")
     args = parser.parse_args()
     torch.set_num_threads(args.threads)
     torch.manual_seed(0)
-    net = MODELS[args.workload]()
-    arrays = np.load(args.folder / ("blocks.npz" if isinstance(net, Blocks) else f"{args.workload}.npz"))
+    if shape := networks.NETWORKS.get(args.workload):
+        net, dim, arrays = Described(shape), shape.dim, shape.arrays(args.folder)
+    else:
+        net, dim = MODELS[args.workload](), DIM
+        arrays = np.load(args.folder / ("blocks.npz" if isinstance(net, Blocks) else f"{args.workload}.npz"))
     data = {name: torch.from_numpy(array) for name, array in arrays.items()}
     optimizer = torch.optim.Adam(net.parameters(), 1e-3, fused=True)
-    table = torch.randn(int(data["ids"].max()) + 1, DIM) * 0.01
+    table = torch.randn(int(data["ids"].max()) + 1, dim) * 0.01
     squares = torch.full_like(table, 1e-6)
 
     def step(i: int) -> None:
@@ -173,13 +200,16 @@ def main() -> None:
         ids = batch["ids"].reshape(-1)
         rows = table.index_select(0, ids).requires_grad_()
         with torch.autocast("cpu", dtype=torch.bfloat16, enabled=args.precision == "bf16"):
-            logits = net(rows.view(net.batch, -1, DIM), batch.get("pooling"))
+            logits = net(rows.view(net.batch, -1, dim), batch.get("pooling"))
         functional.binary_cross_entropy_with_logits(logits.float(), batch["labels"], batch["present"]).backward()
         optimizer.step()
         optimizer.zero_grad()
         adagrad(table, squares, ids, rows.grad)
 
-    print(samples_per_second(step, net.batch, args.seconds))
+    if args.log_steps:
+        log_steps(step, args.log_steps)
+    else:
+        print(samples_per_second(step, net.batch, args.seconds))
 
 
 if __name__ == "__main__":

@@ -132,10 +132,10 @@ def write_w2(folder: Path) -> None:
     )
 
 
-def write_generated(folder: Path, name: str, n_features: int, n_tasks: int, history: int, config: str) -> None:
+def write_generated(folder: Path, name: str, n_features: int, n_tasks: int, history: int, config: str, n_ids: int = IDS_A_FEATURE) -> None:
     """The fourth power of a uniform number makes small ids frequent, as popular items are."""
     rng = np.random.default_rng(0)
-    ids = (rng.random((ROWS, n_features + history)) ** 4 * IDS_A_FEATURE).astype("i8")
+    ids = (rng.random((ROWS, n_features + history)) ** 4 * n_ids).astype("i8")
     labels = rng.random((ROWS, n_tasks)) < 0.2
     table = {f"i{k}": ids[:, k] for k in range(n_features)} | {f"y{k}": labels[:, k] * 1 for k in range(n_tasks)}
     rows = pd.DataFrame(table)
@@ -143,7 +143,7 @@ def write_generated(folder: Path, name: str, n_features: int, n_tasks: int, hist
         rows["history"] = [" ".join(map(str, row)) for row in ids[:, n_features:].tolist()]
     rows.to_csv(folder / f"{name}.csv", index=False)
     (folder / f"{name}.yaml").write_text(f"version: 1\ndata: {{train: {name}.csv}}\n{TABLES}{config}")
-    ids[:, :n_features] += np.arange(n_features) * IDS_A_FEATURE  # the history shares the first table
+    ids[:, :n_features] += np.arange(n_features) * n_ids  # the history shares the first table
     np.savez(folder / f"{name}.npz", ids=ids, labels=labels.astype("f4"), present=np.ones(labels.shape, "f4"))
 
 

@@ -1,0 +1,58 @@
+"""The networks that in_turn.py times, described once for mtps and for its peers."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+BATCH, TASKS, MOST_IDS = 1024, 2, 40
+
+
+@dataclass(frozen=True)
+class Network:
+    """Embeddings go through full-rank cross layers, or get the dot products of their pairs beside them. An MLP follows."""
+
+    layers: tuple[int, ...]
+    activation: str = "relu"
+    ids: int = 32
+    dim: int = 16
+    cross_layers: int = 0
+    has_pairs: bool = False
+
+    @property
+    def embedded(self) -> int:
+        return self.ids * self.dim
+
+    @property
+    def widths(self) -> tuple[int, ...]:
+        """Those of the MLP, from its input to the logits."""
+        return (self.embedded + self.has_pairs * self.ids * (self.ids - 1) // 2, *self.layers, TASKS)
+
+    def arrays(self, folder: Path) -> dict[str, np.ndarray]:
+        """The rows that a peer trains this network on."""
+        arrays = dict(np.load(folder / "networks.npz"))
+        return arrays | {"ids": arrays["ids"][:, : self.ids].copy()}
+
+    def settings(self) -> dict[str, Any]:
+        """The part of a configuration of mtps that describes this network."""
+        bottom = {"layers": self.layers, "activation": self.activation}
+        model: dict[str, Any] = {"type": "share_bottom", "bottom": bottom, "towers": {"layers": []}}
+        if self.cross_layers:
+            model["cross"] = {"layers": self.cross_layers, "rank": 0}
+        if self.has_pairs:
+            model["interactions"] = ["*"]
+        return {
+            "features": [{"names": [f"i0..{self.ids - 1}"]}],
+            "tables": {"default": {"dim": self.dim}},
+            "tasks": {f"t{k}": {"label": f"y{k}"} for k in range(TASKS)},
+            "model": model,
+        }
+
+
+NETWORKS = {
+    "wide": Network((1024, 512, 256), "silu"),
+    "cross": Network((256, 128), cross_layers=3),
+    "large": Network((2048, 2048, 2048, 256)),
+    "dlrm": Network((256, 128), ids=MOST_IDS, dim=10, has_pairs=True),
+}
