@@ -463,8 +463,7 @@ static enum status check_refusal(const struct planning *p, struct error *err)
                                     p->differences.loses_tables ? NULL : run_dir);
         return error_hint(
             err, ST_MISMATCH,
-            "add --set hot_start.mode=%s, "
-            "or add --fresh to train from scratch and move the old run aside, or undo the change",
+            "add --set hot_start.mode=%s, or add --fresh to train from scratch and move the old run aside, or undo the change",
             p->differences.loses_all ? "cold to continue with an untrained model"
                                      : "all to continue with the change by a hot start");
     case START_REFUSE_IDLE:
