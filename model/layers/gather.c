@@ -148,6 +148,31 @@ ALWAYS_INLINE void gather_sixteens(const struct batch_id *f, const struct model_
     }
 }
 
+/* Single ids with rows of 5 to 15 floats, in vectors of four, of which the last overlaps the one before.
+ * Such a row often lies in two cache lines. */
+ALWAYS_INLINE void gather_narrow(const struct batch_id *f, const struct model_input *in,
+                                 const struct model_rows *rows, struct range examples, float *out, size_t ld)
+{
+    typedef float v4 LOOSE_VECTOR_OF(16);
+    const size_t width = in->width, n = f->n;
+    const struct short_rows s = short_rows_of(width, in->table, f, rows);
+    const uint32_t *idx = f->idx;
+    for (size_t r = examples.first; r < examples.end; r++, out += ld) {
+        const float *row = short_row(&s, idx[r]);
+        PREFETCH_FAR(out + BAND * ld + width - 1);
+        if (r + BAND < n) {
+            const float *later = short_row(&s, idx[r + BAND]);
+            PREFETCH(idx + r + 2 * BAND);
+            PREFETCH_FAR(later);
+            PREFETCH_FAR(later + width - 1);
+        }
+#pragma GCC unroll 3
+        for (size_t j = 0; j < 12; j += 4)
+            if (j + 4 < width) *(v4 *)(out + j) = 0.0f + *(const v4 *)(row + j);
+        *(v4 *)(out + width - 4) = 0.0f + *(const v4 *)(row + width - 4);
+    }
+}
+
 VECTOR_CLONES
 void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
@@ -178,6 +203,10 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     }
     if (width == 4) {
         gather_fours(f, in, rows, (struct range){first, first + n}, out, ld);
+        return;
+    }
+    if (width > 4 && width < 16) {
+        gather_narrow(f, in, rows, (struct range){first, first + n}, out, ld);
         return;
     }
     typedef float v8 LOOSE_VECTOR_OF(32);
