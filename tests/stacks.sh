@@ -26,7 +26,7 @@ sanitized_unit=(
     counter_state raw_csv raw_bad raw_slot raw_sparse raw_join raw_parquet pages learnt ckpt ckpt_damage
     heap red_zones model_step serve_json serve_rows serve_kserve infer_rank infer_recommend infer_warm_up
 )
-sanitized_e2e=(train replies sizes more_sizes)
+sanitized_e2e=(train replies sizes more_sizes pairs_sizes mixed_pairs_sizes)
 
 fail() { # what, hint, exit code
     printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2

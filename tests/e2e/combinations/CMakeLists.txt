@@ -26,4 +26,7 @@ endif()
 # These seeds include wide embeddings in a short lane, lists of 2,000 and AMX; and then retrieval and experts.
 mtps_e2e(sizes combinations ARGS sizes 261..265 COST 20 TIMEOUT 600 ROOMS common/math model ps serve)
 mtps_e2e(more_sizes combinations ARGS sizes 135..140 COST 20 TIMEOUT 600 ROOMS common/math model ps serve)
+# DLRM with 15 wide fields, and with 14 fields of different dims.
+mtps_e2e(pairs_sizes combinations ARGS sizes 14 TIMEOUT 600 ROOMS model)
+mtps_e2e(mixed_pairs_sizes combinations ARGS sizes 175 TIMEOUT 600 ROOMS model)
 mtps_e2e(sizes_long combinations ARGS sizes 1000..1499 THOROUGH TIMEOUT 14400)

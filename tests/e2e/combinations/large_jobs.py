@@ -21,7 +21,7 @@ VOCABULARIES = [2, 5, 30, 95, 96, 97, 257, 1000, 10**6]
 MIXTURES = ("omoe", "mmoe", "cgc", "ple")
 SEQUENTIAL = ("bst", "din", "sasrec")
 ONLY_RETRIEVAL = ("retrieval", "sasrec")
-ONE_DIM = ("lr", "fm", "deepfm", "dlrm", *ONLY_RETRIEVAL)
+ONE_DIM = ("lr", "fm", "deepfm", *ONLY_RETRIEVAL)
 KINDS = (*MIXTURES, "mmoe", "lr", "fm", "dnn", "wide_deep", "deepfm", "share_bottom", "esmm", "aitm", "two_tower",
          "dlrm", "masknet", "star", "finalmlp", "bst", "din", "sasrec", "retrieval", "both")
 BUDGET = 1.5  # in the units of Job.cost()
@@ -65,6 +65,8 @@ class Job:
     def __init__(self, dice, kind, large):
         self.dice, self.kind, self.large = dice, kind, large
         self.sizes = {name: large.get(name) or dice.choice(small) for name, (small, _) in SIZES.items()}
+        if kind == "dlrm" and "features" not in large:
+            self.sizes["features"] = dice.choice([3, 7, 14, 26])  # enough for the vectors and tiles of pairs
         self.dim, self.retrieves = self.sizes["dim"], kind in (*ONLY_RETRIEVAL, "both")
         batch = self.sizes["batch"]
         self.rows = max(20, batch + dice.choice([1, 17, min(batch, 300)]))
@@ -298,7 +300,8 @@ class Job:
         return keys
 
     def dlrm(self):
-        paired = ["bottom", *self.singles[:129]]
+        has_one_dim = all("dim" not in feature for feature in self.features)  # only embeddings may differ
+        paired = ["bottom"] * has_one_dim + self.singles[:129]
         self.products += 10 * len(paired) ** 2 * self.dim
         self.weights += self.sizes["width"] * self.dim
         return [{"name": "bottom", "mlp": {"layers": [*self.layers(self.inputs), self.dim]}, "of": "*"},
