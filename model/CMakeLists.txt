@@ -14,10 +14,10 @@ mtps_library(model
     layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
     layers/attention_network.c layers/dropout.c layers/gather.c layers/layers.c
     layers/matrix.c layers/mix.c layers/mix_avx512.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
-    layers/pairs_kernels_avx2.c layers/pairs_kernels_avx512.c layers/pairs_kernels_neon.c layers/pairs_kernels_plain.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/list_hits.c metrics/metric_error.c metrics/metric_result.c metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op.c ops/own_ops.c
+    ops/pairs_kernels_avx2.c ops/pairs_kernels_avx512.c ops/pairs_kernels_neon.c ops/pairs_kernels_plain.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/own_term.c plan/tensors.c plan/values.c
     retrieval/popularity_loss.c retrieval/sides.c retrieval/softmax.c
@@ -34,9 +34,9 @@ mtps_library(assemble
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
 mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)
 mtps_vector_file(layers/mix_avx512.c -mavx512f -mfma)
-mtps_vector_file(layers/pairs_kernels_avx2.c -mavx2 -mfma)
-mtps_vector_file(layers/pairs_kernels_avx512.c -mavx512f -mfma)
+mtps_vector_file(ops/pairs_kernels_avx2.c -mavx2 -mfma)
+mtps_vector_file(ops/pairs_kernels_avx512.c -mavx512f -mfma)
 # Their loops become vector code.
 set_source_files_properties(blocks/elementwise.c layers/dropout.c layers/layers.c PROPERTIES COMPILE_OPTIONS -O3)
 mtps_hot_files(layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c layers/mix_avx512.c
-  layers/pairs_kernels_avx2.c layers/pairs_kernels_avx512.c layers/pairs_kernels_plain.c)
+  ops/pairs_kernels_avx2.c ops/pairs_kernels_avx512.c ops/pairs_kernels_plain.c)

@@ -3,7 +3,7 @@
 #include "common/base/smaller.h"
 #include "model/blocks/graph.h"
 #include "model/layers/carver.h"
-#include "model/layers/pairs_kernels.h"
+#include "model/ops/pairs_kernels.h"
 #include "model/plan/plan.h"
 
 enum { MOST_FIELDS = 362 }; /* whose pairs are as many as the units of the widest layer */

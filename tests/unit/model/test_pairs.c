@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/smaller.h"
-#include "model/layers/pairs_kernels.h"
+#include "model/ops/pairs_kernels.h"
 
 enum { ROWS = 2, GAP = 3, MOST_FIELDS = 362 };
 

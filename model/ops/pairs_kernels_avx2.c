@@ -2,7 +2,7 @@
 #include "common/math/simd/simd_avx2.h"
 
 #define KERNELS pairs_kernels_avx2
-#include "model/layers/pairs_kernels.inc"
+#include "model/ops/pairs_kernels.inc"
 #else
 typedef int pairs_no_avx2; /* a file must declare something */
 #endif

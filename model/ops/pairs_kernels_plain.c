@@ -2,7 +2,7 @@
 #include "common/math/simd/simd_plain.h"
 
 #define KERNELS pairs_kernels_plain
-#include "model/layers/pairs_kernels.inc"
+#include "model/ops/pairs_kernels.inc"
 
 const struct pairs_kernels *pairs_kernels_pick(void)
 {

@@ -4,8 +4,8 @@
  *
  * The kernels first copy an example's fields into scratch space, where zeros pad each field to whole
  * vectors. So a pair is NaN if such a zero meets a value of the wider field that is not finite. */
-#ifndef MTPS_MODEL_LAYERS_PAIRS_KERNELS_H
-#define MTPS_MODEL_LAYERS_PAIRS_KERNELS_H
+#ifndef MTPS_MODEL_OPS_PAIRS_KERNELS_H
+#define MTPS_MODEL_OPS_PAIRS_KERNELS_H
 
 #include <stddef.h>
 #include <stdint.h>

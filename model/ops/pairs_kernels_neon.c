@@ -2,7 +2,7 @@
 #include "common/math/simd/simd_neon.h"
 
 #define KERNELS pairs_kernels_neon
-#include "model/layers/pairs_kernels.inc"
+#include "model/ops/pairs_kernels.inc"
 #else
 typedef int pairs_no_neon; /* a file must declare something */
 #endif

@@ -4,7 +4,7 @@
 
 #include "common/base/smaller.h"
 #include "common/math/vec_sums.h"
-#include "model/layers/pairs_kernels.h"
+#include "model/ops/pairs_kernels.h"
 
 #define EACH(i, n) _Pragma("GCC unroll 16") for (size_t i = 0, i##_end = (n); i < i##_end; i++)
 
