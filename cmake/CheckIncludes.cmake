@@ -61,7 +61,7 @@ set(home_argp.h cli/options.c)
 set(home_mpi.h common/net/transport_mpi_impl.h tests/machines/plain_mpi.c)
 # tests write what common/store/h5 never would
 set(home_hdf5.h common/store/h5/h5.c common/store/h5/h5_attributes.c common/store/h5/h5_data.c
-    common/store/h5/h5_library.c common/store/h5/h5_rows.c
+    common/store/h5/h5_library.c common/store/h5/h5_rows.c common/store/h5/h5_walk.c
     tests/unit/store/test_h5_hostile.c)
 set(home_cblas.h common/math/gemm/blas.c)
 set(home_libfyaml.h common/config/load/yaml.c)

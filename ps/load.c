@@ -12,6 +12,7 @@
 #include "common/base/smaller.h"
 #include "common/math/tiny.h"
 #include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_arrays.h"
 #include "ps/server_impl.h"
 
 /* A shard's tables on their way from a checkpoint, each shard by a thread of its own. */
@@ -462,7 +463,7 @@ enum status server_load(struct server *s, const char *path, const struct wire_lo
                         const struct wire_keys *only, struct buffer *reply, struct error *err)
 {
     struct loading l = {.server = s, .loads = loads, .only = only};
-    TRY(ckpt_open(path, false, &l.ckpt, err));
+    TRY(ckpt_open_rows(path, &l.ckpt, err));
     server_clear(s);
     enum status st = load_all(&l, err);
     if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);

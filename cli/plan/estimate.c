@@ -122,7 +122,10 @@ static enum status fill_tables(struct estimate *e, const struct row_origins *fro
 
 static void add_hot_start(struct estimate *e, const struct hot_plan *hot)
 {
-    for (size_t i = 0; i < ckpt_n_files(hot->ckpt); i++)
+    bool loads_tensors = false;
+    for (size_t i = 0; i < hot->n_tensors; i++)
+        loads_tensors |= hot->targets[hot->n_tables + i].action == HOT_LOADED;
+    for (size_t i = 0; loads_tensors && i < ckpt_n_files(hot->ckpt); i++)
         if (!strcmp(ckpt_file(hot->ckpt, i)->name, "dense.h5"))
             e->hot_dense = ckpt_file(hot->ckpt, i)->bytes;
     e->hot_coverage =

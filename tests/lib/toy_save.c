@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/optim.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "common/store/sha256.h"
 #include "tests/lib/rows_digest.h"
 
@@ -74,7 +75,7 @@ static enum status commit(struct half *h, struct client *c, struct ckpt_save *sa
     const struct named_array dense = {"dense", DTYPE_F32, 1, h->toy->server.n_dense,
                                       0,       h->params};
     const struct named_array state = {"step", DTYPE_U64, 1, 0, 0, &h->step};
-    TRY(ckpt_dense_write(ckpt_save_path(save), &dense, 1, NULL, 0, &files[n], err));
+    TRY(ckpt_save_dense(save, &dense, 1, NULL, 0, &files[n], err));
     TRY(ckpt_state_write(ckpt_save_path(save), &state, 1, &files[n + 1], err));
     size_t n_tables = describe(h->toy, tables);
     return ckpt_commit(save, &meta, tables, n_tables, files, n + 2, NULL, NULL, &h->path,

@@ -11,6 +11,7 @@
 #include "common/config/settings.h"
 #include "common/math/optim.h"
 #include "common/store/ckpt/ckpt_attach.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "worker/state/arrays.h"
@@ -210,11 +211,11 @@ static enum status list_tables(struct importing *g, struct error *err)
 
 /* ---- the other files ---- */
 
-static enum status write_dense(struct ckpt *base, const char *temp, struct ckpt_file_info *info,
+static enum status write_dense(struct ckpt *base, struct ckpt_save *save, struct ckpt_file_info *info,
                                struct error *err)
 {
-    return base ? ckpt_copy_dense(base, temp, info, err)
-                : ckpt_dense_write(temp, NULL, 0, NULL, 0, info, err);
+    return base ? ckpt_copy_dense(base, save, info, err)
+                : ckpt_save_dense(save, NULL, 0, NULL, 0, info, err);
 }
 
 static bool lacks_counts(const struct table_csv *rows)
@@ -296,7 +297,7 @@ static enum status write_all(struct importing *g, struct ckpt_save *save, char *
     const struct ckpt_row_source rows = {.arg = g, .next = next};
     TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, NULL, NULL, &files[0], err));
     if (g->spec->base) TRY(ckpt_check_rest(g->spec->base, err));
-    TRY(write_dense(g->spec->base, temp, &files[1], err));
+    TRY(write_dense(g->spec->base, save, &files[1], err));
     TRY(write_state(g->spec, temp, &files[2], err));
     return commit(g, save, files, path, err);
 }

@@ -13,6 +13,7 @@
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_copies.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 #include "common/store/ckpt/ckpt_spares.h"
 #include "common/store/ckpt/manifest.h"
@@ -120,7 +121,7 @@ static enum status write_dense(struct saving *g, struct ckpt_file_info *info, st
     struct ckpt_slot slots[DENSE_MAX_SLOTS];
     dense_views(model, g->dense.mean ? g->dense.mean : g->dense.params, views);
     size_t n_slots = dense_slots(model, &g->dense, views + n, slots);
-    enum status st = ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
+    enum status st = ckpt_save_dense(g->save, views, n, slots, n_slots, info, err);
     mem_free(views);
     return st;
 }

@@ -296,6 +296,7 @@ static enum status load_tensor(const struct loading *how, const struct hot_targe
     if (t->zero) zero_tensor(m, d->params);
     if (t->zero && d->mean) zero_tensor(m, d->mean);
     if (t->action != HOT_LOADED) return ST_OK;
+    TRY(ckpt_read_dense(how->ckpt, NULL, NULL, err)); /* reads the file only the first time */
     const struct named_array *a = ckpt_find_tensor(how->ckpt, t->source);
     if (!a) return missing(t->source, err);
     struct origin_of o = origin_of(t, a);
@@ -319,13 +320,11 @@ static enum status load_tensor(const struct loading *how, const struct hot_targe
 static enum status fill_dense(const struct hot_start *h, const struct session *s,
                               struct dense *d, struct error *err)
 {
-    size_t n, n_stored;
-    const struct named_array *stored;
+    size_t n;
     const struct settings *settings = s->spec.settings;
     const struct model_tensor *tensors = model_tensors(s->model, &n);
     dense_init(s, d);
     dense_fresh(settings, d);
-    TRY(ckpt_read_dense(h->ckpt, &stored, &n_stored, err));
     struct train_state old;
     TRY(train_state_read(h->ckpt, &old, err));
     const struct loading how = {.ckpt = h->ckpt,

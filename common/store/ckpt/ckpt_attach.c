@@ -140,7 +140,7 @@ static bool looks_whole(const char *dir, const char *checkpoint)
     char folder[CKPT_PATH];
     struct manifest m;
     if (manifest_path(dir, checkpoint, folder, sizeof folder, NULL) != ST_OK ||
-        manifest_read(folder, &m, NULL) != ST_OK)
+        manifest_read_without_tensors(folder, &m, NULL) != ST_OK)
         return false;
     const bool is_whole = ckpt_looks_whole(folder, &m);
     manifest_close(&m);

@@ -90,6 +90,7 @@ void ckpt_save_replaces(struct ckpt_save *s)
 
 static void save_free(struct ckpt_save *s)
 {
+    arena_destroy(s->arena);
     mem_free(s->attached);
     mem_free(s->dir);
     mem_free(s->temp);
@@ -134,7 +135,7 @@ static enum status count_rows(const char *temp, struct manifest *m,
     struct h5 *h;
     uint64_t sum = 0;
     TRY(manifest_path(temp, f->info.name, path, sizeof path, err));
-    TRY(h5_open(path, &h, err));
+    TRY(h5_open_unlisted(path, &h, err));
     enum status st = ST_OK;
     for (size_t t = 0; t < m->n_tables && st == ST_OK; t++) {
         enum dtype type;
@@ -152,81 +153,6 @@ static enum status count_rows(const char *temp, struct manifest *m,
     return error_set(err, ST_IO, "%s: the file contains %" PRIu64 " rows, but its server wrote "
                                  "%" PRIu64,
                      path, sum, f->info.rows);
-}
-
-struct tensor_list {
-    struct manifest *m;
-    struct h5 *file;
-    size_t capacity;
-};
-
-static enum status add_tensor(void *arg, const char *name, struct error *err)
-{
-    struct tensor_list *l = arg;
-    struct manifest *m = l->m;
-    enum dtype type;
-    if (m->n_tensors == l->capacity) {
-        size_t capacity = 2 * l->capacity + 16;
-        struct manifest_tensor *more = arena_take(m->arena, capacity, sizeof *more);
-        if (!more) return mem_error(err, name, capacity);
-        if (m->n_tensors) memcpy(more, m->tensors, m->n_tensors * sizeof *more);
-        m->tensors = more;
-        l->capacity = capacity;
-    }
-    struct manifest_tensor *t = &m->tensors[m->n_tensors];
-    TRY(h5_describe(l->file, name, &type, &t->rows, &t->cols, err));
-    const char *own = name + strlen("tensor/");
-    t->name = arena_strndup(m->arena, own, ckpt_tensor_name_length(own));
-    if (!t->name) return mem_error(err, name, strlen(name));
-    m->n_tensors++;
-    return ST_OK;
-}
-
-struct slot_list {
-    struct manifest *m;
-    size_t capacity;
-};
-
-/* Names "slot/SLOT/TENSOR" come sorted, so each SLOT once in a row. */
-static enum status add_slot(void *arg, const char *name, struct error *err)
-{
-    struct slot_list *l = arg;
-    struct manifest *m = l->m;
-    const char *slot = name + strlen("slot/");
-    const char *end = strchr(slot, '/');
-    if (!end) return error_set(err, ST_INTERNAL,
-                               "%s: not a valid name for a tensor's optimizer slot", name);
-    size_t n = (size_t)(end - slot);
-    const char *last = m->n_slots ? m->slots[m->n_slots - 1] : "";
-    if (strlen(last) == n && !memcmp(last, slot, n)) return ST_OK;
-    if (m->n_slots == l->capacity)
-        return error_set(err, ST_INTERNAL, "%s: too many optimizer slots", name);
-    m->slots[m->n_slots] = arena_strndup(m->arena, slot, n);
-    if (!m->slots[m->n_slots]) return mem_error(err, name, n);
-    m->n_slots++;
-    return ST_OK;
-}
-
-static int by_tensor_name(const void *a, const void *b)
-{
-    return strcmp(((const struct manifest_tensor *)a)->name, ((const struct manifest_tensor *)b)->name);
-}
-
-static enum status list_tensors(const char *temp, struct manifest *m, struct error *err)
-{
-    enum { MOST_SLOTS = 8 };
-    char path[CKPT_PATH];
-    TRY(manifest_path(temp, "dense.h5", path, sizeof path, err));
-    struct tensor_list tensors = {.m = m};
-    struct slot_list slots = {m, MOST_SLOTS};
-    m->slots = arena_take(m->arena, MOST_SLOTS, sizeof *m->slots);
-    if (!m->slots) return mem_error(err, path, MOST_SLOTS);
-    TRY(h5_open(path, &tensors.file, err));
-    enum status st = h5_visit(tensors.file, "tensor", add_tensor, &tensors, err);
-    if (st == ST_OK && m->n_tensors) qsort(m->tensors, m->n_tensors, sizeof *m->tensors, by_tensor_name);
-    if (st == ST_OK) st = h5_visit(tensors.file, "slot", add_slot, &slots, err);
-    enum status closed = h5_close(tensors.file, st == ST_OK ? err : NULL);
-    return st != ST_OK ? st : closed;
 }
 
 static const struct ckpt_file_info *find_file(const struct ckpt_file_info *files,
@@ -279,7 +205,10 @@ static enum status fill_manifest(const struct ckpt_save *s, struct manifest *m,
         TRY(manifest_check_file(temp, &m->files[i], false, err));
         if (i < m->n_sparse) TRY(count_rows(temp, m, &m->files[i], err));
     }
-    TRY(list_tensors(temp, m, err));
+    m->tensors = s->tensors;
+    m->n_tensors = s->n_tensors;
+    m->slots = s->slots;
+    m->n_slots = s->n_slots;
     manifest_sum_digest(m, &m->digest);
     return ST_OK;
 }

@@ -123,6 +123,11 @@ struct ckpt_save {
     bool replaces;
     struct ckpt_file_info *attached; /* by ckpt_attach() */
     size_t n_attached, max_attached;
+    /* What ckpt_save_dense() has written, sorted by name. The arena owns the lists. */
+    struct arena *arena;
+    struct manifest_tensor *tensors;
+    const char **slots;
+    size_t n_tensors, n_slots;
 };
 
 #endif

@@ -495,7 +495,7 @@ static bool looks_valid(const char *dir, const char *name, char base[CKPT_BASE_N
     struct manifest m;
     base[0] = '\0';
     if (manifest_path(dir, name, path, sizeof path, NULL) != ST_OK) return false;
-    if (manifest_read(path, &m, NULL) != ST_OK) return false;
+    if (manifest_read_without_tensors(path, &m, NULL) != ST_OK) return false;
     bool ok = ckpt_looks_whole(path, &m);
     if (m.meta.base) snprintf(base, CKPT_BASE_NAME, "%s", m.meta.base);
     manifest_close(&m);

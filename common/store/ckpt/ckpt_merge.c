@@ -3,6 +3,7 @@
 
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_attach.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <stdio.h>
@@ -29,8 +30,8 @@ static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size
     return n_slots;
 }
 
-enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
-                            struct error *err)
+enum status ckpt_copy_dense(struct ckpt *c, struct ckpt_save *save,
+                            struct ckpt_file_info *info, struct error *err)
 {
     const struct named_array *tensors = NULL;
     size_t n = 0;
@@ -40,8 +41,8 @@ enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_i
     enum status st =
         arrays && slots ? ST_OK : mem_error(err, "tensor list", n * sizeof *arrays);
     if (st == ST_OK)
-        st = ckpt_dense_write(temp, tensors, n, slots,
-                              find_slots(c, tensors, n, arrays, slots), info, err);
+        st = ckpt_save_dense(save, tensors, n, slots,
+                             find_slots(c, tensors, n, arrays, slots), info, err);
     mem_free(arrays);
     mem_free(slots);
     return st;
@@ -132,7 +133,7 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
     m->temp = ckpt_save_path(save);
     TRY(parallel_for(0, m->n_files, merge_file, m, err));
     TRY(ckpt_check_rest(m->ckpt, err));
-    TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
+    TRY(ckpt_copy_dense(m->ckpt, save, &m->files[m->n_files], err));
     TRY(ckpt_state_write(m->temp, m->changes->state, m->changes->n_state,
                          &m->files[m->n_files + 1], err));
     const struct ckpt_rewrite *c = m->changes;

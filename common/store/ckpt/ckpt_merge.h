@@ -5,8 +5,8 @@
 #include "common/store/ckpt/ckpt.h"
 
 /* Copies the dense file of a checkpoint into the temporary folder of a save. */
-enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
-                            struct error *err) MUST_USE;
+enum status ckpt_copy_dense(struct ckpt *c, struct ckpt_save *save,
+                            struct ckpt_file_info *info, struct error *err) MUST_USE;
 
 /* Writes the verified contents of c and its bases as one full checkpoint in `dir`. The
  * caller frees *path with mem_free(). */

@@ -15,8 +15,8 @@
 #include <string.h>
 
 /* Which sparse files are hashed when a folder is opened. Small ones take a few milliseconds.
- * With STATE_ONLY, no file but the state needs to exist. */
-enum hashes { STATE_ONLY, HASH_NONE, HASH_SMALL, HASH_ALL };
+ * With STATE_ONLY, no file but the state needs to exist. With ROWS_ONLY, no file at all is hashed. */
+enum hashes { STATE_ONLY, ROWS_ONLY, HASH_NONE, HASH_SMALL, HASH_ALL };
 enum { SMALL_BYTES = 8 << 20 }; /* of all sparse files of the folder */
 
 struct array_list {
@@ -83,7 +83,7 @@ static enum status compare_hash_unless_sparse(void *arg, size_t thread, size_t i
 
 static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *err)
 {
-    TRY(manifest_read(c->path, &c->m, err));
+    TRY((hashes == ROWS_ONLY ? manifest_read_without_tensors : manifest_read)(c->path, &c->m, err));
     TRY(check_name(c, err));
     c->files = ckpt_files_new(c->m.n_sparse);
     if (!c->files) return mem_error(err, c->path, c->m.n_sparse);
@@ -91,6 +91,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     /* All sizes first: they cost nothing. */
     for (size_t i = 0; i < c->m.n_files; i++)
         TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
+    if (hashes == ROWS_ONLY) return ST_OK;
     uint64_t bytes = 0;
     for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
     bool all = hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES);
@@ -198,6 +199,11 @@ enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct e
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err)
 {
     return open_chain(path, HASH_SMALL, out, err);
+}
+
+enum status ckpt_open_rows(const char *path, struct ckpt **out, struct error *err)
+{
+    return open_chain(path, ROWS_ONLY, out, err);
 }
 
 enum status ckpt_open_state(const char *folder, struct ckpt **out, struct error *err)
@@ -325,6 +331,7 @@ struct array_reader {
     void *arg;
     enum array_group group; /* that is being read */
     size_t n_read[STATE + 1];
+    struct digest digest; /* of the tensors and slots that were read */
     /* Serves one array after another, until it is taken over. malloc would not reuse an aligned block. */
     void *values;
     size_t capacity;
@@ -347,21 +354,29 @@ static enum status read_values(struct array_reader *r, struct h5_data *d, struct
     return h5_data_read(d, 0, a->rows, a->data, err);
 }
 
-static enum status read_array(void *arg, const char *name, struct error *err)
+static enum status add_to_digest(struct array_reader *r, const struct named_array *a, struct error *err)
+{
+    char name[CKPT_NAME];
+    snprintf(name, sizeof name, "%s/%s", GROUP_NAMES[r->group], a->name);
+    if (a->type != DTYPE_F32)
+        return error_set(err, ST_NOINPUT, "%s/dense.h5: %s: not a tensor of f32", r->c->path, a->name);
+    digest_tensor(&r->digest, name, a->rows, a->cols, a->data, 0);
+    return ST_OK;
+}
+
+static enum status read_array(void *arg, const char *name, enum dtype type, struct h5_data *d,
+                              struct error *err)
 {
     struct array_reader *r = arg;
     const char *own = name + strlen(GROUP_NAMES[r->group]) + 1;
     const bool names_tensor = r->group != STATE || ckpt_state_names_tensor(own);
     size_t n = names_tensor ? ckpt_tensor_name_length(own) : strlen(own);
-    struct named_array a = {.name = arena_strndup(r->c->m.arena, own, n)};
+    struct named_array a = {.name = arena_strndup(r->c->m.arena, own, n), .type = type};
     if (!a.name) return mem_error(err, name, strlen(name));
-    struct h5_data *d;
-    TRY(h5_data_open_any(r->file, name, &a.type, &d, err));
-    enum status st = read_values(r, d, &a, err);
-    h5_data_close(d);
-    TRY(st);
+    TRY(read_values(r, d, &a, err));
+    if (r->group != STATE) TRY(add_to_digest(r, &a, err));
     r->n_read[r->group]++;
-    st = r->take(r->arg, r->group == SLOTS, &a, err);
+    const enum status st = r->take(r->arg, r->group == SLOTS, &a, err);
     r->values = a.data;
     return st;
 }
@@ -369,7 +384,7 @@ static enum status read_array(void *arg, const char *name, struct error *err)
 static enum status read_group(struct array_reader *r, enum array_group group, struct error *err)
 {
     r->group = group;
-    const enum status st = h5_visit(r->file, GROUP_NAMES[group], read_array, r, err);
+    const enum status st = h5_walk(r->file, GROUP_NAMES[group], read_array, r, err);
     mem_free(r->values);
     r->values = NULL;
     return st;
@@ -403,12 +418,22 @@ static enum status open_small(struct ckpt *c, const char *name, const char *form
 {
     char path[CKPT_PATH];
     TRY(manifest_path(c->path, name, path, sizeof path, err));
-    TRY(h5_open(path, out, err));
+    TRY(h5_open_unlisted(path, out, err));
     enum status st = ckpt_check_mark(*out, path, format, err);
     if (st == ST_OK) return ST_OK;
     enum status closed = h5_close(*out, NULL);
     (void)closed; /* was only read */
     return st;
+}
+
+/* Compares the values with the manifest. The file's SHA-256 came from an earlier read, so it does not
+ * cover them. */
+static enum status compare_digest(const struct array_reader *r, struct error *err)
+{
+    const struct ckpt *c = r->c;
+    if (digest_equal(&r->digest, &c->m.files[c->m.n_sparse].info.digest)) return ST_OK;
+    error_set(err, ST_NOINPUT, "%s/dense.h5: the digest of its contents does not match the manifest", c->path);
+    return error_hint(err, ST_NOINPUT, "the file is damaged; restore it from a copy, or use another checkpoint");
 }
 
 static enum status read_dense(struct array_reader *r, struct error *err)
@@ -418,7 +443,7 @@ static enum status read_dense(struct array_reader *r, struct error *err)
     TRY(read_group(r, SLOTS, err));
     /* Optimisers may share out the tensors, so a tensor need not be in every slot. */
     size_t most = c->m.n_tensors * c->m.n_slots;
-    if (r->n_read[TENSORS] == c->m.n_tensors && r->n_read[SLOTS] <= most) return ST_OK;
+    if (r->n_read[TENSORS] == c->m.n_tensors && r->n_read[SLOTS] <= most) return compare_digest(r, err);
     return error_set(
         err, ST_NOINPUT,
         "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
@@ -429,6 +454,7 @@ static enum status read_dense(struct array_reader *r, struct error *err)
 static enum status read_dense_file(struct array_reader *r, struct error *err)
 {
     TRY(open_small(r->c, "dense.h5", "mtps-dense", &r->file, err));
+    h5_trust(r->file);
     enum status st = read_dense(r, err);
     enum status closed = h5_close(r->file, st == ST_OK ? err : NULL);
     return st != ST_OK ? st : closed;

@@ -47,7 +47,8 @@ uint64_t ckpt_stamp(const char *path, bool with_bases)
     struct manifest m;
     uint64_t sum = 0;
     snprintf(link, sizeof link, "%s", path);
-    for (bool more = true; more && manifest_read(link, &m, NULL) == ST_OK;) {
+    for (bool more = true;
+         more && manifest_read_without_tensors(link, &m, NULL) == ST_OK;) {
         sum += stamp_of(link, MANIFEST_NAME) + stamp_of(link, CKPT_SKIPPED);
         for (const struct manifest_file *f = m.files; f < m.files + m.n_files; f++)
             sum += f->role == ROLE_COUNTERS ? stamp_of_linked(link, f->info.name)
@@ -102,7 +103,7 @@ enum status ckpt_recheck(const char *path, struct ckpt_recheck how, struct error
     for (bool more = true; more && st == ST_OK;) {
         struct manifest m;
         const uint64_t before = stamp_of(link, MANIFEST_NAME);
-        TRY(manifest_read(link, &m, err));
+        TRY(manifest_read_without_tensors(link, &m, err));
         st = check_files(link, &m, how, err);
         /* Another thread may have deleted the checkpoint meanwhile, or exchanged it for an erasure. */
         const bool is_same = stamp_of(link, MANIFEST_NAME) == before;

@@ -59,7 +59,7 @@ static void read_own(const struct order *order, struct manifest *m, size_t membe
 static void vouch(const struct order *order, size_t member, struct buffer *out)
 {
     struct manifest m;
-    if (manifest_read(order->folder, &m, NULL) != ST_OK) return;
+    if (manifest_read_without_tensors(order->folder, &m, NULL) != ST_OK) return;
     if (!strcmp(m.sha256, order->sha256)) {
         read_own(order, &m, member);
         for (size_t i = 0; i < m.n_files; i++) buffer_add(out, &m.files[i].hashed, 1);

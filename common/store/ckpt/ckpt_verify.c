@@ -3,10 +3,11 @@
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/parallel.h"
+#include "common/store/ckpt/ckpt_arrays.h"
 
 struct row_check {
     const struct ckpt_table *table;
@@ -147,55 +148,42 @@ static enum status check_sparse(struct ckpt *c, struct error *err)
     return m->version >= MANIFEST_INDEXED ? check_tables(c, false, err) : ST_OK;
 }
 
-static enum status add_tensor(struct digest *sum, const char *group,
-                              const struct named_array *a, struct error *err)
+static int by_name(const void *name, const void *tensor)
 {
-    char name[CKPT_NAME];
-    size_t n = a->rows * (a->cols ? a->cols : 1);
-    if ((size_t)snprintf(name, sizeof name, "%s/%s", group, a->name) >= sizeof name ||
-        a->type != DTYPE_F32)
-        return error_set(err, ST_NOINPUT, "dense.h5: %s: not a tensor of f32", a->name);
-    if (ckpt_find_nonfinite(a->data, n) < n)
-        return error_set(err, ST_NOINPUT, "dense.h5: %s: a value is infinite or not a number", name);
-    digest_tensor(sum, name, a->rows, a->cols, a->data, 0);
-    return ST_OK;
+    return strcmp(name, ((const struct manifest_tensor *)tensor)->name);
 }
 
-/* A slot that is not there is missing in the digest, unless the tensor has no such. */
-static enum status check_slots(struct ckpt *c, const struct named_array *tensor,
-                               struct digest *sum, struct error *err)
+static const struct manifest_tensor *find_tensor(const struct manifest *m, const char *name)
 {
-    const struct manifest *m = ckpt_manifest(c);
+    return bsearch(name, m->tensors, m->n_tensors, sizeof *m->tensors, by_name);
+}
+
+static bool lists_tensor(const struct manifest *m, const struct named_array *a)
+{
+    const struct manifest_tensor *t = find_tensor(m, a->name);
+    return t && t->rows == a->rows && t->cols == a->cols;
+}
+
+/* Whether the manifest has both parts of the name SLOT/TENSOR. */
+static bool lists_slot(const struct manifest *m, const char *name)
+{
     for (size_t s = 0; s < m->n_slots; s++) {
-        char group[CKPT_NAME];
-        snprintf(group, sizeof group, "slot/%s", m->slots[s]);
-        const struct named_array *a = ckpt_find_slot(c, m->slots[s], tensor->name);
-        if (!a) continue;
-        struct named_array named = *a;
-        named.name = tensor->name;
-        TRY(add_tensor(sum, group, &named, err));
+        const size_t n = strlen(m->slots[s]);
+        if (!strncmp(name, m->slots[s], n) && name[n] == '/') return find_tensor(m, name + n + 1) != NULL;
     }
-    return ST_OK;
+    return false;
 }
 
-static enum status check_dense(struct ckpt *c, struct error *err)
+/* The walk itself checks the type, the number of arrays and their digest. */
+static enum status check_array(void *manifest, bool is_slot, struct named_array *a, struct error *err)
 {
-    const struct manifest *m = ckpt_manifest(c);
-    const struct named_array *tensors;
-    struct digest sum = {0};
-    size_t n;
-    TRY(ckpt_read_dense(c, &tensors, &n, err));
-    for (size_t i = 0; i < n; i++) {
-        const struct manifest_tensor *said = &m->tensors[i];
-        if (strcmp(said->name, tensors[i].name) || said->rows != tensors[i].rows ||
-            said->cols != tensors[i].cols)
-            return error_set(err, ST_NOINPUT,
-                             "dense.h5: tensor %s: its name or shape does not match the manifest",
-                             tensors[i].name);
-        TRY(add_tensor(&sum, "tensor", &tensors[i], err));
-        TRY(check_slots(c, &tensors[i], &sum, err));
-    }
-    return check_digest(&m->files[m->n_sparse], &sum, err);
+    const char *group = is_slot ? "slot" : "tensor";
+    const size_t n = a->rows * (a->cols ? a->cols : 1);
+    if (!(is_slot ? lists_slot(manifest, a->name) : lists_tensor(manifest, a)))
+        return error_set(err, ST_NOINPUT, "dense.h5: %s %s: its name or shape does not match the manifest",
+                         group, a->name);
+    if (ckpt_find_nonfinite(a->data, n) == n) return ST_OK;
+    return error_set(err, ST_NOINPUT, "dense.h5: %s/%s: a value is infinite or not a number", group, a->name);
 }
 
 /* With its bases an incremental checkpoint has the rows that its manifest says. */
@@ -220,7 +208,7 @@ static enum status check_merged(void *arg, UNUSED size_t thread, size_t table, s
 static enum status check_one(struct ckpt *c, struct error *err)
 {
     TRY(check_sparse(c, err));
-    TRY(check_dense(c, err));
+    TRY(ckpt_walk_dense(c, check_array, ckpt_manifest(c), err));
     TRY(ckpt_read_state(c, err));
     return ckpt_base(c) ? parallel_for(0, ckpt_n_tables(c), check_merged, c, err) : ST_OK;
 }

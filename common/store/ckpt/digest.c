@@ -42,23 +42,20 @@ void digest_row(struct digest *d, uint64_t table_hash, uint64_t key, uint64_t la
         hash_item(head, 4, values, n_values, SEED_HIGH));
 }
 
-static uint64_t hash_tensor(const uint64_t *head, size_t n_head, const float *values,
-                            size_t rows, size_t width, size_t stride, uint64_t seed)
-{
-    uint64_t h = hash_bytes(head, n_head * sizeof *head, seed);
-    for (size_t r = 0; r < rows; r++)
-        h = hash_bytes(values + r * stride, width * sizeof *values, h);
-    return h;
-}
-
 void digest_tensor(struct digest *d, const char *name, size_t rows, size_t cols,
                    const float *values, size_t stride)
 {
     const uint64_t head[] = {hash_id(name, strlen(name)), rows, cols};
     size_t width = cols ? cols : 1;
     if (stride == 0) stride = width;
-    add(d, hash_tensor(head, 3, values, rows, width, stride, SEED_LOW),
-        hash_tensor(head, 3, values, rows, width, stride, SEED_HIGH));
+    uint64_t low = hash_bytes(head, sizeof head, SEED_LOW),
+             high = hash_bytes(head, sizeof head, SEED_HIGH);
+    /* Both hashes take a row while it is in the cache. */
+    for (size_t r = 0; r < rows; r++) {
+        low = hash_bytes_inline(values + r * stride, width * sizeof *values, low);
+        high = hash_bytes_inline(values + r * stride, width * sizeof *values, high);
+    }
+    add(d, low, high);
 }
 
 void digest_number(struct digest *d, const char *name, uint64_t value)

@@ -555,10 +555,26 @@ static enum status check_hash(const char *path, const char *data, size_t bytes,
     return ST_OK;
 }
 
-static enum status read_text(const struct reader *r, const char *data, size_t bytes)
+/* Empties the list of tensors as manifest_print() lays it out, and returns the new length. No JSON
+ * string has a raw line break, so none can match. */
+static size_t cut_tensors(char *data, size_t bytes)
+{
+    static const char opening[] = "\n  \"tensors\": [\n", closing[] = "\n  ],\n  \"dense_slots\"";
+    const char *end = data + bytes;
+    char *first = memmem(data, bytes, opening, strlen(opening));
+    if (!first) return bytes;
+    first += strlen(opening);
+    const char *rest = memmem(first, (size_t)(end - first), closing, strlen(closing));
+    if (!rest) return bytes;
+    memmove(first, rest, (size_t)(end - rest));
+    return bytes - (size_t)(rest - first);
+}
+
+static enum status read_text(const struct reader *r, char *data, size_t bytes, bool needs_tensors)
 {
     json_error_t at;
     TRY(check_hash(r->path, data, bytes, r->m->sha256, r->err));
+    if (!needs_tensors) bytes = cut_tensors(data, bytes);
     json_t *root = json_loadb(data, bytes, JSON_REJECT_DUPLICATES, &at);
     if (!root)
         return error_set(r->err, ST_NOINPUT, "%s:%d: %s", r->path, at.line, at.text);
@@ -567,7 +583,7 @@ static enum status read_text(const struct reader *r, const char *data, size_t by
     return st;
 }
 
-enum status manifest_read(const char *folder, struct manifest *m, struct error *err)
+static enum status read_manifest(const char *folder, bool needs_tensors, struct manifest *m, struct error *err)
 {
     char path[4096], *data = NULL;
     size_t bytes;
@@ -576,10 +592,20 @@ enum status manifest_read(const char *folder, struct manifest *m, struct error *
     TRY(file_read_all(path, &data, &bytes, MANIFEST_LIMIT, err));
     enum status st = arena_create(&m->arena, err);
     struct reader r = {m, path, err};
-    if (st == ST_OK) st = read_text(&r, data, bytes);
+    if (st == ST_OK) st = read_text(&r, data, bytes, needs_tensors);
     if (st != ST_OK) manifest_close(m);
     mem_free(data);
     return st;
+}
+
+enum status manifest_read(const char *folder, struct manifest *m, struct error *err)
+{
+    return read_manifest(folder, true, m, err);
+}
+
+enum status manifest_read_without_tensors(const char *folder, struct manifest *m, struct error *err)
+{
+    return read_manifest(folder, false, m, err);
 }
 
 void manifest_close(struct manifest *m)

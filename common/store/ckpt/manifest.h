@@ -70,6 +70,8 @@ void manifest_sum_digest(const struct manifest *m, struct digest *out);
 enum status manifest_print(const struct manifest *m, char **text, size_t *bytes, struct error *err) MUST_USE;
 /* Read and check FOLDER/MANIFEST.json; names in errors are full paths. */
 enum status manifest_read(const char *folder, struct manifest *m, struct error *err) MUST_USE;
+/* The same for a caller that needs no tensors, whose list may be nearly all of the text. */
+enum status manifest_read_without_tensors(const char *folder, struct manifest *m, struct error *err) MUST_USE;
 void manifest_close(struct manifest *m);
 
 /* Each file is there and has its size; hashes: and all its bytes are as written. */

@@ -16,13 +16,27 @@
 
 /* ---- files ---- */
 
+/* Makes the cache of metadata small. Most objects are used once, and each takes about twenty
+ * times its stored size in memory, so the library's 2 to 32 MiB only cost memory and time. */
+static bool limit_cache(hid_t access)
+{
+    H5AC_cache_config_t c = {.version = H5AC__CURR_CACHE_CONFIG_VERSION};
+    if (H5Pget_mdc_config(access, &c) < 0) return false;
+    c.set_initial_size = true;
+    c.initial_size = c.min_size = 128 << 10;
+    c.max_size = 512 << 10;
+    return H5Pset_mdc_config(access, &c) >= 0;
+}
+
 static hid_t access_list(void)
 {
     hid_t p = H5Pcreate(H5P_FILE_ACCESS);
     /* Locks fail on some network file systems; a run has its own lock (file.h)
-     * and a new file is created exclusively. */
+     * and a new file is created exclusively. The sieve buffer would only copy arrays that are
+     * written whole. */
     if (p >= 0 && (H5Pset_libver_bounds(p, H5F_LIBVER_V110, H5F_LIBVER_V110) < 0 ||
-                   H5Pset_file_locking(p, 0, 1) < 0 ||
+                   H5Pset_fapl_sec2(p) < 0 || H5Pset_sieve_buf_size(p, 0) < 0 ||
+                   H5Pset_file_locking(p, 0, 1) < 0 || !limit_cache(p) ||
                    H5Pset_fclose_degree(p, H5F_CLOSE_STRONG) < 0)) {
         H5Pclose(p);
         return H5I_INVALID_HID;
@@ -35,7 +49,7 @@ static struct h5 *file_new(const char *path, bool writing)
     size_t n = strlen(path) + 1;
     struct h5 *f = mem_zeroed(1, sizeof *f + n);
     if (!f) return NULL;
-    f->id = f->group = f->reading = H5I_INVALID_HID;
+    f->id = f->group = f->reading = f->contiguous = H5I_INVALID_HID;
     f->transfer = H5P_DEFAULT;
     f->writing = writing;
     memcpy(f->path, path, n);
@@ -63,6 +77,20 @@ enum status h5_create(const char *path, struct h5 **out, struct error *err)
     return h5_leave(st);
 }
 
+enum status h5_check_hard(struct h5 *f, const char *name, int type, struct error *err)
+{
+    if (type == H5L_TYPE_HARD) return ST_OK;
+    return h5_fail(f, ST_NOINPUT, err, "\"%s\" is not a hard link", name);
+}
+
+enum status h5_check_plain(struct h5 *f, const char *name, int type, unsigned n_links,
+                           struct error *err)
+{
+    if ((type == H5O_TYPE_GROUP || type == H5O_TYPE_DATASET) && n_links == 1) return ST_OK;
+    return h5_fail(f, ST_NOINPUT, err,
+                   "\"%s\" is not a plain group or dataset with exactly one link", name);
+}
+
 struct link_check {
     struct h5 *file;
     struct error *err;
@@ -73,21 +101,15 @@ struct link_check {
 static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, void *arg)
 {
     struct link_check *c = arg;
-    if (info->type != H5L_TYPE_HARD) {
-        c->st = h5_fail(c->file, ST_NOINPUT, c->err, "\"%s\" is not a hard link", name);
-        return -1;
-    }
+    c->st = h5_check_hard(c->file, name, info->type, c->err);
+    if (c->st != ST_OK) return -1;
     H5O_info_t object;
     if (H5Oget_info_by_name2(group, name, &object, H5O_INFO_BASIC, H5P_DEFAULT) < 0) {
         c->st = h5_fail(c->file, ST_NOINPUT, c->err, "\"%s\" cannot be read", name);
         return -1;
     }
-    if ((object.type != H5O_TYPE_GROUP && object.type != H5O_TYPE_DATASET) ||
-        object.rc != 1) {
-        c->st = h5_fail(c->file, ST_NOINPUT, c->err,
-                     "\"%s\" is not a plain group or dataset with exactly one link", name);
-        return -1;
-    }
+    c->st = h5_check_plain(c->file, name, object.type, object.rc, c->err);
+    if (c->st != ST_OK) return -1;
     if (object.type == H5O_TYPE_DATASET && !h5_names_add(&c->file->names, "", name)) {
         c->st = mem_error(c->err, c->file->path, c->file->names.n);
         return -1;
@@ -95,7 +117,7 @@ static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, 
     return 0;
 }
 
-static enum status open_checked(struct h5 *f, struct error *err)
+static enum status open_checked(struct h5 *f, bool lists, struct error *err)
 {
     struct stat s;
     const bool is_found = shared_file_stat(f->path, &s) == 0;
@@ -108,7 +130,10 @@ static enum status open_checked(struct h5 *f, struct error *err)
     h5_done_with(access);
     if (f->id < 0) return h5_fail(f, ST_NOINPUT, err, "not a complete HDF5 file");
     struct link_check check = {f, err, ST_OK};
-    if (H5Lvisit(f->id, H5_INDEX_NAME, H5_ITER_NATIVE, check_link, &check) >= 0) {
+    void *fd;
+    if (H5Fget_vfd_handle(f->id, H5P_DEFAULT, &fd) >= 0 &&
+        (!lists || H5Lvisit(f->id, H5_INDEX_NAME, H5_ITER_NATIVE, check_link, &check) >= 0)) {
+        f->fd = *(int *)fd;
         h5_names_sort(&f->names);
         return ST_OK;
     }
@@ -119,18 +144,28 @@ static enum status open_checked(struct h5 *f, struct error *err)
     return check.st;
 }
 
-enum status h5_open(const char *path, struct h5 **out, struct error *err)
+static enum status open_file(const char *path, bool lists, struct h5 **out, struct error *err)
 {
     if (!memory_use_can_map(H5_WORK_BYTES)) return mem_error(err, path, H5_WORK_BYTES);
     h5_enter();
     struct h5 *f = file_new(path, false);
     if (!f) return h5_leave(mem_error(err, path, sizeof *f));
-    enum status st = open_checked(f, err);
+    enum status st = open_checked(f, lists, err);
     if (st != ST_OK)
         mem_free(f);
     else
         *out = f;
     return h5_leave(st);
+}
+
+enum status h5_open(const char *path, struct h5 **out, struct error *err)
+{
+    return open_file(path, true, out, err);
+}
+
+enum status h5_open_unlisted(const char *path, struct h5 **out, struct error *err)
+{
+    return open_file(path, false, out, err);
 }
 
 void h5_trust(struct h5 *f)
@@ -177,6 +212,7 @@ enum status h5_close(struct h5 *f, struct error *err)
     h5_names_free(&f->names);
     h5_forget_made(f);
     if (f->reading >= 0) H5Pclose(f->reading);
+    if (f->contiguous >= 0) H5Pclose(f->contiguous);
     if (f->transfer != H5P_DEFAULT) H5Pclose(f->transfer);
     if (f->writing && H5Fflush(f->id, H5F_SCOPE_LOCAL) < 0)
         st = h5_fail(f, ST_IO, err, "cannot write the file");
@@ -205,21 +241,20 @@ bool h5_has_link(hid_t group, const char *name)
 
 bool h5_name_exists(const struct h5 *f, const char *name)
 {
-    char part[H5_NAME_LIMIT];
-    if (!h5_name_ok(name)) return false;
-    for (size_t n = 0; (n = h5_name_prefix(name, n, part));)
-        if (!h5_has_link(f->id, part)) return false;
-    return h5_has_link(f->id, name);
+    return h5_name_ok(name) && h5_has_link(f->id, name);
 }
 
 enum status h5_make_group(struct h5 *f, const char *name, struct error *err)
 {
     if (h5_name_exists(f, name)) return ST_OK;
+    TRY(h5_make_parents(f, name, err));
     hid_t creation = h5_plain_creation_list(H5P_GROUP_CREATE);
     hid_t group = H5Gcreate2(f->id, name, H5P_DEFAULT, creation, H5P_DEFAULT);
     h5_done_with(creation);
-    if (group < 0 || H5Gclose(group) < 0)
-        return h5_fail(f, ST_IO, err, "cannot create group %s", name);
+    if (group < 0) return h5_fail(f, ST_IO, err, "cannot create group %s", name);
+    leave_group(f);
+    f->group = group;
+    memcpy(f->group_name, name, strlen(name) + 1);
     return ST_OK;
 }
 
@@ -228,9 +263,10 @@ enum status h5_make_parents(struct h5 *f, const char *name, struct error *err)
     char part[H5_NAME_LIMIT];
     if (!h5_name_ok(name))
         return error_set(err, ST_IO, "%s: \"%s\" is not a usable name", f->path, name);
-    for (size_t n = 0; (n = h5_name_prefix(name, n, part));)
-        TRY(h5_make_group(f, part, err));
-    return ST_OK;
+    const char *slash = strrchr(name, '/');
+    if (!slash) return ST_OK;
+    *(char *)mempcpy(part, name, (size_t)(slash - name)) = '\0';
+    return h5_make_group(f, part, err);
 }
 
 const char *h5_go_to(struct h5 *f, const char *name, hid_t *group)

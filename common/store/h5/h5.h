@@ -1,7 +1,7 @@
 /* HDF5, reduced to what this project stores: one- and two-dimensional arrays of
  * fixed-size numbers and attributes. Only this folder includes hdf5.h.
  *
- * Every file is written with version bounds 1.10, and values in chunks with Fletcher32;
+ * Every file is written with version bounds 1.10, and values by default in chunks with Fletcher32;
  * the library's exit handler, plug-ins and file locks are switched off in code
  * (docs/internals/reasons.md). Names use "/" for groups, which are made on demand. On reading,
  * only hard links and plain chunked or contiguous data of these types are
@@ -23,7 +23,10 @@ struct h5_data; /* an open dataset */
 
 enum status h5_create(const char *path, struct h5 **out, struct error *err) MUST_USE; /* must not exist */
 enum status h5_open(const char *path, struct h5 **out, struct error *err) MUST_USE;   /* read-only */
-/* Its bytes have been compared with a hash: checksums of chunks are not computed again. */
+/* The same without listing and checking its links, so h5_visit() finds nothing. Unless this job has just
+ * written the file, read only the root's attributes, and the rest through h5_walk(). */
+enum status h5_open_unlisted(const char *path, struct h5 **out, struct error *err) MUST_USE;
+/* The caller compares its bytes or values with a hash: checksums of chunks are not computed again. */
 void h5_trust(struct h5 *f);
 /* Closing a file that was written can fail (disk full). NULL is fine. Always frees. */
 enum status h5_close(struct h5 *f, struct error *err) MUST_USE;
@@ -39,8 +42,6 @@ enum status h5_data_create_full(struct h5 *f, const char *name, enum dtype type,
                                 size_t chunk_rows, struct h5_data **out, struct error *err) MUST_USE;
 enum status h5_data_open(struct h5 *f, const char *name, enum dtype type, struct h5_data **out,
                          struct error *err) MUST_USE; /* type must match exactly */
-enum status h5_data_open_any(struct h5 *f, const char *name, enum dtype *type, struct h5_data **out,
-                             struct error *err) MUST_USE;
 enum status h5_data_append(struct h5_data *d, const void *values, size_t rows, struct error *err) MUST_USE;
 enum status h5_data_read(struct h5_data *d, size_t first, size_t rows, void *out, struct error *err) MUST_USE;
 size_t h5_data_rows(const struct h5_data *d);
@@ -61,6 +62,9 @@ enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset, struc
 /* A whole array at once. */
 enum status h5_write(struct h5 *f, const char *name, enum dtype type, size_t rows, size_t cols,
                      const void *values, struct error *err) MUST_USE;
+/* The same without chunks or checksums, which is faster. Its reader needs a hash of the values. */
+enum status h5_write_contiguous(struct h5 *f, const char *name, enum dtype type, size_t rows, size_t cols,
+                                const void *values, struct error *err) MUST_USE;
 /* Reads all of it into a new block (mem_free). */
 enum status h5_read(struct h5 *f, const char *name, enum dtype type, size_t *rows, size_t *cols,
                     void **out, struct error *err) MUST_USE;
@@ -79,5 +83,11 @@ enum status h5_get_text(struct h5 *f, const char *object, const char *name, char
 enum status h5_visit(struct h5 *f, const char *group,
                      enum status (*visit)(void *arg, const char *name, struct error *err), void *arg,
                      struct error *err) MUST_USE;
+
+/* Gets a dataset with its full name. The dataset is open during the call. */
+typedef enum status h5_data_take(void *arg, const char *name, enum dtype type, struct h5_data *d,
+                                 struct error *err);
+/* Calls take for every dataset below a group of the root, in no set order. A missing group has none. */
+enum status h5_walk(struct h5 *f, const char *group, h5_data_take *take, void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -13,10 +13,8 @@ enum { TEXT_LIMIT = 60 * 1024 }; /* an attribute must fit its object's header (6
 static enum status attribute_write(struct h5 *f, const char *object, const char *name,
                                    hid_t type, const void *value, struct error *err)
 {
-    if (*object) {
-        TRY(h5_make_parents(f, object, err));
+    if (*object)
         TRY(h5_make_group(f, object, err)); /* only when there is no such object yet */
-    }
     const char *where = *object ? object : "/";
     hid_t space = H5Screate(H5S_SCALAR);
     hid_t a = H5Acreate_by_name(f->id, where, name, type, space, H5P_DEFAULT, H5P_DEFAULT,

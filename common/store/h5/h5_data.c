@@ -131,6 +131,43 @@ enum status h5_data_create_full(struct h5 *f, const char *name, enum dtype type,
     return h5_leave(data_create(f, name, type, cols, rows, chunk_rows, out, err));
 }
 
+/* The creation list of contiguous datasets, whose headers keep no room for attributes. */
+static hid_t contiguous_list(void)
+{
+    const hid_t p = h5_plain_creation_list(H5P_DATASET_CREATE);
+    if (p < 0 || (H5Pset_dset_no_attrs_hint(p, true) >= 0 &&
+                  H5Pset_alloc_time(p, H5D_ALLOC_TIME_EARLY) >= 0 &&
+                  H5Pset_fill_time(p, H5D_FILL_TIME_NEVER) >= 0))
+        return p;
+    h5_done_with(p);
+    return H5I_INVALID_HID;
+}
+
+enum status h5_write_contiguous(struct h5 *f, const char *name, enum dtype type,
+                                size_t rows, size_t cols, const void *values,
+                                struct error *err)
+{
+    hid_t group;
+    const char *last;
+    h5_enter();
+    enum status st = enter_group(f, name, &group, &last, err);
+    if (st != ST_OK) return h5_leave(st);
+    if (f->contiguous < 0) f->contiguous = contiguous_list();
+    const hsize_t size[2] = {rows, cols};
+    const hid_t space = H5Screate_simple(cols ? 2 : 1, size, NULL);
+    const hid_t id = H5Dcreate2(group, last, h5_file_type(type), space, H5P_DEFAULT,
+                                f->contiguous, H5P_DEFAULT);
+    if (id < 0)
+        st = h5_fail(f, ST_IO, err, "dataset %s: cannot create it", name);
+    else if (rows && H5Dwrite(id, h5_memory_type(type), H5S_ALL, H5S_ALL, H5P_DEFAULT,
+                              values) < 0)
+        st = h5_fail(f, ST_IO, err, "dataset %s: cannot write rows 0 to %zu", name, rows);
+    if (id >= 0 && H5Dclose(id) < 0 && st == ST_OK)
+        st = h5_fail(f, ST_IO, err, "dataset %s: cannot write", name);
+    H5Sclose(space);
+    return h5_leave(st);
+}
+
 /* Its room in the file is given out at once, and is not filled. Without chunk_rows it is
  * contiguous. */
 static hid_t create_unwritten(const struct h5_data *d, hid_t group, const char *name)
@@ -248,10 +285,24 @@ static uint64_t expected_storage(hid_t creation, const hsize_t *size, int rank,
     return __builtin_mul_overflow(n, per_chunk, &n) ? 0 : n;
 }
 
+/* The offset of a contiguous dataset whose values all lie within the file, or else 0. */
+static uint64_t contiguous_offset(const struct h5_data *d)
+{
+    const uint64_t offset = H5Dget_offset(d->id), end = d->file->bytes;
+    uint64_t bytes;
+    if (offset > end || __builtin_mul_overflow(d->rows, d->cols ? d->cols : 1, &bytes) ||
+        __builtin_mul_overflow(bytes, dtype_bytes(d->type), &bytes))
+        return 0;
+    return bytes <= end - offset && bytes == H5Dget_storage_size(d->id) ? offset : 0;
+}
+
 /* Extents against what is really stored, before anybody allocates for them. */
 static enum status check_storage(struct h5_data *d, const hsize_t *size, int rank,
                                  struct error *err)
 {
+    /* Such values are read without the library, so no filter or other file can come into play. */
+    d->offset = contiguous_offset(d);
+    if (d->offset) return ST_OK;
     hid_t creation = H5Dget_create_plist(d->id);
     uint64_t expected = expected_storage(creation, size, rank, dtype_bytes(d->type));
     bool empty = size[0] == 0;
@@ -299,20 +350,28 @@ static enum status read_shape(struct h5_data *d, hsize_t size[2], int *rank,
     return ST_OK;
 }
 
-static enum status data_fill(struct h5_data *d, hid_t group, const char *name,
-                             struct error *err)
+static enum status data_fill(struct h5_data *d, hid_t id, struct error *err)
 {
     hsize_t size[2] = {0, 0};
     int rank = 0;
-    struct h5 *f = d->file;
-    if (f->reading < 0) f->reading = data_access(CHUNK_BYTES);
-    d->id = H5Dopen2(group, name, f->reading);
-    if (d->id < 0)
-        return h5_fail(f, ST_NOINPUT, err, "dataset %s: not a dataset that can be opened",
-                       d->name);
+    d->id = id;
     TRY(read_shape(d, size, &rank, err));
     /* What this process is writing may still be in the library's cache. */
-    return f->writing ? ST_OK : check_storage(d, size, rank, err);
+    return d->file->writing ? ST_OK : check_storage(d, size, rank, err);
+}
+
+enum status h5_data_adopt(struct h5 *f, hid_t id, const char *name, struct h5_data **out,
+                          struct error *err)
+{
+    struct h5_data *d = data_new(f, name);
+    const enum status st = d ? data_fill(d, id, err) : mem_error(err, name, sizeof *d);
+    if (st == ST_OK) {
+        *out = d;
+        return ST_OK;
+    }
+    H5Dclose(id);
+    mem_free(d);
+    return st;
 }
 
 static enum status data_open(struct h5 *f, const char *name, struct h5_data **out,
@@ -324,15 +383,12 @@ static enum status data_open(struct h5 *f, const char *name, struct h5_data **ou
         error_set(err, ST_NOINPUT, "%s: dataset %s: missing", f->path, name);
         return ST_NOINPUT;
     }
-    struct h5_data *d = data_new(f, name);
-    if (!d) return mem_error(err, name, sizeof *d);
-    enum status st = data_fill(d, group, last, err);
-    if (st == ST_OK) {
-        *out = d;
-        return ST_OK;
-    }
-    if (d->id >= 0) H5Dclose(d->id);
-    mem_free(d);
+    if (f->reading < 0) f->reading = data_access(CHUNK_BYTES);
+    const hid_t id = H5Dopen2(group, last, f->reading);
+    if (id >= 0) return h5_data_adopt(f, id, name, out, err);
+    const enum status st =
+        h5_fail(f, ST_NOINPUT, err, "dataset %s: not a dataset that can be opened", name);
+    assert(st != ST_OK);
     return st;
 }
 
@@ -348,7 +404,7 @@ static void data_close(struct h5_data *d)
 static enum status data_open_as(struct h5 *f, const char *name, enum dtype type,
                                 struct h5_data **out, struct error *err)
 {
-    struct h5_data *d;
+    struct h5_data *d = NULL;
     TRY(data_open(f, name, &d, err));
     if (d->type != type) {
         enum dtype found = d->type;
@@ -365,15 +421,6 @@ enum status h5_data_open(struct h5 *f, const char *name, enum dtype type,
 {
     h5_enter();
     return h5_leave(data_open_as(f, name, type, out, err));
-}
-
-enum status h5_data_open_any(struct h5 *f, const char *name, enum dtype *type,
-                             struct h5_data **out, struct error *err)
-{
-    h5_enter();
-    enum status st = data_open(f, name, out, err);
-    if (st == ST_OK) *type = (*out)->type;
-    return h5_leave(st);
 }
 
 void h5_data_close(struct h5_data *d)
@@ -398,7 +445,7 @@ enum status h5_describe(struct h5 *f, const char *name, enum dtype *type, size_t
                         size_t *cols, struct error *err)
 {
     h5_enter();
-    struct h5_data *d;
+    struct h5_data *d = NULL;
     enum status st = data_open(f, name, &d, err);
     if (st != ST_OK) return h5_leave(st);
     *type = d->type;

@@ -4,6 +4,7 @@
  *   h5.c             files and their groups
  *   h5_data.c        creating and opening datasets
  *   h5_rows.c        writing and reading their rows
+ *   h5_walk.c        opening all datasets of a group in one pass
  *   h5_attributes.c  attributes
  *
  * Every call of the library, and of a function below that uses it, lies between h5_enter()
@@ -25,9 +26,10 @@ enum { H5_WORK_BYTES = 8 << 20 };
 
 struct h5 {
     hid_t id;
-    hid_t reading;  /* how datasets are opened; made with the first */
-    hid_t transfer; /* how they are read */
-    hid_t group;    /* the one used last: long names are looked up once a group */
+    hid_t reading;    /* how datasets are opened; made with the first */
+    hid_t transfer;   /* how they are read */
+    hid_t contiguous; /* how h5_write_contiguous() creates them; made with the first */
+    hid_t group;      /* the one used last: long names are looked up once a group */
     char group_name[H5_NAME_LIMIT];
     struct h5_names names; /* of all datasets when it was opened, sorted */
     struct {               /* how the last dataset was made: the next one may be alike */
@@ -36,6 +38,7 @@ struct h5 {
         int rank; /* 0: none was */
     } made;
     uint64_t bytes; /* of the file when it was opened */
+    int fd;         /* the library's descriptor of a file that was opened */
     char *chunk;    /* [max_chunk] one with its checksum, as it is stored */
     size_t max_chunk;
     bool writing;
@@ -50,6 +53,7 @@ struct h5_data {
     enum dtype type;
     size_t rows, cols; /* cols 0 = one-dimensional */
     size_t chunk_rows; /* 0 unless chunks hold whole rows and a checksum */
+    uint64_t offset;   /* of contiguous values in a file that was opened, or 0 */
     bool fixed;        /* has its final size from the start */
     char name[];
 };
@@ -63,6 +67,8 @@ enum status h5_leave(enum status st);
  * where the file could not be read. */
 enum status h5_fail(struct h5 *f, enum status st, struct error *err, const char *fmt, ...)
     PRINTF_LIKE(4, 5);
+/* The status of a read that has failed with this errno. */
+enum status h5_read_status(int why);
 /* Closes an object and keeps the stack: any other call would clear it. */
 void h5_done_with(hid_t id);
 hid_t h5_file_type(enum dtype t);
@@ -74,12 +80,17 @@ hid_t h5_plain_creation_list(hid_t class);
 
 /* ---- files and groups ---- */
 
+/* Refuses every H5L_type_t but a hard link. */
+enum status h5_check_hard(struct h5 *f, const char *name, int type, struct error *err);
+/* Refuses every H5O_type_t but a group or a dataset, and an object with several links. */
+enum status h5_check_plain(struct h5 *f, const char *name, int type, unsigned n_links,
+                           struct error *err);
 /* Closes the lists in f->made. */
 void h5_forget_made(struct h5 *f);
 /* Is there a link of this name in a group? Keeps the library's errors. */
 bool h5_has_link(hid_t group, const char *name);
 bool h5_name_exists(const struct h5 *f, const char *name);
-/* Does nothing if an object of this name exists. */
+/* Does nothing if an object of this name exists. A new group becomes f->group. */
 enum status h5_make_group(struct h5 *f, const char *name, struct error *err);
 /* Makes the groups that lead to name. */
 enum status h5_make_parents(struct h5 *f, const char *name, struct error *err);
@@ -89,5 +100,8 @@ const char *h5_go_to(struct h5 *f, const char *name, hid_t *group);
 /* ---- datasets ---- */
 
 size_t h5_row_bytes(const struct h5_data *d);
+/* Takes over a dataset that the library has opened, and checks it. A failure closes it. */
+enum status h5_data_adopt(struct h5 *f, hid_t id, const char *name, struct h5_data **out,
+                          struct error *err);
 
 #endif

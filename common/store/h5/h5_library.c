@@ -19,6 +19,11 @@
 static pthread_mutex_t library_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t library_once = PTHREAD_ONCE_INIT;
 
+/* Set once, because each use of the library's name for a type is a call that takes a lock. */
+static struct h5_types {
+    hid_t file[DTYPE_COUNT], memory[DTYPE_COUNT];
+} types;
+
 static void library_setup(void)
 {
     /* Its exit handler crashes after a failed write (disk full). */
@@ -26,6 +31,10 @@ static void library_setup(void)
     unsetenv("HDF5_USE_FILE_LOCKING"); /* it would overrule access_list() */
     H5open();
     H5PLset_loading_state(0);
+    types = (struct h5_types){{H5T_STD_U8LE, H5T_STD_U32LE, H5T_STD_U64LE, H5T_STD_I64LE,
+                               H5T_IEEE_F32LE, H5T_IEEE_F64LE},
+                              {H5T_NATIVE_UINT8, H5T_NATIVE_UINT32, H5T_NATIVE_UINT64,
+                               H5T_NATIVE_INT64, H5T_NATIVE_FLOAT, H5T_NATIVE_DOUBLE}};
 }
 
 void h5_enter(void)
@@ -60,6 +69,11 @@ static bool is_storage(int why)
            why == ENXIO;
 }
 
+enum status h5_read_status(int why)
+{
+    return is_storage(why) ? ST_IO : ST_NOINPUT;
+}
+
 enum status h5_fail(struct h5 *f, enum status st, struct error *err, const char *fmt, ...)
 {
     char text[512], cause[800];
@@ -76,7 +90,7 @@ enum status h5_fail(struct h5 *f, enum status st, struct error *err, const char 
         f->why_system = why.system;
     }
     if (!memory_use_can_map(H5_WORK_BYTES)) return mem_error(err, f->path, H5_WORK_BYTES);
-    if (st == ST_NOINPUT && is_storage(why.system)) st = ST_IO;
+    if (st == ST_NOINPUT) st = h5_read_status(why.system);
     error_set(err, st, "%s: %s%s", f->path, text, cause);
     return file_hint(err, st, why.system);
 }
@@ -90,24 +104,20 @@ void h5_done_with(hid_t id)
 
 /* ---- types ---- */
 
-/* The library's names stand for numbers that are known only when it runs. */
 hid_t h5_file_type(enum dtype t)
 {
-    const hid_t types[DTYPE_COUNT] = {H5T_STD_U8LE,  H5T_STD_U32LE,  H5T_STD_U64LE,
-                                      H5T_STD_I64LE, H5T_IEEE_F32LE, H5T_IEEE_F64LE};
-    return types[t];
+    return types.file[t];
 }
 
 hid_t h5_memory_type(enum dtype t)
 {
-    const hid_t types[DTYPE_COUNT] = {H5T_NATIVE_UINT8,  H5T_NATIVE_UINT32,
-                                      H5T_NATIVE_UINT64, H5T_NATIVE_INT64,
-                                      H5T_NATIVE_FLOAT,  H5T_NATIVE_DOUBLE};
-    return types[t];
+    return types.memory[t];
 }
 
 enum dtype h5_type_of(hid_t type)
 {
+    if (H5Tequal(type, types.file[DTYPE_F32]) > 0)
+        return DTYPE_F32; /* nearly all datasets */
     for (enum dtype t = 0; t < DTYPE_COUNT; t++)
         if (H5Tequal(type, h5_file_type(t)) > 0) return t;
     return DTYPE_COUNT;

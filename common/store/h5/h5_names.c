@@ -20,16 +20,6 @@ bool h5_name_ok(const char *name)
     return true;
 }
 
-size_t h5_name_prefix(const char *name, size_t from, char out[H5_NAME_LIMIT])
-{
-    const char *slash = strchr(name + from + 1, '/'); /* no part is empty */
-    if (!slash) return 0;
-    size_t n = (size_t)(slash - name);
-    memcpy(out, name, n);
-    out[n] = '\0';
-    return n;
-}
-
 bool h5_names_add(struct h5_names *l, const char *prefix, const char *name)
 {
     if (!ARRAY_RESERVE(l->v, l->capacity, l->n + 1)) return false;

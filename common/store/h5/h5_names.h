@@ -10,9 +10,6 @@ enum { H5_NAME_LIMIT = 512 };
 
 /* "a/b/c": no empty part and no "." (which the library would skip), not too long. */
 bool h5_name_ok(const char *name);
-/* The groups that lead to a name, from the outermost: out = the next one that is
- * longer than `from` characters. Gives its length, 0 = no more. */
-size_t h5_name_prefix(const char *name, size_t from, char out[H5_NAME_LIMIT]);
 
 struct h5_names {
     char **v;

@@ -1,13 +1,16 @@
 /* Writes and reads the rows of a dataset. Large whole chunks bypass the library's filter:
- * their checksum is computed here, and the file gets the same bytes either way. */
+ * their checksum is computed here, and the file gets the same bytes either way.
+ * Contiguous values are read straight from the file. */
 #include "common/store/h5/h5_internal.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <string.h>
 
 #include <hdf5.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/full_io.h"
 #include "common/store/h5/fletcher.h"
 
 enum { DIRECT_BYTES = 16 << 10 }; /* chunks from this size on count as large */
@@ -16,6 +19,9 @@ enum { DIRECT_BYTES = 16 << 10 }; /* chunks from this size on count as large */
 static herr_t transfer_rows(const struct h5_data *d, size_t first, size_t rows,
                             const void *from, void *to)
 {
+    if (to && rows == d->rows)
+        return H5Dread(d->id, h5_memory_type(d->type), H5S_ALL, H5S_ALL,
+                       d->file->transfer, to);
     hsize_t start[2] = {first, 0}, count[2] = {rows, d->cols};
     hid_t type = h5_memory_type(d->type), file = H5Dget_space(d->id);
     hid_t memory = H5Screate_simple(d->cols ? 2 : 1, count, NULL);
@@ -117,6 +123,19 @@ enum status h5_data_append(struct h5_data *d, const void *values, size_t rows,
     return h5_leave(data_append(d, values, rows, err));
 }
 
+static enum status read_contiguous(const struct h5_data *d, size_t first, size_t rows,
+                                   void *out, struct error *err)
+{
+    const size_t row = h5_row_bytes(d);
+    const ssize_t n = full_read(d->file->fd, out, rows * row, d->offset + first * row);
+    if (n == (ssize_t)(rows * row)) return ST_OK;
+    const int why = n < 0 ? errno : 0;
+    return error_set(err, h5_read_status(why),
+                     "%s: dataset %s: cannot read rows %zu to %zu: %s", d->file->path,
+                     d->name, first, first + rows,
+                     why ? strerror(why) : "the file is truncated");
+}
+
 static enum status data_read(struct h5_data *d, size_t first, size_t rows, void *out,
                              struct error *err)
 {
@@ -125,6 +144,7 @@ static enum status data_read(struct h5_data *d, size_t first, size_t rows, void 
             err, ST_NOINPUT,
             "%s: dataset %s: rows %zu to %zu were requested, but it has only %zu",
             d->file->path, d->name, first, first + rows, d->rows);
+    if (d->offset) return read_contiguous(d, first, rows, out, err);
     TRY(reserve_chunk(d, rows, err));
     if (rows && transfer(d, first, rows, NULL, out) < 0)
         return h5_fail(d->file, ST_NOINPUT, err,

@@ -234,7 +234,7 @@ static enum status add_checkpoint(struct scan *s, const char *step, struct error
     TRY(join(s->run_dir, name, folder, err));
     TRY(join(folder, MANIFEST_NAME, path, err));
     uint64_t before = mirror_stamp(path, &bytes);
-    enum status st = manifest_read(folder, &m, err);
+    enum status st = manifest_read_without_tensors(folder, &m, err);
     if (st == ST_OK) {
         if (has_base(s, &m))
             st = ckpt_looks_whole(folder, &m) ? add_listed(s, name, &m, err)

@@ -5,6 +5,7 @@
 
 #include "common/base/hash.h"
 #include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "data/feature/fit_impl.h"
 #include "tests/lib/failing.h"
 #include "tests/unit/prepared/data_sample.h"
@@ -335,7 +336,7 @@ static struct ckpt *through_checkpoint(struct data_sample *s, const struct fit *
     const char *temp = ckpt_save_path(save);
     expect_ok(s, ckpt_sparse_write(temp, 0, 1, NULL, 0, &source, NULL, NULL, &info[0],
                                    &s->err));
-    expect_ok(s, ckpt_dense_write(temp, &tensor, 1, NULL, 0, &info[1], &s->err));
+    expect_ok(s, ckpt_save_dense(save, &tensor, 1, NULL, 0, &info[1], &s->err));
     expect_ok(s, ckpt_state_write(temp, arrays, n, &info[2], &s->err));
     expect_ok(s, ckpt_commit(save, &meta, NULL, 0, info, 3, NULL, NULL, &path, &s->err));
     struct ckpt *c;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_dense.h"
 
 const struct ckpt_table sample_tables[SAMPLE_TABLES] = {
     {"user", 4, 1, {"accumulator"}, {4}},
@@ -152,7 +153,7 @@ static enum status write_server(const struct sample *s, const char *temp, size_t
 }
 
 /* tower/a/w is a view with padding after each row. */
-static enum status write_dense(const struct sample *s, const char *temp,
+static enum status write_dense(const struct sample *s, struct ckpt_save *save,
                                struct ckpt_file_info *info, struct error *err)
 {
     float w[5 * 8], b[6], wm[5 * 6], wv[5 * 6], bm[6], bv[6];
@@ -170,7 +171,7 @@ static enum status write_dense(const struct sample *s, const char *temp,
     const struct named_array v[] = {{"tower/a/w", DTYPE_F32, 5, 6, 0, wv},
                                     {"tower/a/b", DTYPE_F32, 1, 6, 0, bv}};
     const struct ckpt_slot slots[] = {{"m", m, 2}, {"v", v, 2}};
-    return ckpt_dense_write(temp, tensors, 2, slots, 2, info, err);
+    return ckpt_save_dense(save, tensors, 2, slots, 2, info, err);
 }
 
 static enum status write_state(const struct sample *s, const char *temp,
@@ -192,7 +193,7 @@ static enum status write_all(const struct sample *s, struct ckpt_save *save, cha
     size_t n = s->n_servers;
     const char *temp = ckpt_save_path(save);
     for (size_t i = 0; i < n; i++) TRY(write_server(s, temp, i, &files[i], err));
-    TRY(write_dense(s, temp, &files[n], err));
+    TRY(write_dense(s, save, &files[n], err));
     TRY(write_state(s, temp, &files[n + 1], err));
     struct ckpt_meta meta = {.step = s->step,
                              .updates = s->step - (s->change == SAMPLE_UPDATES),

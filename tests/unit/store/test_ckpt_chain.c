@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "tests/lib/tmpdir.h"
 
 enum {
@@ -189,7 +190,7 @@ static char *save(const struct model *m, const char *dir, uint64_t step, size_t 
               &err);
         mem_free(s);
     }
-    check(ckpt_dense_write(ckpt_save_path(save), &dense, 1, NULL, 0, &files[n_servers],
+    check(ckpt_save_dense(save, &dense, 1, NULL, 0, &files[n_servers],
                            &err),
           &err);
     check(ckpt_state_write(ckpt_save_path(save), &dense, 1, &files[n_servers + 1], &err),

@@ -16,8 +16,10 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
+#include "common/store/ckpt/manifest.h"
 #include "common/store/h5/h5.h"
 #include "common/store/sha256.h"
 #include "tests/lib/tmpdir.h"
@@ -631,6 +633,77 @@ static void test_rows_checked_while_read(void **state)
     expect_checks_while_reading(*state, "SHA-256");
 }
 
+static void add_array(struct digest *sum, const struct named_array *a)
+{
+    assert_non_null(a);
+    const size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+    digest_number(sum, a->name, hash_bytes(a->data, bytes, a->cols));
+}
+
+/* Reads the tensors, slots and state into a digest of their names, shapes and bytes. */
+static enum status sum_arrays(struct ckpt *c, struct digest *sum, struct error *err)
+{
+    const struct named_array *a;
+    size_t n;
+    *sum = (struct digest){0};
+    TRY(ckpt_read_dense(c, &a, &n, err));
+    for (size_t i = 0; i < n; i++) {
+        add_array(sum, &a[i]);
+        add_array(sum, ckpt_find_slot(c, "m", a[i].name));
+        add_array(sum, ckpt_find_slot(c, "v", a[i].name));
+    }
+    TRY(ckpt_read_state(c, err));
+    for (a = ckpt_state(c, &n); n > 0; n--) add_array(sum, a++);
+    return ST_OK;
+}
+
+/* A bit that flips after the hashes were compared is refused, unless nothing reads it. */
+static void test_bits_flipped_after_opening(void **state)
+{
+    enum { SMALLEST_ARRAY = 6 }; /* bytes, with its checksum */
+    struct fixture *f = *state;
+    struct digest whole, found;
+    struct ckpt *c;
+    OK(f, ckpt_open(f->path, false, &c, &f->err));
+    OK(f, sum_arrays(c, &whole, &f->err));
+    ckpt_close(c);
+    for (size_t i = 1; i <= 2; i++) {
+        size_t n, n_refused = 0;
+        char *data = load(f, files[i], &n);
+        const int fd = open(name_of(f, files[i]), O_WRONLY);
+        for (size_t at = 0; at < n; at += SMALLEST_ARRAY) {
+            const char flipped = (char)(data[at] ^ 1);
+            OK(f, ckpt_open(f->path, false, &c, &f->err));
+            assert_int_equal(pwrite(fd, &flipped, 1, (off_t)at), 1);
+            const enum status st = sum_arrays(c, &found, &f->err);
+            if (st == ST_OK ? !digest_equal(&found, &whole) : st != ST_NOINPUT || !strstr(f->err.text, files[i]))
+                fail_msg("%s, byte %zu: status %d", files[i], at, st);
+            n_refused += st != ST_OK;
+            ckpt_close(c);
+            assert_int_equal(pwrite(fd, data + at, 1, (off_t)at), 1);
+        }
+        assert_true(n_refused > 0);
+        close(fd);
+        mem_free(data);
+    }
+}
+
+static void test_skipped_tensors_of_a_manifest_are_still_hashed(void **state)
+{
+    struct fixture *f = *state;
+    struct manifest m;
+    size_t n;
+    OK(f, manifest_read_without_tensors(f->path, &m, &f->err));
+    assert_true(m.n_tensors == 0 && m.n_slots == 2 && m.n_files == N_FILES - 1);
+    manifest_close(&m);
+    char *data = load(f, files[0], &n), *name = strstr(data, "tower/a/w");
+    assert_non_null(name);
+    *name = 'p';
+    store(f, files[0], data, n);
+    assert_int_equal(manifest_read_without_tensors(f->path, &m, &f->err), ST_NOINPUT);
+    mem_free(data);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -645,6 +718,8 @@ int main(void)
         T(test_faults_of_the_writer), T(test_changed_rows_are_not_read),
         T(test_rows_checked_while_read),
         T(test_a_tensor_that_is_no_number),
+        T(test_bits_flipped_after_opening),
+        T(test_skipped_tensors_of_a_manifest_are_still_hashed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

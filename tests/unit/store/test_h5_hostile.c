@@ -61,12 +61,33 @@ static struct h5 *reopen(struct fixture *f)
     return h;
 }
 
+static enum status ignore_data(UNUSED void *arg, UNUSED const char *name, UNUSED enum dtype type,
+                               UNUSED struct h5_data *d, UNUSED struct error *err)
+{
+    return ST_OK;
+}
+
+/* A walk of "d" or "g" is refused with this text. */
+static void expect_walk_refused(struct fixture *f, const char *text)
+{
+    struct h5 *h;
+    const uint64_t live = mem_live_bytes();
+    assert_int_equal(h5_open_unlisted(f->path, &h, &f->err), ST_OK);
+    enum status st = h5_walk(h, "d", ignore_data, NULL, &f->err);
+    if (st == ST_OK) st = h5_walk(h, "g", ignore_data, NULL, &f->err);
+    assert_int_equal(st, ST_NOINPUT);
+    if (!strstr(f->err.text, text)) fail_msg("\"%s\" not in \"%s\"", text, f->err.text);
+    assert_int_equal(h5_close(h, &f->err), ST_OK);
+    assert_int_equal(mem_live_bytes(), live);
+}
+
 static void expect_open_refused(struct fixture *f, const char *text)
 {
     struct h5 *h;
     assert_true(H5Fclose(f->file) >= 0);
     assert_int_equal(h5_open(f->path, &h, &f->err), ST_NOINPUT);
     if (!strstr(f->err.text, text)) fail_msg("\"%s\" not in \"%s\"", text, f->err.text);
+    expect_walk_refused(f, text);
 }
 
 /* Dataset "d", asked for as f32, is refused with this text; no memory stays. */
@@ -81,6 +102,7 @@ static void expect_data_refused(struct fixture *f, const char *text)
     if (!strstr(f->err.text, text)) fail_msg("\"%s\" not in \"%s\"", text, f->err.text);
     assert_int_equal(mem_live_bytes(), live);
     assert_int_equal(h5_close(h, &f->err), ST_OK);
+    expect_walk_refused(f, text);
 }
 
 /* A soft link is refused when the file is opened. */

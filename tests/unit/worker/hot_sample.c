@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_dense.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/rates.h"
 
@@ -143,7 +144,7 @@ static void describe(const struct session *s, struct ckpt_table *out)
     }
 }
 
-static void write_dense(const struct session *s, const char *temp, struct ckpt_file_info *info)
+static void write_dense(const struct session *s, struct ckpt_save *save, struct ckpt_file_info *info)
 {
     struct error err;
     struct dense d;
@@ -157,7 +158,7 @@ static void write_dense(const struct session *s, const char *temp, struct ckpt_f
     for (size_t k = 0; k < d.n_slots; k++)
         for (size_t i = 0; i < d.n; i++) d.slots[k][i] = (float)(2 + k) * fabsf(d.params[i]);
     size_t n_slots = dense_slots(s->model, &d, views + n, slots);
-    hot_sample_check(ckpt_dense_write(temp, views, n, slots, n_slots, info, &err), &err);
+    hot_sample_check(ckpt_save_dense(save, views, n, slots, n_slots, info, &err), &err);
     mem_free(views);
     dense_close(&d);
 }
@@ -203,7 +204,7 @@ void hot_sample_save(const struct tmpdir *dir, const char *name, const struct ho
     size_t n_tables = s->session->tables->n;
     const char *temp = ckpt_save_path(save);
     hot_sample_check(ckpt_sparse_write(temp, 0, 1, tables, n_tables, &rows, NULL, NULL, &files[0], &err), &err);
-    write_dense(s->session, temp, &files[1]);
+    write_dense(s->session, save, &files[1]);
     write_state(s->session, temp, &files[2]);
     hot_sample_check(settings_print(s->settings, false, &text, &err), &err);
     struct ckpt_meta meta = {.step = HOT_STEP,

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -61,16 +62,22 @@ static void make_server(struct started *s)
     hot_sample_check(client_create_local(&client, &s->port, &s->client, &err), &err);
 }
 
-static void start(struct started *s, const char *const *sets)
+static void plan_start(struct started *s, const char *const *sets)
 {
     struct error err;
-    uint64_t step, updates;
     *s = (struct started){0};
     hot_sample_check(hot_start_open(path, &s->hot, &err), &err);
     hot_sample_open(&dir, sets, s->hot.ckpt, &s->side);
     hot_sample_check(hot_start_plan(&s->hot, s->side.session, &err), &err);
     hot_sample_check(session_after_model(s->side.session, NULL, s->hot.plan, &err), &err);
     make_server(s);
+}
+
+static void start(struct started *s, const char *const *sets)
+{
+    struct error err;
+    uint64_t step, updates;
+    plan_start(s, sets);
     hot_sample_check(hot_start_load(&s->hot, s->side.session, s->client, &s->state, &err), &err);
     hot_sample_check(dense_make(s->side.session, &s->now, &err), &err);
     hot_sample_check(dense_make(s->side.session, &s->fresh, &err), &err);
@@ -739,6 +746,26 @@ static void plain_runs_have_no_rates(void **state)
     release(&s);
 }
 
+static void sparse_reads_no_tensors(UNUSED void **state)
+{
+    struct started s;
+    struct error err;
+    char file[1024], aside[1024];
+    snprintf(file, sizeof file, "%s/dense.h5", path);
+    snprintf(aside, sizeof aside, "%s/aside", path);
+    plan_start(&s, SETS(FROM));
+    assert_true(s.hot.plan->n_loaded > 0);
+    assert_int_equal(rename(file, aside), 0);
+    uint64_t bytes;
+    hot_sample_check(file_size(aside, &bytes, &err), &err);
+    hot_sample_check(file_write_atomic(file, "", 0, &err), &err);
+    assert_int_equal(truncate(file, (off_t)bytes), 0); /* zeros of the right size */
+    const enum status st = hot_start_load(&s.hot, s.side.session, s.client, &s.state, &err);
+    assert_int_equal(rename(aside, file), 0);
+    hot_sample_check(st, &err);
+    release(&s);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -763,6 +790,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_is_taken_as_it_is),
         cmocka_unit_test(sparse_leaves_tensors_fresh),
+        cmocka_unit_test(sparse_reads_no_tensors),
         cmocka_unit_test(closed_columns_have_no_share),
         cmocka_unit_test(padding_keeps_the_old_part),
         cmocka_unit_test(new_features_have_no_weight),
