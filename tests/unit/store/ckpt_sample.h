@@ -20,7 +20,7 @@ enum sample_change {
     SAMPLE_TENSOR_SLOT,
     SAMPLE_UPDATES,
     SAMPLE_CHANGES,
-    /* Broken ones: ckpt_sparse_write and ckpt_dense_write refuse them. */
+    /* Broken ones: ckpt_sparse_write and ckpt_save_dense refuse them. */
     SAMPLE_TWICE,
     SAMPLE_UNSORTED,
     SAMPLE_FOREIGN,

@@ -190,9 +190,7 @@ static char *save(const struct model *m, const char *dir, uint64_t step, size_t 
               &err);
         mem_free(s);
     }
-    check(ckpt_save_dense(save, &dense, 1, NULL, 0, &files[n_servers],
-                           &err),
-          &err);
+    check(ckpt_save_dense(save, &dense, 1, NULL, 0, &files[n_servers], &err), &err);
     check(ckpt_state_write(ckpt_save_path(save), &dense, 1, &files[n_servers + 1], &err),
           &err);
     check(ckpt_commit(save, &meta, tables, TABLES, files, n_servers + 2, NULL, NULL,
