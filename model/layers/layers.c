@@ -116,7 +116,8 @@ static void activate(enum activation act, size_t n, const float *x, float *y)
 void layers_activate(enum activation act, size_t rows, size_t n, float *y, float *pre,
                      size_t ldy)
 {
-    if (n == ldy) {
+    enum { LONG_ROW = 128 }; /* is worth a call, which finds the row's copy still in the cache */
+    if (n == ldy && (pre == NULL || n < LONG_ROW)) {
         n *= rows;
         rows = 1;
     }

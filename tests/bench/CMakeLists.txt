@@ -23,6 +23,10 @@ target_link_libraries(bench_own_cores PRIVATE mtps_options ${CMAKE_DL_LIBS})
 add_library(bench_more_cores MODULE scaling/more_cores.c)
 target_link_libraries(bench_more_cores PRIVATE mtps_options ${CMAKE_DL_LIBS})
 
+# The same for peers/in_turn.py.
+add_executable(bench_peak peers/peak.c)
+target_link_libraries(bench_peak PRIVATE mtps_options mtps::base)
+
 # MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
 add_executable(bench_gemm bench_gemm.c)
 target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)

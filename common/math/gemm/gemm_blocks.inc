@@ -5,7 +5,7 @@
 enum {
     COPY_LD = DENSE_K + LINE, /* of the copy of a; it spreads the rows over the sets */
     COPY_M = 264,             /* rows of a that stay in the L2 cache while b passes */
-    COPY_N = 384,             /* columns of b that stay there while a passes ... */
+    COPY_N = 512,             /* columns of b that stay there while a passes ... */
     STRIP_M = 48              /* ... in strips of so many rows */
 };
 
@@ -24,6 +24,21 @@ static void run_strip(struct gemm g, const float *packed, float *a)
     }
 }
 
+/* As pack(), for a b that is not in the cache. A few rows go through at once, and prefetch the next. */
+static void pack_by_bands(struct gemm_operand b, size_t k, size_t n, float *packed)
+{
+    enum { BAND = 8 };
+    for (size_t p = 0; p < k; p += BAND)
+        for (size_t j = 0; j < n; j += PANEL) {
+            const size_t ld = panel_width(n - j);
+            UNROLLED(r, BAND)
+            UNROLLED(line, (PANEL + LINE - 1) / LINE)
+            PREFETCH_FAR(b.v + (p + BAND + r) * b.ld + j + line * LINE);
+            pack_block(operand_at(b, p, j), smaller(k - p, BAND), smaller(n - j, PANEL),
+                       packed + j * k + p * ld, ld);
+        }
+}
+
 /* The gradient of a weight matrix: a is transposed, and b is not packed. */
 NEVER_INLINE void product_by_strips(const struct gemm *g, struct scratch scratch)
 {
@@ -34,7 +49,7 @@ NEVER_INLINE void product_by_strips(const struct gemm *g, struct scratch scratch
         const struct gemm columns = gemm_part(g, 0, g->m, j, smaller(n, g->n - j));
         for (size_t p = 0; p < g->k; p += k) {
             const struct gemm t = gemm_terms(&columns, p, smaller(k, g->k - p));
-            pack(t.b, t.k, t.n, 0, 1, b);
+            pack_by_bands(t.b, t.k, t.n, b);
             for (size_t i = 0; i < t.m; i += STRIP_M)
                 run_strip(gemm_part(&t, i, smaller(STRIP_M, t.m - i), 0, t.n), b, a);
         }

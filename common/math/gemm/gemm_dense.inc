@@ -12,7 +12,7 @@ enum {
 
 #define EACH_SUM                                                                         \
     UNROLLED(r, rows)                                                                    \
-        UNROLLED(v, vectors)
+    UNROLLED(v, vectors)
 
 /* These access vector v of a row of c. Only `last` floats of the last vector exist. */
 ALWAYS_INLINE simd load_of(const float *row, const size_t v, const size_t vectors,
@@ -49,7 +49,8 @@ ALWAYS_INLINE void end_sums(const size_t rows, const size_t vectors, const struc
                             size_t i, simd *s)
 {
     const size_t last = g->n - (vectors - 1) * VW, ldc = g->ldc;
-    UNROLLED(v, vectors) {
+    UNROLLED(v, vectors)
+    {
         /* Adding +0 turns -0 into +0, so a skipped term cannot change the sign of a zero. */
         simd bias = simd_all(0);
         if (g->bias != NULL) bias = simd_add(bias, load_of(g->bias, v, vectors, last));
@@ -73,6 +74,30 @@ struct ahead {
     size_t step;
 };
 
+ALWAYS_INLINE void add_term(const size_t rows, const size_t vectors, const float *a,
+                            size_t row_step, const float *b, simd *s)
+{
+    simd y[WIDE_VECTORS];
+    UNROLLED(v, vectors) y[v] = simd_load(b + v * VW);
+    EACH_SUM s[r * vectors + v] =
+        simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
+}
+
+/* The usual tile of a large product: it is whole, b is packed, a is not transposed, and nothing
+ * is left to prefetch. With AVX2, a core can barely issue the instructions of the general loop
+ * as fast as it multiplies. */
+NEVER_INLINE void run_usual_tile(const struct gemm *g, const float *b, size_t i)
+{
+    const size_t lda = g->a.ld;
+    const float *a = g->a.v + i * lda;
+    simd s[TILE_ROWS * VECTORS];
+    begin_sums(TILE_ROWS, VECTORS, g, i, s);
+#pragma GCC unroll 4
+    for (const float *end = a + g->k; a != end; a++, b += PANEL)
+        add_term(TILE_ROWS, VECTORS, a, lda, b, s);
+    end_sums(TILE_ROWS, VECTORS, g, i, s);
+}
+
 ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struct gemm *g,
                             const float *b, size_t ldb, size_t i, struct ahead ahead)
 {
@@ -82,12 +107,9 @@ ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struc
     begin_sums(rows, vectors, g, i, s);
 #pragma GCC unroll 2
     for (size_t left = g->k; left > 0; left--, a += k_step, b += ldb) {
-        simd y[WIDE_VECTORS];
-        UNROLLED(v, vectors) y[v] = simd_load(b + v * VW);
         if (rows > 1 && vectors > 1) PREFETCH_FAR(ahead.at);
         ahead.at += ahead.step;
-        EACH_SUM s[r * vectors + v] =
-            simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
+        add_term(rows, vectors, a, row_step, b, s);
     }
     end_sums(rows, vectors, g, i, s);
 }
@@ -96,8 +118,9 @@ ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struc
 ALWAYS_INLINE void prefetch_sums(const size_t vectors, const struct gemm *g, size_t i)
 {
     for (size_t r = i; r < smaller(i + TILE_ROWS, g->m); r++)
-        UNROLLED(line, (vectors * VW + LINE - 1) / LINE) {
-            PREFETCH(g->c + r * g->ldc + line * LINE);
+        UNROLLED(line, (vectors * VW + LINE - 1) / LINE)
+        {
+            PREFETCH_FAR(g->c + r * g->ldc + line * LINE);
             if (g->mask != NULL) PREFETCH(g->mask + r * g->ldc + line * LINE);
         }
 }
@@ -118,6 +141,7 @@ ALWAYS_INLINE struct ahead ahead_of(const struct gemm *g, size_t i, struct ahead
 ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, const float *b,
                              size_t ldb, struct ahead next_b)
 {
+    const bool is_usual = vectors == VECTORS && g->k >= 64 && ldb == PANEL && !g->a.trans;
     for (size_t i = 0, rows; i < g->m; i += rows) {
         size_t left = g->m - i;
         struct ahead ahead = ahead_of(g, i, next_b);
@@ -125,7 +149,9 @@ ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, const f
         if (vectors == 1 && left >= THIN_ROWS && (left == THIN_ROWS || left > 11))
             rows = THIN_ROWS;
         if (g->ldc > PANEL && rows < left) prefetch_sums(vectors, g, i + rows);
-        if (rows == TILE_ROWS)
+        if (rows == TILE_ROWS && is_usual && ahead.step == 0)
+            run_usual_tile(g, b, i);
+        else if (rows == TILE_ROWS)
             run_tile(TILE_ROWS, vectors, g, b, ldb, i, ahead);
         else if (vectors == 1 && rows == THIN_ROWS)
             run_tile(THIN_ROWS, 1, g, b, ldb, i, ahead);

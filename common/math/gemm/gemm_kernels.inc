@@ -72,11 +72,12 @@ NEVER_INLINE void large_product(const struct gemm *g)
 {
     const struct scratch scratch = {gemm_scratch(), gemm_scratch() + GEMM_SCRATCH};
     const bool swaps = swapping_pays(g), skips = swaps || skipping_pays(g);
-    if (skips && listing_pays(g, swaps))
+    const bool lists = skips && listing_pays(g, swaps);
+    if (lists && !lists_are_too_long(g, swaps))
         listed_product(g, swaps, scratch);
-    else if (swaps)
+    else if (swaps && !lists)
         swap_and_skip(g);
-    else if (skips)
+    else if (skips && !lists)
         skipping_product(g);
     else if (strips_pay(g))
         product_by_strips(g, scratch);

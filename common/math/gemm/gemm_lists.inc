@@ -194,7 +194,7 @@ ALWAYS_INLINE void run_lists(const bool outer, struct gemm g, const struct lists
                 end_sums(1, LIST_VECTORS, &g, row, s + r * LIST_VECTORS);
             else
                 UNROLLED(v, LIST_VECTORS)
-                simd_store(c + row * LIST_N + v * VW, s[r * LIST_VECTORS + v]);
+            simd_store(c + row * LIST_N + v * VW, s[r * LIST_VECTORS + v]);
         }
     }
 }
@@ -203,9 +203,8 @@ NEVER_INLINE void run_slice(const struct gemm *g, const struct lists *l,
                             const struct slice *s, struct b_block b, struct b_block next)
 {
     float *copy = l->b;
-    for (size_t p = 0; p < b.k; p++)
-        UNROLLED(v, LIST_VECTORS)
-        simd_store(copy + p * LIST_N + v * VW, simd_load(b_block_at(b, p, v * VW)));
+    for (size_t p = 0; p < b.k; p++) UNROLLED(v, LIST_VECTORS)
+    simd_store(copy + p * LIST_N + v * VW, simd_load(b_block_at(b, p, v * VW)));
     if (g->start == l->c && g->c == l->c && s + 1 < l->slices + l->n_slices)
         run_lists(false, *g, l, s, next);
     else
@@ -251,8 +250,11 @@ static void run_swapped_slices(const struct gemm *g, const struct lists *l, size
     if (start != NULL) transpose(LIST_N, g->m, start, part.ldc, l->c, LIST_N);
     run_slices(g, l, j, &to);
     /* Eight rows of c at a time, because more may not fit in their sets of the cache. */
-    for (size_t i = 0; i < LIST_N; i += 8)
+    for (size_t i = 0; i < LIST_N; i += 8) {
+        struct prefetch_rows rows = rows_at(part.c + i * part.ldc, part.ldc, 8, g->m);
+        prefetch_some(&rows, 8);
         transpose(g->m, 8, l->c + i, LIST_N, part.c + i * part.ldc, part.ldc);
+    }
 }
 
 /* Lists as many slices as fit, multiplies them by all columns of b, and repeats. */
@@ -299,10 +301,19 @@ NEVER_INLINE void listed_product(const struct gemm *g, bool swaps, struct scratc
     }
 }
 
-/* The lists must serve enough columns, and each copy of a block of b enough rows. */
+/* The lists must serve enough columns, and each copy of a block of b enough rows. Columns at the
+ * edge lose what eight others gain. */
 static bool listing_pays(const struct gemm *g, bool swaps)
 {
     const size_t rows = swaps ? g->n : g->m, columns = swaps ? g->m : g->n;
     if (g->packed == NULL && g->b.trans) return false;
-    return rows >= 128 && columns >= (g->a.trans || LIST_ROWS == 1 ? 512 : 768);
+    const size_t least = g->a.trans || LIST_ROWS == 1 ? 512 : 768;
+    return g->k >= 256 && rows >= 128 && columns >= least + 8 * (columns % LIST_N);
+}
+
+/* Tiles of two rows load more for each multiply-add, and so need more zeros to beat dense tiles. */
+static bool lists_are_too_long(const struct gemm *g, bool swaps)
+{
+    const struct gemm t = swaps ? swapped(g) : *g;
+    return LIST_ROWS > 1 && percent_of_a(&t) > 56;
 }

@@ -3,10 +3,7 @@
  *   x_{l+1} = x_0 * u_l + x_l,   u_l = x_l W_l + b_l   or   (x_l V_l) U_l + b_l
  *
  * W is [D, D], V [D, R] and U [R, D]. Each layer is one op. */
-#include <string.h>
-
 #include "common/base/compiler.h"
-#include "common/math/vec.h"
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
 
@@ -44,6 +41,34 @@ struct cross_layer {
 enum { IN_X0, IN_X, N_IN };
 enum { OUT_X, OUT_U, OUT_V };
 
+/* Each product drives the other arrays out of the cache. So the passes between the products go
+ * through a row by cache lines, and prefetch the same line of the next row. */
+enum { LINE = 16 };
+
+ALWAYS_INLINE void cross_values(size_t n, const float *restrict x0,
+                                const float *restrict u, const float *restrict x,
+                                float *restrict y)
+{
+#pragma GCC unroll 1
+    for (size_t j = 0; j < n; j++) y[j] = x[j] + x0[j] * u[j];
+}
+
+VECTOR_CLONES static void cross_row(struct op_rows x0, struct op_rows u, struct op_rows x,
+                                    struct op_rows y, size_t i)
+{
+    const float *a = x0.act + i * x0.ld, *b = u.act + i * u.ld, *c = x.act + i * x.ld;
+    float *to = y.act + i * y.ld;
+    size_t j = 0;
+    for (; j + LINE <= x.width; j += LINE) {
+        PREFETCH_FAR(a + j + x0.ld);
+        PREFETCH_FAR(b + j + u.ld);
+        PREFETCH_FAR(c + j + x.ld);
+        PREFETCH_FAR(to + j + y.ld);
+        cross_values(LINE, a + j, b + j, c + j, to + j);
+    }
+    cross_values(x.width - j, a + j, b + j, c + j, to + j);
+}
+
 static void forward(const struct op_run *r)
 {
     const struct cross_layer *s = r->op->spec;
@@ -52,22 +77,36 @@ static void forward(const struct op_run *r)
     size_t n = op_n_rows(r);
     if (s->has_factors) op_product(r, &s->v, n, x, op_out(r, OUT_V));
     op_product(r, &s->w, n, s->has_factors ? op_out(r, OUT_V) : x, u);
-    for (size_t i = 0; i < n; i++) {
-        memcpy(y.act + i * y.ld, x.act + i * x.ld, x.width * sizeof *y.act);
-        vec_mul_add(x.width, x0.act + i * x0.ld, u.act + i * u.ld, y.act + i * y.ld);
-    }
+    for (size_t i = 0; i < n; i++) cross_row(x0, u, x, y, i);
 }
 
 /* du = dy * x0, and dx0 (+)= dy * u. */
-VECTOR_CLONES
-static void product_backward(bool add, size_t n, const float *restrict dy,
-                             const float *restrict x0, const float *restrict u,
-                             float *restrict du, float *restrict dx0)
+ALWAYS_INLINE void product_backward(bool add, size_t n, const float *restrict dy,
+                                    const float *restrict x0, const float *restrict u,
+                                    float *restrict du, float *restrict dx0)
 {
+#pragma GCC unroll 1
     for (size_t j = 0; j < n; j++) {
         du[j] = dy[j] * x0[j];
         dx0[j] = add ? dx0[j] + dy[j] * u[j] : dy[j] * u[j];
     }
+}
+
+VECTOR_CLONES static void cross_row_backward(struct op_rows x0, struct op_rows u,
+                                             struct op_rows y, size_t i)
+{
+    const float *dy = y.grad + i * y.ld, *a = x0.act + i * x0.ld, *b = u.act + i * u.ld;
+    float *da = x0.grad + i * x0.ld, *db = u.grad + i * u.ld;
+    size_t j = 0;
+    for (; j + LINE <= x0.width; j += LINE) {
+        PREFETCH_FAR(dy + j + y.ld);
+        PREFETCH_FAR(a + j + x0.ld);
+        PREFETCH_FAR(b + j + u.ld);
+        PREFETCH_FAR(da + j + x0.ld);
+        PREFETCH_FAR(db + j + u.ld);
+        product_backward(x0.add, LINE, dy + j, a + j, b + j, db + j, da + j);
+    }
+    product_backward(x0.add, x0.width - j, dy + j, a + j, b + j, db + j, da + j);
 }
 
 static void backward(const struct op_run *r)
@@ -76,9 +115,7 @@ static void backward(const struct op_run *r)
     const struct op_rows x0 = op_in(r, IN_X0), y = op_out(r, OUT_X), u = op_out(r, OUT_U);
     struct op_rows x = op_in(r, IN_X);
     size_t n = op_n_rows(r);
-    for (size_t i = 0; i < n; i++)
-        product_backward(x0.add, x.width, y.grad + i * y.ld, x0.act + i * x0.ld,
-                         u.act + i * u.ld, u.grad + i * u.ld, x0.grad + i * x0.ld);
+    for (size_t i = 0; i < n; i++) cross_row_backward(x0, u, y, i);
     op_product_backward(r, &s->w, n, s->has_factors ? op_out(r, OUT_V) : x, u);
     if (s->has_factors) op_product_backward(r, &s->v, n, x, op_out(r, OUT_V));
     x.add = true;

@@ -23,7 +23,8 @@ from networks import BATCH, MOST_IDS, NETWORKS, TASKS
 from workloads import write_generated
 
 HERE = Path(__file__).resolve().parent
-BUILD = HERE.parents[2] / "build"
+TOP = HERE.parents[2]
+BUILD = TOP / "build"
 PEERS = {"PyTorch": "torch_step.py", "JAX": "jax_step.py"}
 WORKLOADS = ["wide-avx2", "cross-avx2", "cross", "large", "dlrm"]
 ONLY_AVX2 = {
@@ -39,7 +40,12 @@ IDS_A_FEATURE = 2000  # so few that mtps soon has all embedding rows, as the pee
 Step = dict[str, float]  # the seconds of each phase
 
 
-def command(program: str, network: str, data: Path, folder: Path) -> list[str | Path]:
+def command(program: str, workload: str, data: Path, folder: Path) -> list[str | Path]:
+    network = workload.removesuffix("-avx2")
+    if program == "peak":
+        flags = ["-O3", "-ffp-contract=fast", "-march=native" if network == workload else "-march=haswell"]
+        subprocess.run(["cc", *flags, "-I", TOP, HERE / "peak.c", "-o", folder / "peak"], check=True)
+        return [folder / "peak", str(NETWORKS[network].multiply_adds), folder / STEPS]
     if program in PEERS:
         return [sys.executable, HERE / PEERS[program], data, network, "--log-steps", folder / STEPS]
     settings = {
@@ -63,7 +69,7 @@ def turns(program: str, workload: str, data: Path) -> Generator[Step, None, None
     with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+") as messages:
         log, seen = Path(folder, STEPS), 0
         variables = os.environ | {"MTPS_PROFILE": folder} | (ONLY_AVX2 if workload.endswith("-avx2") else {})
-        words = command(program, workload.removesuffix("-avx2"), data, Path(folder))
+        words = command(program, workload, data, Path(folder))
         process = subprocess.Popen(words, cwd=data, env=variables, stdout=messages, stderr=messages)
         try:
             while True:
@@ -105,7 +111,7 @@ def main() -> None:
     known = [name + suffix for name in NETWORKS for suffix in ("", "-avx2")]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mtps", default=os.getenv("MTPS", str(BUILD / "release/bin/mtps")))
-    parser.add_argument("--peers", nargs="*", default=list(PEERS), help="PyTorch, JAX, or the path of another mtps")
+    parser.add_argument("--peers", nargs="*", default=list(PEERS), help="PyTorch, JAX, peak (peak.c), or the path of another mtps")
     parser.add_argument("--workloads", nargs="+", choices=known, default=WORKLOADS)
     parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--dir", type=Path, default=BUILD / "peers", help="keeps the rows for later runs")

@@ -1,6 +1,7 @@
 """The networks that in_turn.py times, described once for mtps and for its peers."""
 
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,11 @@ class Network:
     def widths(self) -> tuple[int, ...]:
         """Those of the MLP, from its input to the logits."""
         return (self.embedded + self.has_pairs * self.ids * (self.ids - 1) // 2, *self.layers, TASKS)
+
+    @property
+    def multiply_adds(self) -> int:
+        """Those of a step's matrix products, of which each weight takes part in three."""
+        return 3 * BATCH * (self.cross_layers * self.embedded**2 + sum(n * m for n, m in pairwise(self.widths)))
 
     def arrays(self, folder: Path) -> dict[str, np.ndarray]:
         """The rows that a peer trains this network on."""

@@ -30,7 +30,7 @@ class LargeTrial(Trial):
         self.log, self.asked, self.counters, self.states, self.trust = None, "asked.csv", [], [], []
         self.is_bf16 = "precision" in self.config["train"]
         has_amx = self.is_bf16 and job.chance(0.6) and os.uname().machine == "x86_64"
-        self.program = WITH_AMX if has_amx else MTPS
+        self.program = WITH_AMX if has_amx and "GLIBC_TUNABLES" not in os.environ else MTPS
         self.threads = f"--set=cluster.threads={job.sizes['threads']}"
         job.write(folder)
         self.write("job.yaml", self.config)
@@ -132,6 +132,7 @@ def check(seed, _config, folder):
         except ServerFailed as fault:
             raise Broken(fault) from None
     traits = [job.kind, *(f"{name} {size}" for name, size in job.large.items()), *["AMX"] * (t.program == WITH_AMX)]
+    traits += ["no AVX-512"] * ("-AVX512F" in (os.environ | variables).get("GLIBC_TUNABLES", ""))
     seeds.verdict(True, f"seed {seed}: {', '.join(traits)} ({sum(os.times()[:4]) - began:.1f} s of CPU time)")
 
 

@@ -222,7 +222,7 @@ static void check_with_scratch(struct space *s, struct shape d, unsigned form)
 
 static void test_copies_in_scratch_space_change_no_bit(void **state)
 {
-    check_with_scratch(*state, (struct shape){131, 397, 261}, TRANS_A | START | IN_PLACE);
+    check_with_scratch(*state, (struct shape){131, 525, 261}, TRANS_A | START | IN_PLACE);
     check_with_scratch(*state, (struct shape){145, 193, 128},
                        TRANS_A | TRANS_B | BIAS | MASK);
     check_with_scratch(*state, (struct shape){33, 515, 1024 - GAP},
@@ -235,15 +235,15 @@ static void test_lists_of_nonzeros_change_no_bit(void **state)
     const unsigned swapped = TRANS_A | ZEROS_IN_B;
     memset(s->sparse + 1000, 0, 2000 * sizeof(float));         /* empty lists */
     memcpy(s->sparse + 4000, s->numbers, 500 * sizeof(float)); /* full ones */
-    check_with_scratch(s, (struct shape){129, 771, 197},
+    check_with_scratch(s, (struct shape){129, 835, 259},
                        ZEROS_IN_A | START | BIAS | RELU);
-    check_with_scratch(s, (struct shape){259, 512, 129}, ZEROS_IN_A | TRANS_A | MASK);
-    check_with_scratch(s, (struct shape){515, 259, 131}, swapped | START | IN_PLACE);
+    check_with_scratch(s, (struct shape){259, 512, 257}, ZEROS_IN_A | TRANS_A | MASK);
+    check_with_scratch(s, (struct shape){579, 131, 261}, swapped | START | IN_PLACE);
     /* The lists of these do not fit in the scratch space at once. */
-    for (size_t i = 0; i < FLOATS; i += 3) s->sparse[i] = s->numbers[i];
-    check_with_scratch(s, (struct shape){256, 512, 480},
+    for (size_t i = 0; i < FLOATS; i += 5) s->sparse[i] = s->numbers[i];
+    check_with_scratch(s, (struct shape){256, 512, 600},
                        ZEROS_IN_A | TRANS_A | BIAS | RELU);
-    check_with_scratch(s, (struct shape){512, 256, 480}, swapped);
+    check_with_scratch(s, (struct shape){512, 256, 600}, swapped);
 }
 
 static void test_parts_give_the_bits_of_the_whole(void **state)
