@@ -25,6 +25,10 @@ ONE_DIM = ("lr", "fm", "deepfm", *ONLY_RETRIEVAL)
 KINDS = (*MIXTURES, "mmoe", "lr", "fm", "dnn", "wide_deep", "deepfm", "share_bottom", "esmm", "aitm", "two_tower",
          "dlrm", "masknet", "star", "finalmlp", "bst", "din", "sasrec", "retrieval", "both")
 BUDGET = 1.5  # in the units of Job.cost()
+# Products in scratch space need three sizes that the budget seldom allows together. Seeds from WIDE_SEEDS on have them.
+WIDE_SEEDS = 100_000
+WIDE_KINDS = ("dnn", "share_bottom", "mmoe", "finalmlp", "masknet")
+WIDE_SIZES = {"dim": [129, 192, 256, 257, 384], "width": [257, 512, 577, 1023, 1024, 1025], "batch": [257, 511, 513, 1025]}
 
 
 @dataclass
@@ -370,6 +374,9 @@ def sizes_of(kind):
 def draw(seed):
     """The first large size stays as it is drawn, so that the budget does not rule out its highest values."""
     dice, kind = random.Random(seed), KINDS[seed % len(KINDS)]
+    if seed >= WIDE_SEEDS:
+        large = {name: dice.choice(values) for name, values in WIDE_SIZES.items()}
+        return Job(dice, WIDE_KINDS[seed % len(WIDE_KINDS)], large)
     first, *others = dice.sample(sizes_of(kind), dice.choice([1, 2, 2, 3, 3]))
     fixed, jobs = {first: dice.choice(SIZES[first][1])}, []
     for names in [others] * 60 + [[]] * 30:
