@@ -15,6 +15,7 @@
 #include "common/base/os/presence.h"
 #include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/shell_quote.h"
 #include "common/store/earlier_run.h"
 #include "common/store/lock.h"
 #include "common/store/mirror/mirror.h"
@@ -325,8 +326,8 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     if (f->has_published && !f->version)
         log_line(LOG_WARN, "forget",
                  "the job has published no new version, so the served one still has the "
-                 "ids; 'mtps passes list %s' says why",
-                 request->run_dir);
+                 "ids; `mtps passes list %s` says why",
+                 shell_word(request->run_dir).text);
     TRY(open_newest(request->run_dir, &c, err));
     enum status st = ckpt_read_state(c, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);

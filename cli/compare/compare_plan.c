@@ -272,7 +272,41 @@ static enum status need_data(struct planner *p, const struct compare_cell *cell,
     return open_data(p, own);
 }
 
-static enum status check_rows(const struct planner *p, const struct settings *s)
+static bool may_change_learnt_rows(const char *key)
+{
+    return !strcmp(key, "config") || strstr(key, "hot_start") == key ||
+           strstr(key, "data") == key;
+}
+
+/* The offered command must suit all variants, and `cell` is only one of them. */
+static enum status hint_at_valid_rows(struct planner *p, const struct compare_cell *cell,
+                                      const struct settings *s)
+{
+    struct compare *c = p->c;
+    struct vary *vary = arena_take(c->arena, c->n_keys + 1, sizeof *vary);
+    const char **values = arena_take(c->arena, c->n_keys + 1, sizeof *values);
+    if (!vary || !values) return no_memory(p->err);
+    for (size_t k = 0; k < c->n_keys; k++)
+        vary[k] = p->vary[k].n && may_change_learnt_rows(c->keys[k])
+                      ? p->vary[k]
+                      : (struct vary){.values = &cell->values[k], .n = 1};
+    const struct error missing = *p->err;
+    bool is_held_out = true;
+    for (size_t i = 0; is_held_out && i < vary_grid_size(vary, c->n_keys); i++) {
+        struct compare_cell variant;
+        struct settings *own;
+        vary_grid(vary, c->n_keys, i, values);
+        TRY(start_cell(p, values, &variant));
+        TRY(planner_load_cell(p, &variant, &own));
+        is_held_out = valid_rows_can_be_held_out(own);
+        settings_destroy(own);
+    }
+    *p->err = missing;
+    return valid_rows_hint_comparison(c->args->typed, s, is_held_out, p->err);
+}
+
+static enum status check_rows(struct planner *p, const struct compare_cell *cell,
+                              const struct settings *s)
 {
     if (s->hot_start.from && s->hot_start.mode == HOT_ALL && auto_epochs_continue_unsplit(s)) {
         error_set(p->err, ST_USAGE,
@@ -284,7 +318,7 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
         error_set(p->err, ST_USAGE,
                   "--halving needs validation rows to rank the variants, but data.valid is not "
                   "given");
-        return valid_rows_hint_comparison(p->c->args->typed, s, p->err);
+        return hint_at_valid_rows(p, cell, s);
     }
     for (size_t i = 0; i < p->c->n_on; i++) {
         enum compare_on on = p->c->on[i];
@@ -294,7 +328,7 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
         error_set(p->err, ST_USAGE,
                   "data.%s is not given, so the variants cannot be evaluated on it",
                   compare_on_names[on]);
-        if (on == ON_VALID) return valid_rows_hint_comparison(p->c->args->typed, s, p->err);
+        if (on == ON_VALID) return hint_at_valid_rows(p, cell, s);
         return error_hint(p->err, ST_USAGE,
                           "add it to the configuration, or choose other data with --on");
     }
@@ -572,7 +606,7 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
 {
     struct settings *s = NULL, *final = NULL;
     TRY(planner_load_cell(p, cell, &s));
-    enum status st = check_rows(p, s);
+    enum status st = check_rows(p, cell, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
     if (st == ST_OK) st = planner_name_and_settle(p, cell, s, &final);

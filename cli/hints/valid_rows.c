@@ -59,13 +59,23 @@ static bool can_start_from(const char *path, const char *sha256, const struct se
     return can;
 }
 
+static bool starts_hot(const struct settings *s)
+{
+    return s->hot_start.from && (s->hot_start.mode != HOT_COLD || s->hot_start.include.n);
+}
+
+bool valid_rows_can_be_held_out(const struct settings *s)
+{
+    return !starts_hot(s) || can_start_from(s->hot_start.from, NULL, s);
+}
+
 enum status valid_rows_hint_comparison(const char *typed, const struct settings *s,
-                                       struct error *err)
+                                       bool is_held_out, struct error *err)
 {
     static const char by_time[] = "newest(";
     const char *test = s->split_by ? s->split_by->text : "";
     struct buffer b = {0};
-    if (s->hot_start.from && !can_start_from(s->hot_start.from, NULL, s))
+    if (!is_held_out)
         return error_hint(
             err, ST_USAGE,
             "set data.valid.files to rows that hot_start.from has not learnt");
@@ -152,8 +162,7 @@ enum status valid_rows_hint_training(const struct model_command *c,
                                      const char *checkpoint, const struct settings *s,
                                      struct error *err)
 {
-    const bool is_hot =
-        s->hot_start.from && (s->hot_start.mode != HOT_COLD || s->hot_start.include.n);
+    const bool is_hot = starts_hot(s);
     char run[PATH_MAX], source[PATH_MAX], config[PATH_MAX + 32], copy[PATH_MAX + 32];
     char purpose[sizeof err->hint + 64];
     struct buffer b = {0};

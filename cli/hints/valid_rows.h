@@ -1,5 +1,5 @@
 /* Hints for a command that needs validation rows, when the configuration has none, as in
- * many drafts. Each function adds a command to the error in *err, and gives ST_USAGE. */
+ * many drafts. Each hint adds a command to the error in *err, and gives ST_USAGE. */
 #ifndef MTPS_CLI_HINTS_VALID_ROWS_H
 #define MTPS_CLI_HINTS_VALID_ROWS_H
 
@@ -7,9 +7,13 @@
 #include "cli/options.h"
 #include "common/config/settings.h"
 
-/* For a comparison, which trains its own models. `typed` is from shell_put_typed(). */
+/* Whether a training can validate on a part of its rows that no source of a hot start has learnt. */
+bool valid_rows_can_be_held_out(const struct settings *s);
+
+/* For a comparison, which trains its own models. `typed` is from shell_put_typed().
+ * `is_held_out` says whether valid_rows_can_be_held_out() holds for all variants. */
 enum status valid_rows_hint_comparison(const char *typed, const struct settings *s,
-                                       struct error *err);
+                                       bool is_held_out, struct error *err);
 
 /* A command that reads a trained model. */
 struct model_command {

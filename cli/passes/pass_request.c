@@ -125,8 +125,8 @@ static enum status read_answer(const struct letter *l, struct error *err)
         error_set(err, ST_USAGE, "%s", answer->error);
         st = answer->hint && *answer->hint
                  ? error_hint(err, ST_USAGE, "%s", answer->hint)
-                 : error_hint(err, ST_USAGE, "see 'mtps passes list %s'",
-                              l->spec->run_dir);
+                 : error_hint(err, ST_USAGE, "see `mtps passes list %s`",
+                              shell_word(l->spec->run_dir).text);
     }
     mem_free(answer);
     return st;

@@ -14,6 +14,7 @@
 #include "common/base/os/terminal.h"
 #include "common/base/text/duration.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/shell_quote.h"
 
 struct pass_report {
     struct report *report;
@@ -197,7 +198,7 @@ static void log_verdict(const struct pass_report *r, const struct pass_summary *
         warn(r, NOTICE_PASS_SET_ASIDE,
              "pass %" PRIu64 " (%s) is set aside: %s. To learn it: mtps passes accept %s "
              "%" PRIu64,
-             p->pass, p->file, v->why, r->settings->run_dir, p->pass);
+             p->pass, p->file, v->why, shell_word(r->settings->run_dir).text, p->pass);
     else if (v->changed)
         warn(r, NOTICE_CHANGE_ACCEPTED,
              "pass %" PRIu64 " (%s) confirms a lasting change: %s", p->pass, p->file,

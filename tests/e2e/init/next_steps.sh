@@ -165,6 +165,9 @@ offers_nothing "the source has learnt all rows" eval same-rows --on valid
 offers_nothing "likewise" compare "${hot[@]}" --vary hot_start.mode=sparse,all --on valid
 held_out_step compare "${hot[@]}" "${grown[@]}" --vary hot_start.mode=sparse,all --on valid
 step train "${hot[@]}" "${grown[@]}" --run-dir grown
+offers_nothing "a later variant's source has learnt all rows" \
+    compare "${hot[@]}" "${grown[@]}" --vary hot_start.mode=cold,all --vary 'hot_start.from=a base,grown' --on valid
+held_out_step compare "${hot[@]}" --set hot_start.mode=cold --on valid --out cold
 held_out_step eval grown --on valid
 step train "${hot[@]}" "${grown[@]}" --run-dir "a base" --fresh
 held_out_step eval "a base" --on valid
