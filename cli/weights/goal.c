@@ -272,10 +272,11 @@ enum status goal_check_keys(const struct goal_args *args, const struct settings 
 {
     if (!args->goal)
         return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
-    TRY(require_score(s, err));
+    /* The group comes first, because a hint can then supply the other keys. */
     TRY(require_key(s->data.group.text, "data.group",
                     "name the column of users or requests, as in --set data.group=user",
                     err));
+    TRY(require_score(s, err));
     TRY(require_key(s->data.valid.given, "data.valid",
                     "name rows that the model was not trained on, as in --set "
                     "'data.valid={files: [valid.csv]}'",

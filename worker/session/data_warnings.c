@@ -3,9 +3,12 @@
 #include "worker/session/data_warnings.h"
 
 #include <math.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "common/base/log.h"
 #include "common/kinds/loss.h"
+#include "data/feature/id_advice.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
 #include "data/raw/join/join_warnings.h"
@@ -17,12 +20,25 @@ enum {
     FAR_OUTLIER = 1000   /* nearer to the mean, they may be the ones of a rare flag */
 };
 
+/* Whether a shown row has a value such as 11.0.1 or 3.1-beta in place of a number. */
+static bool shows_version(const struct bad_rows *b)
+{
+    for (size_t i = 0; i < b->n_shown; i++) {
+        const char *why = strstr(b->shown[i], "not a number");
+        char next[2];
+        if (why && sscanf(why, "not a number: '%*[0-9].%*[0-9]%1[.-]", next) == 1)
+            return true;
+    }
+    return false;
+}
+
 void warn_bad_rows(const struct bad_rows *b)
 {
     if (!b->n_bad) return;
     log_line(LOG_WARN, "data", "skipped %llu bad rows out of %llu",
              (unsigned long long)b->n_bad, (unsigned long long)(b->n_bad + b->n_good));
     for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
+    if (shows_version(b)) log_line(LOG_WARN, "data", ID_ADVICE);
 }
 
 void warn_empty(const struct dataset *d, const char *what)

@@ -250,11 +250,12 @@ static bool is_dense(const struct guess *g, const struct guess_column *c)
 
 static bool is_named_version(const char *name)
 {
+    WORD_LIST(versions, "version", "appversion", "osversion", "sdkversion");
     struct words w;
     words_split(name, &w);
     for (size_t i = 0; i < w.n; i++)
-        if (!strcmp(w.v[i], "version")) return true;
-    return false;
+        if (word_is_one_of(w.v[i], versions)) return true;
+    return strstr(name, "Version") != NULL; /* APIVersion is not split */
 }
 
 void guess_warn_of_versions(const struct guess *g)

@@ -202,6 +202,20 @@ static struct origin place_of(const struct check *c, enum trait t, const struct 
     return config_node(c->s, key)->at;
 }
 
+/* Adds the rule's hint to the error. A hot start is not offered a share of its training rows to
+ * validate on, because its source may have learnt them, and rules read no rows. */
+static enum status add_hint(const struct check *c, const struct rule *r)
+{
+    const char *offer = strstr(r->hint, "add --set data.valid.fraction=");
+    if (!offer || !holds(c, TRAIT_HOT_FROM, 0))
+        return error_hint(c->err, ST_USAGE, "%s", r->hint);
+    return error_hint(
+        c->err, ST_USAGE,
+        "%.*sset data.valid.files to rows that hot_start.from has not learnt; "
+        "if the training rows are new to it, data.valid.fraction works too",
+        (int)(offer - r->hint), r->hint);
+}
+
 static enum status report(const struct check *c, const struct rule *r, struct origin at,
                           const char *text)
 {
@@ -210,7 +224,7 @@ static enum status report(const struct check *c, const struct rule *r, struct or
             config_fail(c->err, at, "%s", text);
         else
             error_set(c->err, ST_USAGE, "%s", text);
-        return error_hint(c->err, ST_USAGE, "%s", r->hint);
+        return add_hint(c, r);
     }
     bool only_logs = r->effect == SKIPPED_WITH || r->effect == SKIPPED_WITHOUT;
     if (c->facts->note) c->facts->note(text, only_logs);

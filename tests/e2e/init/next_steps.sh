@@ -153,7 +153,7 @@ held_out_step eval damaged
 # ---- hot starts
 offers_nothing() { # WHY ARGUMENT...
     expect_exit 64 "$1: ${*:2}" mtps "${@:2}"
-    same "  offers no command" 0 "$(grep -cE ', run: |valid.fraction' "$err")"
+    same "  offers no command" 0 "$(grep -cE ', run: |valid.fraction=' "$err")"
 }
 log times 2100 4100 >later.csv
 echo '{data: {train: log, eval: new.csv}, features: [user_id, item_id], tasks: [click], model: lr, cluster: {threads: 1}}' >short.yaml
@@ -163,6 +163,11 @@ grown=(--set 'data.train=[log, later.csv]')
 step train "${hot[@]}" --run-dir same-rows --set tasks.like=like
 offers_nothing "the source has learnt all rows" eval same-rows --on valid
 offers_nothing "likewise" compare "${hot[@]}" --vary hot_start.mode=sparse,all --on valid
+for key in calibration train.early_stop; do
+    offers_nothing "a rule cannot see the rows" train "${hot[@]}" --set "$key={}"
+    check "  but asks for new ones" grep -q '^hint: .*hot_start.from has not learnt' "$err"
+done
+expect_error 64 'data.group is not set' "weights first asks for what no hint can supply" mtps weights same-rows --maximize like
 held_out_step compare "${hot[@]}" "${grown[@]}" --vary hot_start.mode=sparse,all --on valid
 step train "${hot[@]}" "${grown[@]}" --run-dir grown
 offers_nothing "a later variant's source has learnt all rows" \
@@ -198,8 +203,13 @@ same "a numeric version gets a warning" "--ids 'appVersion'" "$ids"
 next="$(offered 'next: \(.*\)') --fresh --set data.train.files=patched.csv --set train.epochs=1"
 expect_error 65 'appVersion.*not a number' "  because a patch release fails" sh -c "$next"
 check "  with the remedy" grep -q '^hint: .*kind: id.*--ids' "$err"
+expect_exit 0 "  or its rows are skipped" sh -c "$next --set data.bad_rows.max=1000"
+check "  with the same remedy" grep -q 'kind: id.*--ids' "$err"
 eval 'step "${draft[@]}"' "$ids"
 same "  which ends the warning" 0 "$(grep -c 'as a number, so' "$err")"
 expect_exit 0 "  and the failure" sh -c "$next"
+sed -i '1s/appVersion,conversion_value/APIVersion,appversion/' apps.csv
+step "${draft[@]}"
+same "a version is found in joined words" 2 "$(grep -c 'as a number, so' "$err")"
 
 finish
