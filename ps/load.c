@@ -134,7 +134,11 @@ static void carry_sums(const struct sink *sink, const struct ckpt_rows *rows, si
     const size_t old = sink->saved->slot_width[from], width = table->layout.width[to];
     const float *sums = converted(sink, to, old, rows->slots[from] + i * old);
     for (size_t j = old; j < sink->saved->dim; j++) sink->slot[j] = sums[0];
-    (width == table->dim ? copy_members : average_loaded)(sink, sink->slot, state + table->layout.floats - width);
+    float *last_slot = state + table->layout.floats - width;
+    if (width == table->dim)
+        copy_members(sink, sink->slot, last_slot);
+    else
+        average_loaded(sink, sink->slot, last_slot);
 }
 
 /* Whether the plan converts a state whose slots are not those of the table's optimiser. */

@@ -192,12 +192,13 @@ struct rewriting {
 
 /* Adapts a record to a replay with another configuration, and returns whether it is kept. What
  * was decided about the other model is dropped. The first pass gets the new configuration, and
- * each pass gets lanes that divide the new batch size. */
+ * each pass gets lanes that divide the new batch size. The model is new, so it is built by today's rules. */
 static bool rewrite_record(void *rewriting, struct journal_record *record)
 {
     struct rewriting *w = rewriting;
     struct pass_record *p = &record->pass;
     if (!w->config) return true;
+    if (record->kind == RECORD_START) record->start.build = w->request->build;
     if (record->kind == RECORD_SNAPSHOT) record->snapshot.last.n = 0;
     bool is_about_other_model = record->kind == RECORD_REVIEW ||
                                 record->kind == RECORD_CONTEST ||
@@ -527,6 +528,19 @@ static enum status take_config(const struct planning *p, struct error *err)
     return s->config ? ST_OK : no_memory(err);
 }
 
+/* Visits the journal. The last `start` record before the stage's first pass names the release that wrote that pass. */
+static enum status note_release(void *stage, const struct journal_record *r,
+                                struct error *err)
+{
+    struct stage *s = stage;
+    if (r->n > s->history.events[s->start.first].n) return ST_OK;
+    if (r->kind == RECORD_START)
+        s->has_old_rules = strverscmp(r->start.build, "0.13.0") < 0;
+    for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
+        TRY(note_release(s, &r->snapshot.last.v[i].record, err));
+    return ST_OK;
+}
+
 enum status stage_plan(const struct follow_request *r, struct stage *out,
                        struct error *err)
 {
@@ -555,6 +569,8 @@ enum status stage_plan(const struct follow_request *r, struct stage *out,
     out->next = out->start.first;
     out->changes = p.differences.text && p.facts.hot_start;
     if (st == ST_OK) st = check_refusal(&p, err);
+    if (st == ST_OK && out->start.state == START_REBUILD)
+        st = journal_read(run_dir, note_release, out, err);
     if (st == ST_OK) announce_change(&p);
     mem_free(p.differences.text);
     return st == ST_OK ? take_config(&p, err) : st;

@@ -18,6 +18,7 @@ struct follow_request {
     size_t lanes;
     bool lanes_auto; /* then `lanes` is for a new job, or for one with too few */
     size_t n_workers;
+    const char *build;  /* of this program */
     const char *replay; /* the run directory whose journal is replayed, or NULL */
     struct postponed_change *change; /* which lasts from stage to stage */
     bool follows;                    /* new files are wanted after the journal's end */
@@ -35,6 +36,8 @@ struct stage {
     bool borrowed;    /* it is that of the replayed run */
     char *config;     /* as text; NULL: the user's */
     bool changes;     /* the user's configuration is to become the run's */
+    /* It builds a model again that release 0.12.0 or an earlier one has built. */
+    bool has_old_rules;
     struct history history;
     struct journal_position at; /* of the model as it is now */
     size_t next;                /* the first event of the history that it has not had */

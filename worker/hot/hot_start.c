@@ -17,6 +17,7 @@
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/ckpt/saver.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/state/part_functions.h"
 
 /* Added to other logits it makes a share of exactly 0, whatever they are. */
@@ -122,6 +123,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .graph = model_graph(s->model),
                           .changes = s->changes,
                           .repeats_rows = s->repeats_rows};
+    m.has_old_rules = h->has_old_rules || (h->ckpt && hot_source_has_old_plan(s->spec.settings, h->ckpt));
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
@@ -134,7 +136,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
 {
     struct hot_start damaged = *h;
-    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir};
+    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir, .has_old_rules = damaged.has_old_rules};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
     if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);

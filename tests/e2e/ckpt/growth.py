@@ -1,5 +1,6 @@
 """Run by growth.sh, which has written four days of 500 rows."""
 
+import ctypes
 import itertools
 import json
 import os
@@ -21,6 +22,9 @@ OPTIMIZER, WIDER, WINDOW = "tables.default.optimizer=", "tables.default.dim=8", 
 ROWWISE, NO_STEP = OPTIMIZER + "rowwise_adagrad", "train.max_steps=0"
 WARNING = "the grown model learns only from the new rows"
 STOPPED, MISMATCH = 75, 78  # exit codes
+FOLLOW = ["--follow", "follow.complete=rename", "follow.stop_when_idle=0"]
+XXH3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+XXH3.restype, XXH3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
 numbers = itertools.count()
 
 
@@ -125,6 +129,20 @@ def a_hot_start_of_an_older_release_keeps_its_rules():
         (begun / "result.json").unlink()
 
 
+def a_replay_keeps_the_rules_of_its_journal():
+    old = train()
+    job = hot(old, ROWWISE, *FOLLOW)
+    replay = [ROWWISE, f"--replay={job}"]
+    assert digest(hot(old, *replay)) == digest(job)
+    other = digest(hot(old, *replay, WIDER))
+    (journal,) = job.glob("journal/*.jsonl")
+    start, rest = journal.read_bytes().split(b"\n", 1)
+    start = re.sub(rb'"build":"[\d.]+', b'"build":"0.12.0', start.split(b',"check"')[0])
+    journal.write_bytes(b'%s,"check":"%016x"}\n%s' % (start, XXH3(start, len(start)), rest))
+    assert digest(hot(old, *replay)) == digest(hot(old, ROWWISE, *FOLLOW, "hot_start.state.sparse=reset")) != digest(job)
+    assert digest(hot(old, *replay, WIDER)) == other
+
+
 def hints_after_lr_lead_to_a_model():
     run = train("model={type: lr}")
     assert "hot_start.from" not in mtps("train", f"--run-dir={run}", code=MISMATCH)
@@ -132,9 +150,8 @@ def hints_after_lr_lead_to_a_model():
     log = mtps("train", f"hot_start.from={run}", code=MISMATCH)
     assert "(linear) table" in log, log
     train(f"hot_start.from={run}", re.search(r"hint: set (\S+)", log)[1])
-    follow = ["--follow", "follow.complete=rename", "follow.stop_when_idle=0"]
-    run = train(*follow, "model={type: lr}")
-    assert "hot_start.mode=cold" in mtps("train", *follow, f"--run-dir={run}", code=MISMATCH)
+    run = train(*FOLLOW, "model={type: lr}")
+    assert "hot_start.mode=cold" in mtps("train", *FOLLOW, f"--run-dir={run}", code=MISMATCH)
 
 
 Path("m.yaml").write_text(json.dumps(CONFIG))
@@ -144,4 +161,5 @@ sums_of_squares_carry_over()
 linear_sums_follow_their_tasks()
 any_layout_gives_the_same_bits()
 a_hot_start_of_an_older_release_keeps_its_rules()
+a_replay_keeps_the_rules_of_its_journal()
 hints_after_lr_lead_to_a_model()

@@ -8,7 +8,6 @@
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_plan_impl.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/state/train_state.h"
 
 enum {
@@ -222,7 +221,7 @@ static bool needs_anchor(const struct hot_target *t)
     return t->keep_state ? t->converts_state : t->optimizer.l1 + t->optimizer.l2 > 0;
 }
 
-enum status hot_fit_states(struct planning *pl)
+enum status hot_fit_states(struct planning *pl, bool may_carry_sums)
 {
     struct train_state old;
     const size_t n = pl->p->n_tables + pl->p->n_tensors;
@@ -230,7 +229,6 @@ enum status hot_fit_states(struct planning *pl)
         (const char **)arena_take(pl->p->arena, n + 1, sizeof *converted);
     if (!converted) return hot_no_memory(pl);
     TRY(train_state_read(pl->ckpt, &old, pl->err));
-    const bool may_carry_sums = !hot_source_has_old_plan(pl->now.settings, pl->ckpt);
     /* All tensors share Adam's count of updates, and fresh moments need a fresh count. */
     const char *why_adam_restarts = NULL;
     for (size_t i = 0; i < n; i++) {

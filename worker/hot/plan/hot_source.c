@@ -44,7 +44,7 @@ static bool plan_has(const json_t *plan, const char *key, const char *value)
     return stored && !strcmp(stored, value);
 }
 
-/* Later releases also store the source's run_uuid. With a NULL source, any source will do. */
+/* Releases after 0.12.0 also store the source's run_uuid. With a NULL source, any source will do. */
 static bool holds_old_plan(const char *run_dir, const struct ckpt *source)
 {
     json_t *plan = hot_source_read_plan(run_dir);
@@ -58,7 +58,7 @@ static bool holds_old_plan(const char *run_dir, const struct ckpt *source)
 bool hot_source_has_old_plan(const struct settings *s, const struct ckpt *source)
 {
     char path[PATH_MAX];
-    if (s->follow.enabled) return holds_old_plan(s->run_dir, source);
+    if (s->follow.enabled) return false;
     /* Only the preview of a new run plans a hot start in the folder of a finished one. */
     snprintf(path, sizeof path, "%s/result.json", s->run_dir);
     if (!s->split_by && file_exists(path)) return false;

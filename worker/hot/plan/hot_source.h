@@ -15,7 +15,8 @@ void hot_source_describe(const struct settings *s, const struct ckpt *source,
 json_t *hot_source_read_plan(const char *run_dir);
 
 /* Whether release 0.12.0 or an earlier one has begun this hot start, or the other training of its data.holdout.
- * Without a checkpoint it is planned again, and must get the rows and the optimiser's state that it began with. */
+ * Without a checkpoint it is planned again, and must get the rows and the optimiser's state that it began with.
+ * It is false for a followed job, whose journal tells instead. */
 bool hot_source_has_old_plan(const struct settings *s, const struct ckpt *source);
 /* Deletes the plans that a run without a checkpoint has left, so that the next run is a new one. */
 enum status hot_source_forget_plans(const char *run_dir, struct error *err) MUST_USE;
