@@ -13,11 +13,12 @@
 #include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/earlier_run.h"
 #include "common/store/mirror/fetch.h"
+#include "data/prepared/learnt/record.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/hot_names.h"
+#include "worker/hot/plan/hot_source.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/ckpt/saver.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/state/part_functions.h"
 
 /* Added to other logits it makes a share of exactly 0, whatever they are. */
@@ -122,6 +123,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .n_tensors = n_tensors,
                           .graph = model_graph(s->model),
                           .changes = s->changes,
+                          .grows = s->learnt && s->learnt->change == CHANGE_GROWS,
                           .repeats_rows = s->repeats_rows};
     m.has_old_rules = h->has_old_rules || (h->ckpt && hot_source_has_old_plan(s->spec.settings, h->ckpt));
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));

@@ -80,6 +80,24 @@ def a_grown_model_skips_learnt_rows():
     assert skipped(hot(train(*retrieves), *retrieves, WIDER)) == 0
 
 
+def a_wider_attention_keeps_its_scores_or_learns_all_rows():
+    def scores(run):
+        lines = subprocess.check_output([os.environ["MTPS"], "predict", run, "-i", "4.csv", "-o", "-"], text=True)
+        return np.array(lines.split()[1:], float)
+
+    features = 'features=[item, {name: user, split: " ", max_len: 2, pool: %s}]'
+    pooled = [features % "{attention: {target: item}}", "model.members=2"]
+    old = train(*pooled)
+    still = [*pooled, WIDER, "train.optimizer={adam: {lr: 1e-12}}", OPTIMIZER + "{adagrad: {lr: 1e-12}}"]
+    np.testing.assert_allclose(scores(hot(old, *still)), scores(old), atol=2e-6)
+    assert not np.allclose(scores(hot(old, *still, "hot_start.relearn=true")), scores(old), atol=2e-5)
+    assert "padding changes the scores" in Path("said").read_text()
+    written = [features % "sum", "model={towers: {layers: [4]}, blocks: [{name: a, attention: {target: item}, of: user}]}"]
+    old = train(*written)
+    assert skipped(hot(old, *written, WIDER)) == 0
+    assert skipped(hot(old, *written, "model.towers.layers=[8]")) == 500
+
+
 def a_night_with_the_whole_log_trains_from_scratch():
     night = ["retrain", "--hot", "--test=4.csv", "--publish=served", "guard.tolerance=0.5"]
     mtps(*night)
@@ -156,6 +174,7 @@ def hints_after_lr_lead_to_a_model():
 
 Path("m.yaml").write_text(json.dumps(CONFIG))
 a_grown_model_skips_learnt_rows()
+a_wider_attention_keeps_its_scores_or_learns_all_rows()
 a_night_with_the_whole_log_trains_from_scratch()
 sums_of_squares_carry_over()
 linear_sums_follow_their_tasks()

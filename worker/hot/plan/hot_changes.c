@@ -13,6 +13,7 @@
 #include "data/feature/schema_plan.h"
 #include "data/feature/skew.h"
 #include "data/raw/raw.h"
+#include "model/assemble/tables.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/describe.h"
 #include "worker/hot/plan/hot_changes_impl.h"
@@ -412,6 +413,22 @@ static bool has_feature(const struct settings *s, const char *name)
     return false;
 }
 
+/* Blocks that read sequences lay items, lists or heads side by side, so a larger dim moves their columns. */
+static bool disturbs_sequences(const struct schema *now, const struct settings *then)
+{
+    bool has_sequences = false;
+    for (size_t i = 0; i < then->model.n_blocks; i++) {
+        const struct block_kind *k = block_kind_find(then->model.blocks[i].kind.key);
+        has_sequences |= k && k->flags & BLOCK_SEQUENCES;
+    }
+    for (size_t i = 0; has_sequences && i < now->n_tables; i++) {
+        const char *name = now->table_names[i];
+        if (model_tables_cfg(now->settings, name).dim > model_tables_cfg(then, name).dim)
+            return true;
+    }
+    return false;
+}
+
 /* One day's rows cannot make up for what a disturbed block has lost. Each entry of `then` has one name. */
 static enum status review_blocks(const struct schema *now, const struct settings *then,
                                  enum model_change *change, struct error *err)
@@ -428,6 +445,7 @@ static enum status review_blocks(const struct schema *now, const struct settings
             *change = CHANGE_OTHER;
     }
     mem_free(carries);
+    if (*change == CHANGE_GROWS && disturbs_sequences(now, then)) *change = CHANGE_OTHER;
     return ST_OK;
 }
 

@@ -578,7 +578,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(plan_targets(pl));
     hot_list_notes(pl);
     TRY(hot_fit_states(pl, !m->has_old_rules));
-    TRY(hot_plan_padding(pl));
+    TRY(hot_plan_padding(pl, m->grows));
     hot_note_repeated(pl);
     hot_note_sampled(pl);
     hot_drop_spent_wait(pl);

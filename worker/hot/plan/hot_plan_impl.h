@@ -60,7 +60,7 @@ enum status hot_check_table(struct planning *pl, const struct hot_target *t) MUS
 
 /* hot_plan_state.c and hot_plan_pad.c: both need the actions and shapes of all targets. */
 enum status hot_fit_states(struct planning *pl, bool may_carry_sums) MUST_USE;
-enum status hot_plan_padding(struct planning *pl) MUST_USE;
+enum status hot_plan_padding(struct planning *pl, bool grows) MUST_USE;
 bool hot_has_interactions(const struct settings *s);
 /* hot_start.resize, whose default is pad in a hot start that adds model.interactions. */
 enum hot_resize hot_resize_of(const struct planning *pl);

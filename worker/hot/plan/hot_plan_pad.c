@@ -3,6 +3,7 @@
  * A layer ignores new inputs, because their weights are 0. A product of two padded vectors cannot:
  * random values would change it, and zeros on both sides would never get a gradient. So what goes
  * into a product starts very small. */
+#include <fnmatch.h>
 #include <math.h>
 #include <string.h>
 
@@ -39,6 +40,35 @@ static void warn_of_widths(struct planning *pl, const struct block *b, bool is_r
         pl, "block %s depends on its width, so padding changes the scores at once",
         b->name);
     hot_note_once(pl, (struct hot_note){"hot_start.resize", "applied", reason, true});
+}
+
+/* Whether this is the first layer of a `pool: attention` whose embeddings have grown. */
+static bool attends_to_wider_items(const struct hot_target *t)
+{
+    const char *name = t->name + hot_member(t->name).n;
+    return !t->block && t->rows > t->source_rows &&
+           !fnmatch("attention/*/layer0/w", name, 0);
+}
+
+/* That layer reads [e, q, e - q, e q], so it keeps its outputs only if each term is padded by itself.
+ * A grown model needs this, because the new rows are too few to learn the layer again. Any other hot
+ * start pads the end, as earlier releases did. */
+static enum status pad_attention(struct planning *pl, struct hot_target *t, bool grows)
+{
+    enum { N_TERMS = 4 };
+    if (!grows) {
+        const char *reason =
+            "`pool: attention` depends on its width, so padding changes the scores at once";
+        hot_note_once(pl, (struct hot_note){"hot_start.resize", "applied", reason, true});
+        return ST_OK;
+    }
+    const size_t dim = t->rows / N_TERMS, old_dim = t->source_rows / N_TERMS;
+    int *inputs = arena_take(pl->p->arena, t->rows, sizeof *inputs);
+    if (!inputs) return hot_no_memory(pl);
+    for (size_t i = 0; i < t->rows; i++)
+        inputs[i] = i % dim < old_dim ? (int)(i / dim * old_dim + i % dim) : -1;
+    t->inputs = inputs;
+    return ST_OK;
 }
 
 /* Marks the blocks and features that a product reads with no layer in between. */
@@ -90,7 +120,7 @@ enum hot_resize hot_resize_of(const struct planning *pl)
     return (enum hot_resize)pl->h->resize;
 }
 
-enum status hot_plan_padding(struct planning *pl)
+enum status hot_plan_padding(struct planning *pl, bool grows)
 {
     const struct graph *g = pl->now.graph.graph;
     if (hot_resize_of(pl) != HOT_RESIZE_PAD || !pl->changes) return ST_OK;
@@ -104,6 +134,7 @@ enum status hot_plan_padding(struct planning *pl)
         if (!t->resized) continue;
         t->padding = padding_of(pl, t, is_factor, &tables);
         pads_tensors |= !t->is_table;
+        if (attends_to_wider_items(t)) st = pad_attention(pl, t, grows);
         if (t->block && t->cols != t->source_cols) warn_of_widths(pl, t->block, true);
     }
     for (size_t i = g->n_features; pads_tensors && i < g->n_blocks; i++)
