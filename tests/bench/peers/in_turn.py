@@ -26,13 +26,12 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
 BUILD = TOP / "build"
 PEERS = {"PyTorch": "torch_step.py", "JAX": "jax_step.py"}
-WORKLOADS = ["wide-avx2", "cross-avx2", "cross", "large", "dlrm"]
+WORKLOADS = ["wide", "wide-avx2", "cross", "cross-avx2", "large", "dlrm"]
 ONLY_AVX2 = {
     "GLIBC_TUNABLES": "glibc.cpu.hwcaps=-AVX512F",
     "ATEN_CPU_CAPABILITY": "avx2",
     "MKL_ENABLE_INSTRUCTIONS": "AVX2",
     "ONEDNN_MAX_CPU_ISA": "AVX2",
-    "XLA_FLAGS": "--xla_cpu_max_isa=AVX2",
 }
 STEPS = "worker-0.jsonl"  # the file in which MTPS_PROFILE puts a line for each step
 WARM_UP_ROUNDS, TURN_SECONDS, POLL_SECONDS = 3, 0.1, 0.005
@@ -126,9 +125,12 @@ def main() -> None:
     print(f"medians and quartiles of {args.rounds} rounds")
     print("| workload", "mtps, samples/s", *(f"times as fast as {peer}" for peer in args.peers), "phases, ms |", sep=" | ")
     for workload in args.workloads:
-        own, *others = measure([args.mtps, *args.peers], workload, data, args.rounds)
+        # XLA's matrix products use AVX-512 in spite of --xla_cpu_max_isa.
+        peers = [peer for peer in args.peers if peer != "JAX" or not workload.endswith("-avx2")]
+        own, *others = measure([args.mtps, *peers], workload, data, args.rounds)
+        ratios = {peer: speedup(own, other) for peer, other in zip(peers, others, strict=True)}
         rate = round(BATCH / median(sum(step.values()) for step in own))
-        print(f"| {workload}", rate, *(speedup(own, other) for other in others), f"{profile(own)} |", sep=" | ", flush=True)
+        print(f"| {workload}", rate, *(ratios.get(peer, "") for peer in args.peers), f"{profile(own)} |", sep=" | ", flush=True)
 
 
 if __name__ == "__main__":

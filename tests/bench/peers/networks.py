@@ -42,17 +42,15 @@ class Network:
 
     def settings(self) -> dict[str, Any]:
         """The part of a configuration of mtps that describes this network."""
-        bottom = {"layers": self.layers, "activation": self.activation}
-        model: dict[str, Any] = {"type": "share_bottom", "bottom": bottom, "towers": {"layers": []}}
-        if self.cross_layers:
-            model["cross"] = {"layers": self.cross_layers, "rank": 0}
-        if self.has_pairs:
-            model["interactions"] = ["*"]
+        first = {"cross": {"layers": self.cross_layers}, "of": "*"} if self.cross_layers else {"concat": ["*"]}
+        inputs = [{"name": "x", **first}, *[{"name": "products", "pairs": ["*"]}] * self.has_pairs]
+        mlp = {"layers": self.layers, "activation": self.activation}
+        top = {"name": "top", "mlp": mlp, "of": [block["name"] for block in inputs]}
         return {
             "features": [{"names": [f"i0..{self.ids - 1}"]}],
             "tables": {"default": {"dim": self.dim}},
             "tasks": {f"t{k}": {"label": f"y{k}"} for k in range(TASKS)},
-            "model": model,
+            "model": {"blocks": [*inputs, top], "towers": {"layers": []}},
         }
 
 
