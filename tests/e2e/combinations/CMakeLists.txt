@@ -29,4 +29,6 @@ mtps_e2e(more_sizes combinations ARGS sizes 135..140 COST 20 TIMEOUT 600 ROOMS c
 # DLRM with 15 wide fields, and with 14 fields of different dims.
 mtps_e2e(pairs_sizes combinations ARGS sizes 14 TIMEOUT 600 ROOMS model)
 mtps_e2e(mixed_pairs_sizes combinations ARGS sizes 175 TIMEOUT 600 ROOMS model)
+mtps_e2e(wide_sizes combinations ARGS sizes 100001 TIMEOUT 600 ROOMS common/math model)
+mtps_e2e(wide_sizes_long combinations ARGS sizes 100000..100039 THOROUGH TIMEOUT 3600)
 mtps_e2e(sizes_long combinations ARGS sizes 1000..1499 THOROUGH TIMEOUT 14400)
