@@ -238,6 +238,23 @@ enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt,
     return ST_OK;
 }
 
+/* Adds the ways on to the refusal `st`, and gives it back. */
+static enum status hint_at_change(const struct settings *then, const struct settings *now,
+                                  enum status st, struct error *err)
+{
+    struct needed_resize resize;
+    char remedy[256] = "undo the change";
+    if (calibrates_otherwise(&then->calibration, &now->calibration))
+        snprintf(remedy, sizeof remedy,
+                 "undo the change and run `mtps calibrate %.150s -o NEW`",
+                 shell_word(now->run_dir).text);
+    TRY(settings_needed_resize(then, now, now->hot_start.mode > HOT_SPARSE, &resize,
+                               err));
+    const bool can_load = settings_may_share_tables(then, now) && !resize.is_mixed;
+    return earlier_run_hint_with(err, st, remedy, can_load ? now->run_dir : NULL,
+                                 resize.option);
+}
+
 enum status resume_check_settings(struct settings *now, const char *path,
                                   struct resume_facts *out, struct error *err)
 {
@@ -249,16 +266,8 @@ enum status resume_check_settings(struct settings *now, const char *path,
     enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err);
     if (st == ST_OK)
         st = settings_diff_part(then, now, DIFF_BESIDE_FILES, &diff, &n_diff, err);
-    if (st == ST_OK && n_diff) {
-        st = refuse_differences(path, diff, n_diff, err);
-        char remedy[256] = "undo the change";
-        if (calibrates_otherwise(&then->calibration, &now->calibration))
-            snprintf(remedy, sizeof remedy,
-                     "undo the change and run `mtps calibrate %.150s -o NEW`",
-                     shell_word(now->run_dir).text);
-        earlier_run_hint(err, st, remedy,
-                         settings_may_share_tables(then, now) ? now->run_dir : NULL);
-    }
+    if (st == ST_OK && n_diff)
+        st = hint_at_change(then, now, refuse_differences(path, diff, n_diff, err), err);
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
     /* A finished run checks its source later, with its other inputs. */

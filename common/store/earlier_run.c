@@ -240,13 +240,19 @@ bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,
                              const char *run_dir)
 {
+    return earlier_run_hint_with(err, st, remedy, run_dir, "");
+}
+
+enum status earlier_run_hint_with(struct error *err, enum status st, const char *remedy,
+                                  const char *run_dir, const char *options)
+{
     return error_hint(
         err, st,
         "%s, or add --fresh to train from scratch and move the old run aside "
-        "(--run-dir NEW leaves it in place)%s%s",
+        "(--run-dir NEW leaves it in place)%s%s%s",
         remedy,
         run_dir
             ? "; for a hot start from its embeddings, add --fresh --set hot_start.from="
             : "",
-        run_dir ? shell_word(run_dir).text : "");
+        run_dir ? shell_word(run_dir).text : "", run_dir ? options : "");
 }

@@ -32,5 +32,8 @@ bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
  * of a hot start, and is NULL if that would load nothing. Gives st back. */
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy,
                              const char *run_dir);
+/* The same for a hot start that needs more options. Each of them follows a space. */
+enum status earlier_run_hint_with(struct error *err, enum status st, const char *remedy,
+                                  const char *run_dir, const char *options);
 
 #endif

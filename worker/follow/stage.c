@@ -107,6 +107,7 @@ struct differences {
     bool only_shape;
     bool loses_tables; /* a hot start would load none of them */
     bool loses_all; /* only one model is `lr`, so it would load no dense tensor either */
+    struct needed_resize resize;
 };
 
 static enum status list_differences(const char *config, const struct settings *now,
@@ -119,6 +120,7 @@ static enum status list_differences(const char *config, const struct settings *n
     enum status st = settings_diff_resume(then, now, &out->text, &n, err);
     const char *numerics = changed_numerics(then, now);
     const char *key = numerics ? numerics : changed_shape(then, now);
+    if (st == ST_OK && n) st = settings_needed_resize(then, now, true, &out->resize, err);
     out->loses_tables = !settings_may_share_tables(then, now);
     out->loses_all =
         preset_lacks_embeddings(&then->model) != preset_lacks_embeddings(&now->model);
@@ -126,7 +128,8 @@ static enum status list_differences(const char *config, const struct settings *n
     if (st != ST_OK || n) return st;
     mem_free(out->text);
     *out = (struct differences){.text = key ? mem_strdup(key) : NULL,
-                                .only_shape = key && !numerics};
+                                .only_shape = key && !numerics,
+                                .resize.option = ""};
     return out->text || !key ? ST_OK : no_memory(err);
 }
 
@@ -460,13 +463,16 @@ static enum status check_refusal(const struct planning *p, struct error *err)
         error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", run_dir,
                   p->differences.text);
         if (!p->facts.follows)
-            return earlier_run_hint(err, ST_MISMATCH, "undo the change",
-                                    p->differences.loses_tables ? NULL : run_dir);
+            return earlier_run_hint_with(err, ST_MISMATCH, "undo the change",
+                                         p->differences.loses_tables ? NULL : run_dir,
+                                         p->differences.resize.option);
         return error_hint(
             err, ST_MISMATCH,
-            "add --set hot_start.mode=%s, or add --fresh to train from scratch and move the old run aside, or undo the change",
-            p->differences.loses_all ? "cold to continue with an untrained model"
-                                     : "all to continue with the change by a hot start");
+            "add --set hot_start.mode=%s%s to continue with %s, or add --fresh to train from scratch and move the old run aside, or undo the change",
+            p->differences.loses_all ? "cold" : "all",
+            p->differences.loses_all ? "" : p->differences.resize.option,
+            p->differences.loses_all ? "an untrained model"
+                                     : "the change by a hot start");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
                   "%s already has a journal, but that journal has no pass to replay",

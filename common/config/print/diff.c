@@ -37,7 +37,8 @@ static bool lists_files(const struct flat_line *line)
 {
     const char *last = strrchr(line->key, '.');
     if (!strcmp(line->key, "pretrain.data.files")) return true;
-    return compared_for_resume(line) && !strncmp(line->key, "data.", 5) && !strcmp(last, ".files");
+    return compared_for_resume(line) && !strncmp(line->key, "data.", 5) &&
+           !strcmp(last, ".files");
 }
 
 static bool compared_beside_files(const struct flat_line *line)
@@ -61,7 +62,8 @@ static bool needs_steps(const struct flat_line *line)
 {
     static const char *const others[] = {
         /* A finished run obeys these, or says why it does not. */
-        "data.holdout", "train.early_stop", "train.epochs", "train.max_steps", "hot_start",
+        "data.holdout", "train.early_stop", "train.epochs", "train.max_steps",
+        "hot_start",
         /* It refuses other batch settings. */
         "train.batch_size", "train.lanes", "train.staleness", "train.network_staleness",
         "train.rescale_beta2", "cluster.wire",
@@ -134,7 +136,8 @@ static void put_difference(struct buffer *out, const char *key, const char *old,
     buffer_puts(out, " (config)");
 }
 
-static void put_change(struct buffer *out, const char *key, const char *old, const char *now)
+static void put_change(struct buffer *out, const char *key, const char *old,
+                       const char *now)
 {
     buffer_printf(out, "%s%s from ", out->n ? ", " : "", key);
     put_shown(out, old);
@@ -146,7 +149,8 @@ static void put_change(struct buffer *out, const char *key, const char *old, con
  * belongs to differs as a whole: another optimizer, a feature that is new. */
 static bool follows(const struct flat *from, const struct flat *other, const char *key)
 {
-    const char *type = look_up(from, "model.type"), *other_type = look_up(other, "model.type");
+    const char *type = look_up(from, "model.type"),
+               *other_type = look_up(other, "model.type");
     bool typed = !strncmp(key, "model.", 6) || !strncmp(key, "tasks.", 6);
     if (typed && strcmp(type, other_type) != 0) return true;
     /* The other side has values: as_written. */
@@ -172,7 +176,8 @@ struct diff_side {
 static bool leaves_weight_open(const struct flat_line *old, const char *now)
 {
     if (strcmp(now, "auto") != 0) return false;
-    if (!strcmp(old->option->key, "weight")) return old->option->word && !strcmp(old->value, "1");
+    if (!strcmp(old->option->key, "weight"))
+        return old->option->word && !strcmp(old->value, "1");
     return !strcmp(old->value, "true") && !strcmp(old->option->key, "standardize");
 }
 
@@ -193,21 +198,24 @@ static bool names_same_places(const struct flat_line *line, const char *other)
     if (!strcmp(line->key, "hot_start.from")) return same_place(line->value, other);
     if (strcmp(line->option->key, "files") != 0) return false;
     for (const char *own = line->value; *own || *other;)
-        if (!take_path(&own, a) || !take_path(&other, b) || !same_place_pattern(a, b)) return false;
+        if (!take_path(&own, a) || !take_path(&other, b) || !same_place_pattern(a, b))
+            return false;
     return true;
 }
 
 /* Lines of `one` that `two` says differently. new_only: only those that `two`
  * does not write at all; `one` is then the new configuration. */
-static size_t compare(const struct diff_side *one, const struct diff_side *two, bool new_only,
-                      compared_fn compared, bool *features_differ, struct buffer *out)
+static size_t compare(const struct diff_side *one, const struct diff_side *two,
+                      bool new_only, compared_fn compared, bool *features_differ,
+                      struct buffer *out)
 {
     const struct flat *from = &one->sorted, *other = &two->sorted;
     size_t n = 0;
     for (size_t i = 0; i < one->lines.n; i++) {
         const struct flat_line *line = &one->lines.lines[i];
         if (!compared(line) || !strcmp(line->key, order_key)) continue;
-        if (!one->has_base_batch && !two->has_base_batch && !strcmp(line->key, base_key)) continue;
+        if (!one->has_base_batch && !two->has_base_batch && !strcmp(line->key, base_key))
+            continue;
         if (new_only && look_up(other, line->key)) continue;
         const char *value = value_of(other, line->key);
         if (value && !strcmp(value, line->value)) continue;
@@ -215,8 +223,9 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
         if (value && compared != lists_files && names_same_places(line, value)) continue;
         if (value && !new_only && leaves_weight_open(line, value)) continue;
         if (!value && follows(from, other, line->key)) continue;
-        (compared == is_rate ? put_change : put_difference)(out, line->key, new_only ? value : line->value,
-                       new_only ? line->value : value);
+        (compared == is_rate ? put_change : put_difference)(
+            out, line->key, new_only ? value : line->value,
+            new_only ? line->value : value);
         *features_differ |= !strncmp(line->key, "features.", strlen("features."));
         n++;
     }
@@ -227,7 +236,8 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two, 
 static size_t compare_order(const struct diff_side *old, const struct diff_side *new,
                             compared_fn compared, struct buffer *out)
 {
-    const char *a = look_up(&old->sorted, order_key), *b = look_up(&new->sorted, order_key);
+    const char *a = look_up(&old->sorted, order_key),
+               *b = look_up(&new->sorted, order_key);
     if (!compared(find_line(&old->sorted, order_key)) || !strcmp(a, b)) return 0;
     put_difference(out, order_key, a, b);
     return 1;
@@ -235,12 +245,13 @@ static size_t compare_order(const struct diff_side *old, const struct diff_side 
 
 static void sort_lines(struct diff_side *side)
 {
-    memcpy(side->sorted.lines, side->lines.lines, side->lines.n * sizeof *side->sorted.lines);
+    memcpy(side->sorted.lines, side->lines.lines,
+           side->lines.n * sizeof *side->sorted.lines);
     qsort(side->sorted.lines, side->sorted.n, sizeof *side->sorted.lines, by_key);
 }
 
-static enum status make_side(struct arena *a, const struct settings *s, struct diff_side *out,
-                             struct error *err)
+static enum status make_side(struct arena *a, const struct settings *s,
+                             struct diff_side *out, struct error *err)
 {
     TRY(flat_make(a, s, &out->lines, err));
     out->has_base_batch = config_node(s, base_key) != NULL;
@@ -252,8 +263,9 @@ static enum status make_side(struct arena *a, const struct settings *s, struct d
 }
 
 /* Does a key differ only because the two versions have different defaults for it? */
-static bool differs_by_version(const struct settings *checkpoint, const struct settings *now,
-                               const struct diff_side *old, const struct diff_side *new)
+static bool differs_by_version(const struct settings *checkpoint,
+                               const struct settings *now, const struct diff_side *old,
+                               const struct diff_side *new)
 {
     for (size_t i = 0; checkpoint->version != now->version && i < new->lines.n; i++) {
         const struct flat_line *line = &new->lines.lines[i];
@@ -276,15 +288,17 @@ static enum status diff(const struct settings *checkpoint, const struct settings
     *n_diff += compare(&new, &old, true, compared, &features_differ, out);
     if (!features_differ) *n_diff += compare_order(&old, &new, compared, out);
     if (*n_diff && differs_by_version(checkpoint, now, &old, &new))
-        buffer_printf(out, "; the checkpoint has the defaults of configuration version %zu: add "
-                           "--set version=%zu to keep them",
-                      checkpoint->version, checkpoint->version);
+        buffer_printf(
+            out,
+            "; the checkpoint has the defaults of configuration version %zu: add "
+            "--set version=%zu to keep them",
+            checkpoint->version, checkpoint->version);
     return ST_OK;
 }
 
-static enum status settings_diff(const struct settings *checkpoint, const struct settings *now,
-                                 compared_fn compared, char **out, size_t *n_diff,
-                                 struct error *err)
+static enum status settings_diff(const struct settings *checkpoint,
+                                 const struct settings *now, compared_fn compared,
+                                 char **out, size_t *n_diff, struct error *err)
 {
     struct arena a = {0};
     struct buffer text = {0};
@@ -297,26 +311,30 @@ static enum status settings_diff(const struct settings *checkpoint, const struct
     return st;
 }
 
-enum status settings_diff_resume(const struct settings *checkpoint, const struct settings *now,
-                                 char **out, size_t *n_diff, struct error *err)
+enum status settings_diff_resume(const struct settings *checkpoint,
+                                 const struct settings *now, char **out, size_t *n_diff,
+                                 struct error *err)
 {
-    return settings_diff(checkpoint, now, now->follow.enabled ? compared_for_following : compared_for_resume, out, n_diff, err);
+    return settings_diff(checkpoint, now,
+                         now->follow.enabled ? compared_for_following
+                                             : compared_for_resume,
+                         out, n_diff, err);
 }
 
-enum status settings_diff_part(const struct settings *checkpoint, const struct settings *now,
-                               enum diff_part part, char **out, size_t *n_diff, struct error *err)
+enum status settings_diff_part(const struct settings *checkpoint,
+                               const struct settings *now, enum diff_part part,
+                               char **out, size_t *n_diff, struct error *err)
 {
-    static const compared_fn compared[] = {[DIFF_FILES] = lists_files,
-                                           [DIFF_BESIDE_FILES] = compared_beside_files,
-                                           [DIFF_HOT_START] = is_of_hot_start,
-                                           [DIFF_RATES] = is_rate,
-                                           [DIFF_NEEDS_STEPS] = needs_steps,
-                                           [DIFF_OUTCOME] = shapes_outcome};
+    static const compared_fn compared[] = {
+        [DIFF_FILES] = lists_files,         [DIFF_BESIDE_FILES] = compared_beside_files,
+        [DIFF_HOT_START] = is_of_hot_start, [DIFF_RATES] = is_rate,
+        [DIFF_NEEDS_STEPS] = needs_steps,   [DIFF_OUTCOME] = shapes_outcome};
     return settings_diff(checkpoint, now, compared[part], out, n_diff, err);
 }
 
-enum status settings_diff_model(const struct settings *checkpoint, const struct settings *now,
-                                char **out, size_t *n_diff, struct error *err)
+enum status settings_diff_model(const struct settings *checkpoint,
+                                const struct settings *now, char **out, size_t *n_diff,
+                                struct error *err)
 {
     return settings_diff(checkpoint, now, compared_for_model, out, n_diff, err);
 }
@@ -331,14 +349,17 @@ static bool is_of_task_in(const char *key, const struct settings *s)
     return false;
 }
 
-static void ignore_harmless(struct flat *f, const struct settings *a, const struct settings *b)
+static void ignore_harmless(struct flat *f, const struct settings *a,
+                            const struct settings *b)
 {
     for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
-        if (is_of_task_in(l->key, a) != is_of_task_in(l->key, b) || !strcmp(l->key, "data.one_pass"))
+        if (is_of_task_in(l->key, a) != is_of_task_in(l->key, b) ||
+            !strcmp(l->key, "data.one_pass"))
             l->effect.shapes = 0;
 }
 
-static bool is_added_feature(const struct diff_side *old, const struct diff_side *new, const char *name, size_t n)
+static bool is_added_feature(const struct diff_side *old, const struct diff_side *new,
+                             const char *name, size_t n)
 {
     char key[512];
     snprintf(key, sizeof key, "features.%.*s", (int)n, name);
@@ -347,8 +368,8 @@ static bool is_added_feature(const struct diff_side *old, const struct diff_side
 }
 
 /* Whether the list `now` is the list `then` with some added features. */
-static bool only_gains_features(const struct diff_side *old, const struct diff_side *new, const char *then,
-                                const char *now)
+static bool only_gains_features(const struct diff_side *old, const struct diff_side *new,
+                                const char *then, const char *now)
 {
     static const char separators[] = ", []";
     for (size_t n;; now += n) {
@@ -369,24 +390,31 @@ static bool may_list_inputs(const struct flat_line *line)
 
 /* Ignores the features that only `more` has: their own keys, those of their tables, and their names in the lists of
  * inputs. `old` is one of the two sides. */
-static void ignore_extra_features(struct diff_side *fewer, struct diff_side *more, struct diff_side *old)
+static void ignore_extra_features(struct diff_side *fewer, struct diff_side *more,
+                                  struct diff_side *old)
 {
-    for (struct flat_line *l = more->lines.lines; l < more->lines.lines + more->lines.n; l++) {
+    for (struct flat_line *l = more->lines.lines; l < more->lines.lines + more->lines.n;
+         l++) {
         if (!is_under(l->key, "features") && !is_under(l->key, "tables")) continue;
         const char *name = strchr(l->key, '.') + 1;
         for (size_t n = 1; n <= strlen(name); n++)
-            if ((!name[n] || name[n] == '.') && is_added_feature(fewer, more, name, n)) l->effect.shapes = 0;
+            if ((!name[n] || name[n] == '.') && is_added_feature(fewer, more, name, n))
+                l->effect.shapes = 0;
     }
-    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n; l++) {
-        const char *shorter = look_up(&fewer->sorted, l->key), *longer = look_up(&more->sorted, l->key);
-        if (may_list_inputs(l) && shorter && longer && *shorter && only_gains_features(fewer, more, shorter, longer))
+    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n;
+         l++) {
+        const char *shorter = look_up(&fewer->sorted, l->key),
+                   *longer = look_up(&more->sorted, l->key);
+        if (may_list_inputs(l) && shorter && longer && *shorter &&
+            only_gains_features(fewer, more, shorter, longer))
             l->effect.shapes = 0;
     }
 }
 
 /* A checkpoint's key or value, with the names of this kind that hot_start.rename gives them today. NULL without memory. */
-static const char *with_new_names(struct arena *a, const struct hot_start_cfg *then, const struct hot_start_cfg *now,
-                                  const char *kind, const char *text)
+static const char *with_new_names(struct arena *a, const struct hot_start_cfg *then,
+                                  const struct hot_start_cfg *now, const char *kind,
+                                  const char *text)
 {
     const struct pairs_cfg *r = &now->rename;
     const size_t skip = strlen(kind);
@@ -394,7 +422,8 @@ static const char *with_new_names(struct arena *a, const struct hot_start_cfg *t
         n = strcspn(text + at, "., []");
         for (size_t i = 0; i < r->n; i++) {
             if (strncmp(r->key[i], kind, skip) != 0) continue;
-            const char *name = r->key[i] + skip, *old = rename_old_name(now, then, kind, name);
+            const char *name = r->key[i] + skip,
+                       *old = rename_old_name(now, then, kind, name);
             if (!old || strlen(old) != n || strncmp(old, text + at, n) != 0) continue;
             text = arena_printf(a, "%.*s%s%s", (int)at, text, name, text + at + n);
             n = strlen(name);
@@ -404,15 +433,20 @@ static const char *with_new_names(struct arena *a, const struct hot_start_cfg *t
     return text;
 }
 
-static enum status apply_renames(struct arena *a, const struct hot_start_cfg *then, const struct hot_start_cfg *now,
-                                 struct diff_side *old, struct error *err)
+static enum status apply_renames(struct arena *a, const struct hot_start_cfg *then,
+                                 const struct hot_start_cfg *now, struct diff_side *old,
+                                 struct error *err)
 {
-    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n; l++) {
+    for (struct flat_line *l = old->lines.lines; l < old->lines.lines + old->lines.n;
+         l++) {
         const bool is_of_feature = is_under(l->key, "features");
         if (is_of_feature || may_list_inputs(l))
-            l->value = with_new_names(a, then, now, strcmp(l->option->key, "table") ? "feature/" : "table/", l->value);
+            l->value = with_new_names(
+                a, then, now, strcmp(l->option->key, "table") ? "feature/" : "table/",
+                l->value);
         if (is_of_feature || is_under(l->key, "tables"))
-            l->key = with_new_names(a, then, now, is_of_feature ? "feature/" : "table/", l->key);
+            l->key = with_new_names(a, then, now, is_of_feature ? "feature/" : "table/",
+                                    l->key);
         if (!l->key || !l->value) return config_no_memory(err);
     }
     sort_lines(old);
@@ -420,20 +454,25 @@ static enum status apply_renames(struct arena *a, const struct hot_start_cfg *th
 }
 
 /* Whether a hot start loads the same weights with any value of this key. */
-static bool keeps_weights(const struct flat_line *l, const struct hot_start_cfg *then, const struct hot_start_cfg *now)
+static bool keeps_weights(const struct flat_line *l, const struct hot_start_cfg *then,
+                          const struct hot_start_cfg *now)
 {
-    static const char *const keys[] = {"seed", "init", "normal", "uniform", "constant", "dtype", "huber_delta", "list_weight"};
+    static const char *const keys[] = {"seed",     "init",  "normal",      "uniform",
+                                       "constant", "dtype", "huber_delta", "list_weight"};
     const char *key = l->option->key;
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (!strcmp(key, keys[i])) return true;
-    if (!is_under(l->key, "features") || (strcmp(key, "column") != 0 && strcmp(key, "expr") != 0)) return false;
+    if (!is_under(l->key, "features") ||
+        (strcmp(key, "column") != 0 && strcmp(key, "expr") != 0))
+        return false;
     char feature[512];
     const char *name = strchr(l->key, '.') + 1;
     snprintf(feature, sizeof feature, "%.*s", (int)(strrchr(name, '.') - name), name);
     return rename_old_name(now, then, "feature/", feature) != NULL;
 }
 
-static void ignore_kept_weights(struct flat *f, const struct hot_start_cfg *then, const struct hot_start_cfg *now)
+static void ignore_kept_weights(struct flat *f, const struct hot_start_cfg *then,
+                                const struct hot_start_cfg *now)
 {
     for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
         if (keeps_weights(l, then, now)) l->effect.shapes = 0;
@@ -460,7 +499,8 @@ static bool ends_with(const char *key, const char *end)
  * another name than its first copy, so it would not be loaded. */
 static bool counts_written_experts(const struct settings *then, const char *key)
 {
-    const struct block_cfg *first = then->model.blocks, *end = first + then->model.n_blocks;
+    const struct block_cfg *first = then->model.blocks,
+                           *end = first + then->model.n_blocks;
     for (const struct block_cfg *b = first; b < end; b++) {
         char own_key[512];
         snprintf(own_key, sizeof own_key, "model.blocks.%s.count", b->name);
@@ -469,7 +509,9 @@ static bool counts_written_experts(const struct settings *then, const char *key)
             const struct node *experts = node_get(mixture->kind.value, "experts");
             for (size_t i = 0; experts && i < (experts->n ? experts->n : 1); i++) {
                 const char *name = experts->n ? experts->items[i]->text : experts->text;
-                if (name && settings_names_fit(&(struct list_cfg){.v = &name, .n = 1}, b->name)) return true;
+                if (name &&
+                    settings_names_fit(&(struct list_cfg){.v = &name, .n = 1}, b->name))
+                    return true;
             }
         }
     }
@@ -485,31 +527,45 @@ static bool is_trained_dim(const struct diff_side *old, const char *key)
     return !vectors || !*vectors;
 }
 
-/* Whether the line has a number of experts, the widths of layers or a table's dim. Where `layers` is no list, as
- * in model.cross, it is a depth. */
-static bool can_grow(const struct flat_line *l, const struct diff_side *old, const struct settings *then)
+/* Whether the line has the widths of layers. Where `layers` is no list, as in model.cross, it is a depth. */
+static bool has_layer_widths(const struct flat_line *l)
+{
+    if (ends_with(l->key, ".layers"))
+        return *l->value == '[' || ends_with(l->key, ".mlp.layers");
+    return is_under(l->key, "model.blocks") && ends_with(l->key, ".mlp.out");
+}
+
+/* Whether the line has a number of experts, the widths of layers or a table's dim. */
+static bool can_grow(const struct flat_line *l, const struct diff_side *old,
+                     const struct settings *then)
 {
     const char *key = l->option->key;
-    if (is_under(l->key, "tables")) return !strcmp(key, "dim") && is_trained_dim(old, l->key);
-    if (!is_under(l->key, "model") && !is_under(l->key, "tasks") && !is_under(l->key, "features")) return false;
-    if (ends_with(l->key, ".layers")) return *l->value == '[' || ends_with(l->key, ".mlp.layers");
-    if (is_under(l->key, "model.blocks")) return ends_with(l->key, ".mlp.out") || counts_written_experts(then, l->key);
+    if (is_under(l->key, "tables"))
+        return !strcmp(key, "dim") && is_trained_dim(old, l->key);
+    if (!is_under(l->key, "model") && !is_under(l->key, "tasks") &&
+        !is_under(l->key, "features"))
+        return false;
+    if (has_layer_widths(l)) return true;
+    if (is_under(l->key, "model.blocks")) return counts_written_experts(then, l->key);
     return !strcmp(key, "count") || !strcmp(key, "own") || !strcmp(key, "shared");
 }
 
 /* Ignores the sizes that have grown. `f` has the lines of either side, since only one of them may write a table. */
-static void ignore_growth(struct flat *f, const struct diff_side *old, const struct diff_side *new,
-                          const struct settings *checkpoint)
+static void ignore_growth(struct flat *f, const struct diff_side *old,
+                          const struct diff_side *new, const struct settings *checkpoint)
 {
     for (struct flat_line *l = f->lines; l < f->lines + f->n; l++) {
-        const char *then = value_of(&old->sorted, l->key), *now = value_of(&new->sorted, l->key);
-        if (then && now && strcmp(then, now) != 0 && can_grow(l, old, checkpoint) && is_no_smaller(then, now))
+        const char *then = value_of(&old->sorted, l->key),
+                   *now = value_of(&new->sorted, l->key);
+        if (then && now && strcmp(then, now) != 0 && can_grow(l, old, checkpoint) &&
+            is_no_smaller(then, now))
             l->effect.shapes = 0;
     }
 }
 
-static enum status differs_only_by(struct arena *a, const struct settings *checkpoint, const struct settings *now,
-                                   enum model_change change, bool *out, struct error *err)
+static enum status differs_only_by(struct arena *a, const struct settings *checkpoint,
+                                   const struct settings *now, enum model_change change,
+                                   bool *out, struct error *err)
 {
     struct diff_side old, new;
     TRY(make_side(a, checkpoint, &old, err));
@@ -537,8 +593,9 @@ static enum status differs_only_by(struct arena *a, const struct settings *check
     return ST_OK;
 }
 
-enum status settings_model_change(const struct settings *checkpoint, const struct settings *now,
-                                  enum model_change *out, struct error *err)
+enum status settings_model_change(const struct settings *checkpoint,
+                                  const struct settings *now, enum model_change *out,
+                                  struct error *err)
 {
     for (*out = CHANGE_NONE; *out < CHANGE_OTHER; ++*out) {
         struct arena a = {0};
@@ -550,6 +607,57 @@ enum status settings_model_change(const struct settings *checkpoint, const struc
     return ST_OK;
 }
 
+static bool has_row_width(const struct flat_line *l, const struct diff_side *old)
+{
+    if (is_under(l->key, "tables"))
+        return !strcmp(l->option->key, "dim") && is_trained_dim(old, l->key);
+    return !strcmp(l->key, "model.members") || !strcmp(l->option->key, "own_dim");
+}
+
+static enum status find_resize(struct arena *a, const struct settings *checkpoint,
+                               const struct settings *now, bool loads_layers,
+                               struct needed_resize *out, struct error *err)
+{
+    struct diff_side old, new;
+    TRY(make_side(a, checkpoint, &old, err));
+    TRY(make_side(a, now, &new, err));
+    ignore_extra_features(&old, &new, &old);
+    ignore_extra_features(&new, &old, &old);
+    const struct flat *sides[2] = {&old.lines, &new.lines};
+    bool grows = false, shrinks = false;
+    for (size_t i = 0; i < 2; i++)
+        for (const struct flat_line *l = sides[i]->lines;
+             l < sides[i]->lines + sides[i]->n; l++) {
+            if (!l->effect.shapes ||
+                !(has_row_width(l, &old) || (loads_layers && has_layer_widths(l))))
+                continue;
+            const char *had = value_of(&old.sorted, l->key),
+                       *has = value_of(&new.sorted, l->key);
+            /* With the width 0, one of the models lacks the part. */
+            if (!had || !has || !strcmp(had, has) || !strcmp(had, "0") ||
+                !strcmp(has, "0"))
+                continue;
+            grows |= is_no_smaller(had, has);
+            shrinks |= is_no_smaller(has, had);
+        }
+    out->is_mixed = grows && shrinks;
+    if (grows != shrinks)
+        out->option =
+            grows ? " --set hot_start.resize=pad" : " --set hot_start.resize=cut";
+    return ST_OK;
+}
+
+enum status settings_needed_resize(const struct settings *checkpoint,
+                                   const struct settings *now, bool loads_layers,
+                                   struct needed_resize *out, struct error *err)
+{
+    struct arena a = {0};
+    *out = (struct needed_resize){.option = ""};
+    const enum status st = find_resize(&a, checkpoint, now, loads_layers, out, err);
+    arena_close(&a);
+    return st;
+}
+
 static bool has_ids(const struct settings *s)
 {
     for (size_t i = 0; i < s->n_features; i++)
@@ -557,8 +665,10 @@ static bool has_ids(const struct settings *s)
     return false;
 }
 
-bool settings_may_share_tables(const struct settings *checkpoint, const struct settings *now)
+bool settings_may_share_tables(const struct settings *checkpoint,
+                               const struct settings *now)
 {
     return has_ids(checkpoint) && has_ids(now) &&
-           preset_lacks_embeddings(&checkpoint->model) == preset_lacks_embeddings(&now->model);
+           preset_lacks_embeddings(&checkpoint->model) ==
+               preset_lacks_embeddings(&now->model);
 }

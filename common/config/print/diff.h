@@ -22,6 +22,15 @@ enum status settings_model_change(const struct settings *checkpoint,
 bool settings_may_share_tables(const struct settings *checkpoint,
                                const struct settings *now);
 
+struct needed_resize {
+    const char *option; /* " --set hot_start.resize=VALUE" for a hint, or "" */
+    bool is_mixed;      /* one shape grows and another shrinks, so no value fits */
+};
+/* What a hot start needs to load the checkpoint's tables, and with `loads_layers` its dense layers too. */
+enum status settings_needed_resize(const struct settings *checkpoint,
+                                   const struct settings *now, bool loads_layers,
+                                   struct needed_resize *out, struct error *err) MUST_USE;
+
 enum diff_part {
     /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give
      * the digest of its data. */

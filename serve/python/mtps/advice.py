@@ -19,6 +19,10 @@ _NEXT_STEP = "next: save the draft with -o FILE"
 _OF_TRAIN = (
     ("(to train again): `mtps .*", r"\1"),
     ("name another --out", "pass another folder as out"),
+    (
+        r"--fresh --set hot_start\.from=(.*) --set hot_start\.resize=(pad|cut)",
+        r'fresh=True, set={"hot_start.from": "\1", "hot_start.resize": "\2"}',
+    ),
     (r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}'),
     ("--fresh", "fresh=True"),
     (r"add --set (train\.early_stop)=null", r"pass set={'\1': None}"),

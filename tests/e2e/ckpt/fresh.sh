@@ -53,6 +53,19 @@ check "  names the runs that it leaves" grep -q 'moved aside.*small.2' "$err"
 SLURM_RESTART_COUNT=1 expect_exit 0 "a requeued job" train "${faster[@]}" --run-dir plain --fresh
 check "  resumes" test ! -e plain.1
 
+offer_works() { # OPTION...
+    local offer
+    expect_exit 78 "a resume with $* is refused" train --run-dir sized "$@"
+    read -ra offer < <(sed -n 's/^hint: .*its embeddings, add //p' "$err")
+    expect_exit 0 "  and the offered hot start works" train --run-dir sized "$@" "${offer[@]}"
+}
+run train --run-dir sized
+offer_works --set tables.default.dim=20
+offer_works --set tables.default.dim=20 --set tables.user.dim=2
+offer_works --set tables.default.dim=20 --set model.members=2
+expect_exit 78 "fewer members with a larger dim" train --run-dir sized --set tables.default.dim=24
+same "  get no offer, because no resize fits" 0 "$(grep -c hot_start.from "$err")"
+
 # A start that finds a cut move completes it. This one then fails, and so shows what has stayed.
 left_by_move() { # RUN
     mkdir "$1/.leaving"
@@ -71,6 +84,8 @@ touch -d '1 hour ago' train.csv
 expect_exit 0 "a followed job" train "${follow[@]}"
 first=$(digest job)
 refused 78 "its other rate" "${follow[@]}" "${faster[@]}"
+refused 78 "its larger dim" "${follow[@]}" --set tables.default.dim=20
+check "  and with the resize that it needs" grep -q 'mode=all --set hot_start.resize=pad to' "$err"
 refused 78 "its folder without --follow" --run-dir job
 expect_exit 0 "it starts anew" train "${follow[@]}" --fresh
 same "  and learns the log again" "$first $first" "$(digest job) $(digest job.1)"

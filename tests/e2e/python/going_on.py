@@ -184,6 +184,14 @@ def test_a_result_of_a_retrained_source_is_called_out_of_date():
         assert ("out of date; add fresh=True to train again\n" in said.getvalue()) == (n == 200), said.getvalue()
 
 
+def test_the_offered_hot_start_has_its_resize():
+    rows = pd.DataFrame({"video": np.arange(200) % 20, "click": np.arange(200) % 2})
+    job = config([{"name": "video"}], tasks={"click": {"label": "click"}})
+    mtps.train(job, rows, run_dir="my run", progress=False)
+    offer = 'my run", "hot_start.resize": "pad"}'
+    refuses(mtps.Error, offer, mtps.train, job, rows, set={"tables.default.dim": 40}, run_dir="my run", progress=False)
+
+
 def test_advice_fits_the_caller():
     rows = day(0, 20, 100)
     X = rows[["video"]].assign(copy=rows.click)
@@ -326,6 +334,7 @@ test_weights_and_seeds()
 test_a_draft_of_ordinary_frames()
 test_every_training_names_unused_columns()
 test_a_result_of_a_retrained_source_is_called_out_of_date()
+test_the_offered_hot_start_has_its_resize()
 test_advice_fits_the_caller()
 test_calls_that_worked_in_the_last_release()
 test_a_task_has_the_names_of_both_releases()
