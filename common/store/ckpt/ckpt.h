@@ -7,7 +7,7 @@
  * Saving, over all ranks:
  *   leader    ckpt_begin           temp folder, free space, lock still ours
  *   servers   ckpt_sparse_write    each its own files: rows, their index, fsync
- *   leader    ckpt_dense_write, ckpt_state_write
+ *   leader    ckpt_save_dense (ckpt_dense.h), ckpt_state_write
  *   leader    ckpt_commit          manifest, rename, fsync parent, only then "committed"
  *   leader    ckpt_retire          keeps the newest n (and a named best), deletes others
  * Any failure: ckpt_abandon removes the temp folder; what was committed before stays.
@@ -121,9 +121,6 @@ struct ckpt_slot {
     const struct named_array *arrays;
     size_t n;
 };
-enum status ckpt_dense_write(const char *temp, const struct named_array *tensors, size_t n,
-                             const struct ckpt_slot *slots, size_t n_slots,
-                             struct ckpt_file_info *info, struct error *err) MUST_USE;
 enum status ckpt_state_write(const char *temp, const struct named_array *arrays, size_t n,
                              struct ckpt_file_info *info, struct error *err) MUST_USE;
 /* files: all of the above infos, tables with total rows. still_ours is asked just
