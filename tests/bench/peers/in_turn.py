@@ -26,7 +26,7 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
 BUILD = TOP / "build"
 PEERS = {"PyTorch": "torch_step.py", "JAX": "jax_step.py"}
-WORKLOADS = ["wide", "wide-avx2", "cross", "cross-avx2", "large", "dlrm"]
+WORKLOADS = ["wide", "wide-avx2", "cross", "cross-avx2", "large", "dlrm", "pairs"]
 ONLY_AVX2 = {
     "GLIBC_TUNABLES": "glibc.cpu.hwcaps=-AVX512F",
     "ATEN_CPU_CAPABILITY": "avx2",

@@ -117,7 +117,8 @@ def described(shape: networks.Network, net: Net, rows: Array) -> Array:
         x = first * mlp([layer], x) + x
     if shape.has_pairs:
         i, j = np.tril_indices(shape.ids, -1)
-        x = jnp.concatenate([x, (rows @ rows.swapaxes(1, 2))[:, i, j]], 1)
+        pairs = (rows @ rows.swapaxes(1, 2))[:, i, j]
+        x = jnp.concatenate([x, pairs], 1) if shape.mlp_reads_embeddings else pairs
     return mlp(net["network"], x, shape.activation)
 
 

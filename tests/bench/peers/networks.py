@@ -12,7 +12,7 @@ BATCH, TASKS, MOST_IDS = 1024, 2, 40
 
 @dataclass(frozen=True)
 class Network:
-    """Embeddings go through full-rank cross layers, or get the dot products of their pairs beside them. An MLP follows."""
+    """Embeddings go through full-rank cross layers, or give the dot products of their pairs. An MLP follows."""
 
     layers: tuple[int, ...]
     activation: str = "relu"
@@ -20,6 +20,7 @@ class Network:
     dim: int = 16
     cross_layers: int = 0
     has_pairs: bool = False
+    mlp_reads_embeddings: bool = True
 
     @property
     def embedded(self) -> int:
@@ -28,7 +29,8 @@ class Network:
     @property
     def widths(self) -> tuple[int, ...]:
         """Those of the MLP, from its input to the logits."""
-        return (self.embedded + self.has_pairs * self.ids * (self.ids - 1) // 2, *self.layers, TASKS)
+        pairs = self.has_pairs * self.ids * (self.ids - 1) // 2
+        return (self.mlp_reads_embeddings * self.embedded + pairs, *self.layers, TASKS)
 
     @property
     def multiply_adds(self) -> int:
@@ -43,7 +45,7 @@ class Network:
     def settings(self) -> dict[str, Any]:
         """The part of a configuration of mtps that describes this network."""
         first = {"cross": {"layers": self.cross_layers}, "of": "*"} if self.cross_layers else {"concat": ["*"]}
-        inputs = [{"name": "x", **first}, *[{"name": "products", "pairs": ["*"]}] * self.has_pairs]
+        inputs = [{"name": "x", **first}] * self.mlp_reads_embeddings + [{"name": "products", "pairs": ["*"]}] * self.has_pairs
         mlp = {"layers": self.layers, "activation": self.activation}
         top = {"name": "top", "mlp": mlp, "of": [block["name"] for block in inputs]}
         return {
@@ -58,5 +60,6 @@ NETWORKS = {
     "wide": Network((1024, 512, 256), "silu"),
     "cross": Network((256, 128), cross_layers=3),
     "large": Network((2048, 2048, 2048, 256)),
-    "dlrm": Network((256, 128), ids=MOST_IDS, dim=10, has_pairs=True),
+    "dlrm": Network((256, 128, 64), ids=27, dim=10, has_pairs=True, mlp_reads_embeddings=False),
+    "pairs": Network((256, 128), ids=MOST_IDS, dim=10, has_pairs=True),
 }

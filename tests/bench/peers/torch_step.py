@@ -149,6 +149,7 @@ class Described(nn.Module):
         self.cross = nn.ModuleList(nn.Linear(shape.embedded, shape.embedded) for _ in range(shape.cross_layers))
         i, j = torch.tril_indices(shape.ids, shape.ids, -1)
         self.pairs = i * shape.ids + j if shape.has_pairs else None
+        self.reads_embeddings = shape.mlp_reads_embeddings
         activation = {"relu": nn.ReLU(inplace=True), "silu": nn.SiLU()}[shape.activation]
         self.network = nn.Sequential(*[layer for n, m in pairwise(shape.widths) for layer in (nn.Linear(n, m), activation)][:-1])
 
@@ -157,7 +158,8 @@ class Described(nn.Module):
         for layer in self.cross:
             x = torch.addcmul(x, first, layer(x))
         if self.pairs is not None:
-            x = torch.cat([x, torch.bmm(rows, rows.transpose(1, 2)).flatten(1).index_select(1, self.pairs)], 1)
+            pairs = torch.bmm(rows, rows.transpose(1, 2)).flatten(1).index_select(1, self.pairs)
+            x = torch.cat([x, pairs], 1) if self.reads_embeddings else pairs
         return self.network(x)
 
 
