@@ -58,6 +58,7 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     struct level_chunk *c = *out = mem_zeroed(1, sizeof *c);
     if (c == NULL) return mem_error(err, "activations", sizeof *c);
     c->max = rows;
+    c->is_scoring = !backward;
     ARENA_ARRAY(&c->arena, c->act, net->n_buffers);
     ARENA_ARRAY(&c->arena, c->grad, net->n_buffers);
     ARENA_ARRAY(&c->arena, c->act16, net->n_buffers);

@@ -37,6 +37,7 @@ struct level_chunk {
     const struct item_grads *item_grads; /* [net.n_attentions]; NULL in scoring */
     const struct weights *weights;       /* the caller's packed weights; NULL: none */
     struct surgery *surgery; /* the caller's, for pcgrad and mgda; NULL: none */
+    bool is_scoring;         /* also if it has gradients for the health statistics */
 };
 
 /* Allocates every buffer but NET_Y for `rows` rows, zeroed so that padding stays 0. With 0

@@ -5,6 +5,7 @@
 #include "model/layers/norm.h"
 #include "model/ops/op.h"
 
+#include "common/math/activation.h"
 #include "common/math/vec.h"
 #include "model/train/surgery.h"
 
@@ -261,7 +262,10 @@ static void mixes_forward(const struct net *net, const struct net_level *level,
     for (size_t j = 0; j < level->n_mixes; j++) {
         const struct net_mix *m = &net->mixes[level->first_mix + j];
         const struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, 0);
-        vec_softmax_rows(c->n, m->n, g.p, g.ld);
+        if (c->is_scoring)
+            scoring_softmax_rows(c->n, m->n, g.p, g.ld);
+        else
+            vec_softmax_rows(c->n, m->n, g.p, g.ld);
     }
     for (size_t row = 0; row < c->n; row += MIX_ROWS) {
         size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;

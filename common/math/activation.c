@@ -65,25 +65,32 @@ ALWAYS_INLINE float exp_of(float x)
     return times_power(p, k);
 }
 
-/* Gates and activations use e^-|x|, which cannot overflow, and take it as 0 below TINY_VALUE. The
+/* Gates and activations use e^-|x|, which cannot overflow, and take it as 0 below `least`. The
  * exponent stops a little below that point, so that no subnormal number arises on the way. */
-ALWAYS_INLINE float falling_reduced(float x, int32_t *k)
+struct cutoff {
+    float least, lowest_exponent;
+};
+
+static const struct cutoff USUAL = {TINY_VALUE, -36.0f};
+static const struct cutoff SCORED_GATE = {TINY_VALUE * TINY_VALUE, -71.0f};
+
+ALWAYS_INLINE float falling_reduced(struct cutoff cut, float x, int32_t *k)
 {
-    const float falling = -__builtin_fabsf(x), lowest = -36.0f;
+    const float falling = -__builtin_fabsf(x), lowest = cut.lowest_exponent;
     return reduced(falling < lowest ? lowest : falling, k);
 }
 
-ALWAYS_INLINE float falling_power(float r, int32_t k)
+ALWAYS_INLINE float falling_power(struct cutoff cut, float r, int32_t k)
 {
     const float e = exp_series(r) * power_of_two(k);
-    return e < TINY_VALUE ? 0.0f : e;
+    return e < cut.least ? 0.0f : e;
 }
 
-ALWAYS_INLINE float falling_exp(float x)
+ALWAYS_INLINE float falling_exp(struct cutoff cut, float x)
 {
     int32_t k;
-    const float r = falling_reduced(x, &k);
-    return falling_power(r, k);
+    const float r = falling_reduced(cut, x, &k);
+    return falling_power(cut, r, k);
 }
 
 /* e[i] = falling_exp(x[i]), for n <= STRIP. It takes several short loops,
@@ -91,14 +98,14 @@ ALWAYS_INLINE float falling_exp(float x)
  * over whole vectors, so e needs STRIP_ROOM floats. */
 enum { STRIP = 256, WIDEST = 16, STRIP_ROOM = STRIP + WIDEST };
 
-ALWAYS_INLINE void falling_exps(size_t n, const float *restrict x, float *restrict e)
+ALWAYS_INLINE void falling_exps(struct cutoff cut, size_t n, const float *restrict x, float *restrict e)
 {
     _Alignas(64) int32_t k[STRIP_ROOM];
     const size_t vectors = (n + WIDEST - 1) / WIDEST;
     memset(e + n / WIDEST * WIDEST, 0, WIDEST * sizeof *e);
     memset(k + n / WIDEST * WIDEST, 0, WIDEST * sizeof *k);
-    for (size_t i = 0; i < n; i++) e[i] = falling_reduced(x[i], &k[i]);
-    for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = falling_power(e[i], k[i]);
+    for (size_t i = 0; i < n; i++) e[i] = falling_reduced(cut, x[i], &k[i]);
+    for (size_t i = 0; i < vectors * WIDEST; i++) e[i] = falling_power(cut, e[i], k[i]);
 }
 
 /* 1 / (1 + e^-x), from e = falling_exp(x). */
@@ -109,7 +116,7 @@ ALWAYS_INLINE float sigmoid_from(float x, float e)
 
 ALWAYS_INLINE float sigmoid_of(float x)
 {
-    return sigmoid_from(x, falling_exp(x));
+    return sigmoid_from(x, falling_exp(USUAL, x));
 }
 
 /* sigmoid(x) and its slope g (1 - g), without the cancellation of 1 - g. */
@@ -125,14 +132,14 @@ ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_from(float x, float e)
 
 ALWAYS_INLINE struct sigmoid_slope sigmoid_slope_of(float x)
 {
-    return sigmoid_slope_from(x, falling_exp(x));
+    return sigmoid_slope_from(x, falling_exp(USUAL, x));
 }
 
 /* Odd series where 1 - e would cancel, else (1 - e) / (1 + e) with e = exp(-2|x|). */
 ALWAYS_INLINE float tanh_of(float x)
 {
     float a = __builtin_fabsf(x), s = x * x;
-    float e = falling_exp(2.0f * a);
+    float e = falling_exp(USUAL, 2.0f * a);
     float big = (1.0f - e) / (1.0f + e);
     float p = -8.86323553e-3f;
     p = p * s + 2.18694885e-2f;
@@ -149,14 +156,24 @@ VECTOR_CLONES void vec_exp(size_t n, const float *x, float *y)
     for (size_t i = 0; i < n; i++) y[i] = exp_of(x[i]);
 }
 
-VECTOR_CLONES void vec_sigmoid(size_t n, const float *x, float *y)
+ALWAYS_INLINE void sigmoids(struct cutoff cut, size_t n, const float *x, float *y)
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, y += m) {
-        falling_exps(m = smaller(n, STRIP), x, e);
+        falling_exps(cut, m = smaller(n, STRIP), x, e);
         ELEMENTWISE
         for (size_t i = 0; i < m; i++) y[i] = sigmoid_from(x[i], e[i]);
     }
+}
+
+VECTOR_CLONES void vec_sigmoid(size_t n, const float *x, float *y)
+{
+    sigmoids(USUAL, n, x, y);
+}
+
+VECTOR_CLONES void scoring_sigmoid(size_t n, const float *x, float *y)
+{
+    sigmoids(SCORED_GATE, n, x, y);
 }
 
 VECTOR_CLONES void vec_tanh(size_t n, const float *x, float *y)
@@ -213,7 +230,7 @@ VECTOR_CLONES void vec_silu(size_t n, const float *x, float *y)
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, y += m) {
-        falling_exps(m = smaller(n, STRIP), x, e);
+        falling_exps(USUAL, m = smaller(n, STRIP), x, e);
         ELEMENTWISE
         for (size_t i = 0; i < m; i++) y[i] = x[i] * sigmoid_from(x[i], e[i]);
     }
@@ -223,7 +240,7 @@ VECTOR_CLONES void vec_silu_backward(size_t n, const float *x, const float *dy, 
 {
     _Alignas(64) float e[STRIP_ROOM];
     for (size_t m; n > 0; n -= m, x += m, dy += m, dx += m) {
-        falling_exps(m = smaller(n, STRIP), x, e);
+        falling_exps(USUAL, m = smaller(n, STRIP), x, e);
         ELEMENTWISE
         for (size_t i = 0; i < m; i++) {
             struct sigmoid_slope at = sigmoid_slope_from(x[i], e[i]);
@@ -257,10 +274,10 @@ ALWAYS_INLINE float largest_of(size_t n, const float *x)
     return s[0];
 }
 
-ALWAYS_INLINE void softmax_row(size_t n, float *x)
+ALWAYS_INLINE void softmax_row(struct cutoff cut, size_t n, float *x)
 {
     float most = largest_of(n, x);
-    for (size_t i = 0; i < n; i++) x[i] = falling_exp(x[i] - most);
+    for (size_t i = 0; i < n; i++) x[i] = falling_exp(cut, x[i] - most);
     float sum = sum_of(n, x);
     for (size_t i = 0; i < n; i++) x[i] /= sum;
 }
@@ -271,7 +288,7 @@ enum { SQUARE = 8, SIDE = 16, SHORT = STRIP / SIDE };
 /* The loop becomes vector instructions; unrolled it does not. */
 #define EACH_ROW _Pragma("GCC unroll 1") for (size_t r = 0; r < rows; r++)
 
-ALWAYS_INLINE void softmax_side_by_side(const size_t rows, size_t n, float *x, size_t ld)
+ALWAYS_INLINE void softmax_side_by_side(struct cutoff cut, const size_t rows, size_t n, float *x, size_t ld)
 {
     _Alignas(64) float t[STRIP], e[STRIP_ROOM], most[SIDE], sum[SIDE] = {0};
     const size_t whole = n / SQUARE * SQUARE;
@@ -282,7 +299,7 @@ ALWAYS_INLINE void softmax_side_by_side(const size_t rows, size_t n, float *x, s
     memcpy(most, t, rows * sizeof *most);
     for (size_t i = 1; i < n; i++) EACH_ROW most[r] = t[i * rows + r] > most[r] ? t[i * rows + r] : most[r];
     for (size_t i = 0; i < n; i++) EACH_ROW t[i * rows + r] -= most[r];
-    falling_exps(n * rows, t, e);
+    falling_exps(cut, n * rows, t, e);
     for (size_t i = 0; i < n; i++) EACH_ROW sum[r] += e[i * rows + r];
     for (size_t i = 0; i < n; i++) EACH_ROW e[i * rows + r] /= sum[r];
     for (size_t r = 0; r < rows; r += SQUARE)
@@ -291,13 +308,23 @@ ALWAYS_INLINE void softmax_side_by_side(const size_t rows, size_t n, float *x, s
         for (size_t r = 0; r < rows; r++) x[r * ld + i] = e[i * rows + r];
 }
 
-VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
+ALWAYS_INLINE void softmax_rows(struct cutoff cut, size_t rows, size_t n, float *x, size_t ld)
 {
     if (n == 0) return;
     size_t i = 0;
-    for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(SIDE, n, x + i * ld, ld);
-    for (; i + SQUARE <= rows && n <= SHORT; i += SQUARE) softmax_side_by_side(SQUARE, n, x + i * ld, ld);
-    for (; i < rows; i++) softmax_row(n, x + i * ld);
+    for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(cut, SIDE, n, x + i * ld, ld);
+    for (; i + SQUARE <= rows && n <= SHORT; i += SQUARE) softmax_side_by_side(cut, SQUARE, n, x + i * ld, ld);
+    for (; i < rows; i++) softmax_row(cut, n, x + i * ld);
+}
+
+VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
+{
+    softmax_rows(USUAL, rows, n, x, ld);
+}
+
+VECTOR_CLONES void scoring_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
+{
+    softmax_rows(SCORED_GATE, rows, n, x, ld);
 }
 
 /* ---- softmax of columns ---- */

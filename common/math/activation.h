@@ -1,6 +1,9 @@
-/* The relu of one value, for loops that fuse it with other work. vec.h has it for arrays. */
+/* The relu of one value, for loops that fuse it with other work, and the gates of scoring.
+ * vec.h has the other activations of arrays. */
 #ifndef MTPS_MATH_ACTIVATION_H
 #define MTPS_MATH_ACTIVATION_H
+
+#include <stddef.h>
 
 #include "common/base/compiler.h"
 
@@ -15,5 +18,10 @@ ALWAYS_INLINE float relu_gradient(float y, float dy)
 {
     return y > 0 ? dy : 0;
 }
+
+/* As vec_sigmoid() and vec_softmax_rows(), but they keep exponentials down to 2^-100. A stored model
+ * may use a gate below 2^-50 to scale down a huge input, such as a time in milliseconds. */
+void scoring_sigmoid(size_t n, const float *x, float *y);
+void scoring_softmax_rows(size_t rows, size_t n, float *x, size_t ld);
 
 #endif

@@ -33,8 +33,15 @@ static void sigmoid_backward(size_t n, const float *y, const float *dy, float *d
     for (size_t j = 0; j < n; j++) dx[j] = sigmoid_gradient(y[j], dy[j]);
 }
 
+typedef void column_kernel(size_t n, const float *x, float *y);
+
+static column_kernel *sigmoid_kernel(const struct op_run *r)
+{
+    return r->chunk->is_scoring ? scoring_sigmoid : vec_sigmoid;
+}
+
 static const struct function {
-    void (*forward)(size_t n, const float *x, float *y);
+    column_kernel *forward;
     void (*backward)(size_t n, const float *kept, const float *dy, float *dx);
     bool keeps_input; /* the derivative is computed from x, and otherwise from y */
     enum op_step step;
@@ -63,8 +70,9 @@ static void function_forward(const struct op_run *r)
 {
     const struct function *f = r->op->spec;
     const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
+    column_kernel *forward = f->step == STEP_SIGMOID ? sigmoid_kernel(r) : f->forward;
     for (size_t i = 0; i < op_n_rows(r); i++)
-        f->forward(x.width, x.act + i * x.ld, y.act + i * y.ld);
+        forward(x.width, x.act + i * x.ld, y.act + i * y.ld);
 }
 
 static void function_backward(const struct op_run *r)
@@ -270,13 +278,13 @@ enum { GATE_SCALE = 2 };
 /* The candidates of a request often have the same z. Scoring then reuses the row before. */
 VECTOR_CLONES
 static void gate_rows(size_t n, struct op_rows x, struct op_rows z, struct op_rows y,
-                      float *scratch)
+                      column_kernel *sigmoid, float *scratch)
 {
     const bool keeps = z.grad != NULL;
     for (size_t i = 0; i < n; i++, x.act += x.ld, z.act += z.ld, y.act += y.ld) {
         float *factors = keeps ? z.act : scratch;
         if (keeps || i == 0 || memcmp(z.act, z.act - z.ld, z.width * sizeof *z.act) != 0)
-            vec_sigmoid(z.width, z.act, factors);
+            sigmoid(z.width, z.act, factors);
         multiply_columns(x.width, GATE_SCALE, x.act, factors, false, y.act);
     }
 }
@@ -284,7 +292,7 @@ static void gate_rows(size_t n, struct op_rows x, struct op_rows z, struct op_ro
 static void gate_forward(const struct op_run *r)
 {
     gate_rows(op_n_rows(r), op_in(r, GATE_X), op_in(r, GATE_Z), op_out(r, 0),
-              op_scratch(r));
+              sigmoid_kernel(r), op_scratch(r));
 }
 
 /* A row of each array that the way back touches. */

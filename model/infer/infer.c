@@ -208,6 +208,7 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
     TRY(level_chunk_create(&w->f->m->net, true, NET_CHUNK, &with_gradients, err));
     level_chunk_destroy(w->chunk);
     with_gradients->weights = w->f->rounded;
+    with_gradients->is_scoring = true;
     w->chunk = with_gradients;
     w->see = see;
     w->see_arg = arg;

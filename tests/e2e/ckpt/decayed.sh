@@ -50,6 +50,21 @@ expect_exit 0 "its checkpoint is exported" "$MTPS" export old --project -o again
 same "  without subnormal numbers" 0 "$("${probe[@]}" count again)"
 expect_exit 0 "  and with the same scores" "${probe[@]}" score again
 
+# The score is 2e12 sigmoid(w z) for some weight w, so gates below 2^-50 give the scores below 0.0018.
+awk 'BEGIN { print "z,ms,y"; for (z = -1000; z < 1000; z++) print z / 2 ",1e12," z % 2 }' >gates.csv
+cat >gates.yaml <<'YAML'
+version: 2
+data: {train: gates.csv, cache: cache}
+features: [{names: [z, ms], kind: dense}]
+tasks: {y: {label: y, loss: mse}}
+model: {type: blocks, blocks: [{name: gated, gate: {by: z, layers: []}, of: ms}], output: gated}
+train: {max_steps: 1, optimizer: {sgd: {lr: 0}}}
+cluster: {threads: 1}
+YAML
+expect_exit 0 "a gate scales a huge input" "$MTPS" train gates.yaml --run-dir gates
+expect_exit 0 "  and is scored" "$MTPS" predict gates gates.csv -o gated.csv
+different "  also where it is tiny" 0 "$(awk 'NR > 1 && $1 > 0 && $1 < 1e-6' gated.csv | wc -l)"
+
 need h5dump
 subnormals() { # RUN
     local last file

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "common/math/activation.h"
 #include "common/math/tiny.h"
 #include "common/math/vec.h"
 #include "model/layers/layers.h"
@@ -103,6 +104,31 @@ static void test_saturated_gates(UNUSED void **state)
     }
 }
 
+static void assert_scored_share(float share, double exact)
+{
+    assert_true(exact < 0x1p-100 ? share == 0
+                                 : fabs((double)share - exact) < 1e-6 * exact);
+}
+
+/* Scoring keeps the tiny gates that a huge input makes count. */
+static void test_scored_gates(UNUSED void **state)
+{
+    float x[SWEEP], y[SWEEP];
+    sweep(x);
+    scoring_sigmoid(SWEEP, x, y);
+    assert_false(fetestexcept(FE_UNDERFLOW));
+    for (size_t i = 0; i < SWEEP; i++)
+        assert_scored_share(y[i], 1 / (1 + exp(-(double)x[i])));
+    for (size_t n = 4; n <= 20; n += 16) {
+        sweep(y);
+        for (size_t i = 0; i < SWEEP; i += n) y[i] = 160;
+        scoring_softmax_rows(SWEEP / n, n, y, n);
+        assert_false(fetestexcept(FE_UNDERFLOW));
+        for (size_t i = 0; i < SWEEP; i++)
+            assert_scored_share(y[i], i % n == 0 ? 1 : exp((double)x[i] - 160));
+    }
+}
+
 /* An example that is predicted with certainty sends no gradient into the network. */
 static void test_saturated_loss(UNUSED void **state)
 {
@@ -125,6 +151,7 @@ int main(void)
         cmocka_unit_test(test_gradients_of_decayed_layers),
         cmocka_unit_test(test_saturated_activations),
         cmocka_unit_test(test_saturated_gates),
+        cmocka_unit_test(test_scored_gates),
         cmocka_unit_test(test_saturated_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
