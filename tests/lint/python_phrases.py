@@ -19,6 +19,8 @@ STRING = r'"(?:[^"\\\n]|\\.)*"'
 TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:[^'\\]|\\.)+'|((?:{STRING}\s*(?:\\\n\s*)?)+)", re.S)
 # The program puts these messages together. Each pattern stands for the parts that the sources must have.
 ASSEMBLED = {
+    r"--fresh --set hot_start\.from=(.*) --set hot_start\.resize=(pad|cut)": [
+        r"--fresh --set hot_start\.from=\n", r"\n --set hot_start\.resize=pad\n", r"\n --set hot_start\.resize=cut\n"],
     "(to train again): `mtps .*": ["to train again: `%s"],
     r"\S+\.frame (has no column .*) in all files without it": [" has no column '%s': .* in all files without it"],
     r"next: save the draft with \-o FILE": ["\nnext: %s", "\nsave the draft with -o FILE"],
