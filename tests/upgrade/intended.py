@@ -45,5 +45,15 @@ def added(reason, steps, facts, is_drawn=lambda drawn: True):
                     lambda drawn, old, new: is_drawn(drawn) and all(old[name] == new.get(name) for name in matching(old, facts)))
 
 
-INTENDED = []
+def follows_to_same_end(drawn, old, new):
+    """Whether a followed job ends with the same checkpoint and the same model."""
+    def end(facts):
+        return facts.get("train: checkpoints", "").split()[-1:], facts.get("train: digest")
+    return "train: result.passes" in old and end(old) == end(new)
+
+
+INTENDED = [
+    Intended("A followed job begins no checkpoint while it writes one, so faster saving leaves other checkpoints on the way.",
+             "train", "train: checkpoints", follows_to_same_end),
+]
 PRICES = []
