@@ -4,7 +4,7 @@
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
 #   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
-#   launch/install.sh thorough   also PyTorch and the other oracles of tests/thorough.sh, from conda-forge
+#   launch/install.sh thorough   also those of tests/thorough.sh: debootstrap, and PyTorch and the other oracles from conda-forge
 #   launch/install.sh ccache     only the compiler cache, and only as root on Debian
 #   launch/install.sh lint       only the tools of `tests/lint.sh --quick`, and only as root on Debian
 #
@@ -221,6 +221,7 @@ missing_tools() {
 provide_tools() {
     local wanted=("${debian_test[@]}") python=python3 missing
     [ "$group" = test ] || wanted+=("${debian_extended[@]}")
+    [ "$group" != thorough ] || wanted+=(debootstrap) # makes the bare systems on which the packages are tested
     if conda_is_asked_for || [ -f build/tools/mtps-packages ]; then
         conda_make build/tools "${conda_test[@]}"
     elif may_install || debian_has "${debian_test[@]}"; then
