@@ -2,6 +2,7 @@
 # The checks before a release, which take hours.
 #
 #   tests/thorough.sh [SECONDS] [STAGE...]
+#   tests/thorough.sh CTEST-OPTION...      only some tests of the stage `tests`, as with -R oracle or -E _long
 #
 # SECONDS is the time for the simulation and for each fuzz target (default: 3600). By default all stages run:
 #
@@ -20,7 +21,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 # shellcheck source=tests/lib/stages.sh
 . tests/lib/stages.sh
-seconds=3600
+seconds=3600 selection=()
+if [[ ${1:-} == -* && ! $1 =~ ^(-h|--help)$ ]]; then selection=("$@") && set -- tests; fi
 if [[ ${1:-} =~ ^[0-9]+$ ]]; then seconds=$1 && shift; fi
 choose_stages "quick tests simulation lint sanitizers threads stacks overload fuzz" "$@"
 
@@ -29,8 +31,7 @@ stage_quick() { tests/run.sh; }
 stage_tests() {
     provide thorough
     build_tests
-    # One at a time: some of them measure speed.
-    run_set thorough -L '^thorough$' -j 1
+    run_set thorough -L '^thorough$' "${selection[@]}"
 }
 
 stage_simulation() {

@@ -47,16 +47,14 @@ endif()
 
 # Experiments with a verdict: long, outside of the full set.
 mtps_add_test(bench.synth_mmoe bench_synth_mmoe)
-set_tests_properties(bench.synth_mmoe PROPERTIES
-  LABELS "bench;thorough" TIMEOUT 1800 PROCESSORS 2)
+mtps_test_properties(bench.synth_mmoe THOROUGH TIMEOUT 1800 LABELS bench)
 mtps_add_test(bench.watch_time bash ${CMAKE_CURRENT_SOURCE_DIR}/watch_time.sh)
-set_tests_properties(bench.watch_time PROPERTIES
-  LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>")
+mtps_test_properties(bench.watch_time THOROUGH TIMEOUT 600 LABELS bench)
+set_tests_properties(bench.watch_time PROPERTIES ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>")
 mtps_add_test(bench.hot_start bash -c "rm -rf hot_start && bash '${CMAKE_CURRENT_SOURCE_DIR}/hot_start.sh' synthetic")
+mtps_test_properties(bench.hot_start THOROUGH TIMEOUT 600 LABELS bench)
 set_tests_properties(bench.hot_start PROPERTIES
-  LABELS "bench;thorough" TIMEOUT 600 PROCESSORS 2 SKIP_RETURN_CODE 77
   ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;EXPERIMENTS=${CMAKE_CURRENT_BINARY_DIR}/hot_start")
 mtps_add_test(bench.switches bash ${CMAKE_CURRENT_SOURCE_DIR}/rehearsal/switches.sh)
-set_tests_properties(bench.switches PROPERTIES
-  LABELS "bench;thorough" TIMEOUT 900 SKIP_RETURN_CODE 77
-  ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${PROJECT_SOURCE_DIR}")
+mtps_test_properties(bench.switches THOROUGH TIMEOUT 900 LABELS bench)
+set_tests_properties(bench.switches PROPERTIES ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${PROJECT_SOURCE_DIR}")

@@ -9,4 +9,5 @@ mtps_test(cluster snapshot LINK mtps::loopback mtps::ps mtps::worker mtps::math 
 mtps_test(cluster tables LINK mtps::loopback mtps::ps mtps::worker mtps::math mtps::store
           SOURCES ${toy_sources} ../lib/toy_save.c ../lib/rows_digest.c)
 mtps_add_test(cluster.tables_all test_cluster_tables WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(cluster.tables_all PROPERTIES LABELS thorough TIMEOUT 1800 ENVIRONMENT "MTPS_THOROUGH=1")
+mtps_test_properties(cluster.tables_all THOROUGH TIMEOUT 1800)
+set_tests_properties(cluster.tables_all PROPERTIES ENVIRONMENT "MTPS_THOROUGH=1")
