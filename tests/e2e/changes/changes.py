@@ -34,6 +34,7 @@ class Change:
     unchecked: str = ""  # parts for which several outcomes are right
     says: str = ""  # a pattern that the new run must log
     model: str = "uninterrupted"  # A resume gives the model of such a run, the "earlier" model, or an "other".
+    relearns: bool = False  # The model counts as changed, so the hot start also trains on learnt rows.
     topic: str = ""  # Two changes of a draw share neither a topic nor a key.
 
 
@@ -114,8 +115,8 @@ hot("other seed", CARRIED, "", {"seed": 12345})
 
 # ---- hot starts: features and shapes ----
 
-hot("feature added", CARRIED, "", {"features.weekday": {"expr": "ts % 7"}})
-hot("feature removed", CARRIED, "", {"features.slot": None})
+hot("feature added", CARRIED, "", {"features.weekday": {"expr": "ts % 7"}}, relearns=True)
+hot("feature removed", CARRIED, "", {"features.slot": None}, relearns=True)
 hot("other column", RESET, "table/item input/item", {"features.item.column": "code"}, topic="item")
 hot("column renamed and declared", CARRIED, "",
     {"features.item.column": "sku", "hot_start.rename": {"feature/item": "feature/item"}})
@@ -130,9 +131,10 @@ hot("larger dim, padded", CONVERTED, "table/item input/item", {"tables.item.dim"
     topic="item")
 hot("smaller dim, cut", CONVERTED, "table/item input/item", {"tables.item.dim": 6, "hot_start.resize": "cut"},
     topic="item")
-hot("f32 after bf16", CARRIED, "", {"tables.default.dtype": "f32"}, {"tables.default.dtype": "bf16"})
+hot("f32 after bf16", CARRIED, "", {"tables.default.dtype": "f32"}, {"tables.default.dtype": "bf16"}, relearns=True)
 hot("expert added", CARRIED, "", {"model.experts.count": 3},
-    {"model": {"type": "mmoe", "experts": {"count": 2, "layers": [16]}, "towers": {"layers": []}}} | MODE_ALL)
+    {"model": {"type": "mmoe", "experts": {"count": 2, "layers": [16]}, "towers": {"layers": []}}} | MODE_ALL,
+    relearns=True)
 hot("eviction by epoch", CARRIED, "", {"run.verbose": True},
     {"tables.default.evict.each_epoch": True, "train.epochs": 2},
     says="trained rows begin each epoch")

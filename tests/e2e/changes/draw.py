@@ -112,4 +112,6 @@ def draw(seed):
     unchanged = edited(before, {"run": new["run"], "hot_start.mode": new["hot_start"]["mode"]})
     if len(drawn) > 1:  # The chance in another seed must not count as the cost of the other change.
         unchanged["seed"] = new["seed"]
+    if any(c.relearns for c in drawn) and new["hot_start"]["mode"] == "all":
+        unchanged["hot_start"]["relearn"] = True  # Otherwise only the changed run would pay for a second pass.
     return Draw(drawn, earlier, new, unchanged)
