@@ -90,6 +90,8 @@ mtps_add_test(lint.python_phrases ${CMAKE_CURRENT_SOURCE_DIR}/lint/python_phrase
 mtps_test_properties(lint.python_phrases LABELS lint serve/python)
 mtps_add_test(lint.rules ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
 mtps_test_properties(lint.rules LABELS lint)
+mtps_add_test(lint.thorough_arguments ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_thorough.py)
+mtps_test_properties(lint.thorough_arguments LABELS lint)
 mtps_add_test(lint.tidy_passes ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_tidy.py)
 mtps_test_properties(lint.tidy_passes EXTENDED "needs clang-tidy" LABELS lint)
 mtps_add_test(lint.shell_passes ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_shell.py)

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The checks before a release, which take hours.
 #
-#   tests/thorough.sh [SECONDS] [STAGE...]
-#   tests/thorough.sh CTEST-OPTION...      only some tests of the stage `tests`, as with -R oracle or -E _long
+#   tests/thorough.sh [-R PATTERN] [-E PATTERN] [SECONDS] [STAGE...]
 #
+# -R selects tests of the stage `tests` by name, and -E leaves some out. With either, only that stage runs by default.
 # SECONDS is the time for the simulation and for each fuzz target (default: 3600). By default all stages run:
 #
 #   quick        the quick set with its unit tests, which continuous integration runs only with assertions
@@ -22,9 +22,15 @@
 # shellcheck source=tests/lib/stages.sh
 . tests/lib/stages.sh
 seconds=3600 selection=()
-if [[ ${1:-} == -* && ! $1 =~ ^(-h|--help)$ ]]; then selection=("$@") && set -- tests; fi
+# Only these options go to ctest, and each once, because it ignores unknown words and all but the last pattern.
+while [[ ${1:-} == -[RE] && $# -gt 1 && " ${selection[*]} " != *" $1 "* ]]; do selection+=("$1" "$2") && shift 2; done
 if [[ ${1:-} =~ ^[0-9]+$ ]]; then seconds=$1 && shift; fi
+if ((${#selection[@]} && $# == 0)); then set -- tests; fi
 choose_stages "quick tests simulation lint sanitizers threads stacks overload fuzz" "$@"
+if ((${#selection[@]})) && ! is_chosen tests; then
+    printf 'error: thorough: -R and -E apply only to the stage tests\nhint: name that stage too, or leave them out\n' >&2
+    exit 64
+fi
 
 stage_quick() { tests/run.sh; }
 
