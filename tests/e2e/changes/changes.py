@@ -82,7 +82,8 @@ hot("lighter tasks", CONVERTED, "optimiser/sparse", {"tasks.click.weight": 1, "t
     {"tasks.click.weight": 8, "tasks.like.weight": 8} | ADAGRAD, **GRADIENTS)
 hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": None},
     {"tasks.like.row_weight": "price"} | ADAGRAD, **GRADIENTS)
-hot("list loss added", CARRIED, "", {"tasks.click.list_weight": 2} | LISTS, MODE_ALL | ADAGRAD, **GRADIENTS)
+hot("list loss added", CARRIED, "", {"tasks.click.list_weight": 2} | LISTS, MODE_ALL | ADAGRAD, relearns=True,
+    **GRADIENTS)
 hot("list loss removed", RESET, "optimiser/sparse", {"tasks.click.list_weight": 0},
     {"tasks.click.list_weight": 50} | LISTS | ADAGRAD, **GRADIENTS)
 hot("larger batch", CONVERTED, "optimiser/sparse", {"train.batch_size": 128}, {"train.batch_size": 16} | ADAGRAD,
@@ -119,7 +120,7 @@ hot("feature added", CARRIED, "", {"features.weekday": {"expr": "ts % 7"}}, rele
 hot("feature removed", CARRIED, "", {"features.slot": None}, relearns=True)
 hot("other column", RESET, "table/item input/item", {"features.item.column": "code"}, topic="item")
 hot("column renamed and declared", CARRIED, "",
-    {"features.item.column": "sku", "hot_start.rename": {"feature/item": "feature/item"}})
+    {"features.item.column": "sku", "hot_start.rename": {"feature/item": "feature/item"}}, relearns=True)
 hot("other column under an old rename", RESET, "table/item input/item", {"features.item.column": "code"},
     {"hot_start.rename": {"feature/item": "feature/item"}}, oldest={"features.item.column": "sku"}, topic="item")
 hot("other transform", RESET, "input/price", {"features.price.transform": ["log1p", "standardize"]}, MODE_ALL)
@@ -145,7 +146,7 @@ hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label":
 
 hot("counter added", RESET, "counter/sold",
     {"data.counters.sold": {"of": "item"}, "features.sold": {"kind": "dense", "expr": "sold / 10000"}}, COUNTERS)
-hot("counter removed", CARRIED, "", {"data.counters.rate": None, "features.rate": None}, COUNTERS)
+hot("counter removed", CARRIED, "", {"data.counters.rate": None, "features.rate": None}, COUNTERS, relearns=True)
 hot("counter of other rows", RESET, "counter/shown", {"data.counters.shown.where": "like"}, COUNTERS)
 hot("counter once per value", RESET, "counter/shown", {"data.counters.shown.once_per": "item"},
     {"data.counters.shown.half_life": 10**10} | COUNTERS)
