@@ -42,6 +42,8 @@ added() { # commits
 
 if (($#)); then
     files=("$@")
+    # This is no error, because a list of changed files also has the deleted ones.
+    for file in "$@"; do [ -f "$file" ] || echo "warning: lint: $file is not a file, so it is not checked" >&2; done
 elif [ "$(git rev-parse --show-prefix 2>&1)" ]; then # an error, or the folder of another repository
     cannot "all files" "without git's history it is unknown which are new; name them: tests/lint.sh FILE..."
     exit $verdict
@@ -86,13 +88,12 @@ check() {
 }
 
 formatted() {
-    local file ok=0
-    # Starting the program takes longer than checking a file.
-    if clang-format --dry-run -Werror "$@" </dev/null 2>/dev/null; then return 0; fi
-    for file in "$@"; do
-        clang-format "$file" | cmp -s - "$file" || { echo "$file: clang-format -i $file" && ok=1; }
-    done
-    return $ok
+    local findings
+    # One process checks all files, because starting the program takes longer than checking a file.
+    if findings=$(clang-format --dry-run -Werror "$@" </dev/null 2>&1); then return 0; fi
+    sed -n 's/^\(.*\):[0-9]*:[0-9]*: error: .*\[-Wclang-format-violations\]$/\1: clang-format -i \1/p' <<<"$findings" |
+        uniq | grep . || echo "$findings"
+    return 1
 }
 
 # These two take minutes, so they run side by side.
