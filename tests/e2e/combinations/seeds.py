@@ -24,7 +24,10 @@ class Refused(Exception):
 
 def seed_range(text):
     first, _, last = text.partition("..")
-    return range(int(first), int(last or first) + 1)
+    seeds = range(int(first), int(last or first) + 1)
+    if not seeds:
+        raise argparse.ArgumentTypeError(f"{text} has no seeds; put the lower number first")
+    return seeds
 
 
 def parser():
