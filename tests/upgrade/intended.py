@@ -55,5 +55,7 @@ def follows_to_same_end(drawn, old, new):
 INTENDED = [
     Intended("A followed job begins no checkpoint while it writes one, so faster saving leaves other checkpoints on the way.",
              "train", "train: checkpoints", follows_to_same_end),
+    added("A refused night that lacks a feature names the way out, because later nights may be refused too.",
+          ".*night.*", "retrain: says the new rows may be too few to make up for the removed feature .*"),
 ]
 PRICES = []
