@@ -139,7 +139,9 @@ def check(seed):
         if "ranking" in config and not config["data"]["counters"] and "time" in config["data"]:
             counted = count_recall(model, config, test, TOP_K[0], by="next")
             assert abs(printed[f"recall@{TOP_K[0]}"] - counted) < 0.002, f"{printed}, but retrieval alone has {counted}"
-    assert printed["served.recall@10"] > 0
+    # Equal recalls of 0 would show nothing. But the score `like` ignores tastes, so its lists have a hit only by chance.
+    ignores_tastes = config.get("ranking") == {"scores": {"feed": "like"}}
+    assert printed["served.recall@10"] > 0 or (ignores_tastes and printed["recall@10"] > 0)
     if "seen" not in config["tasks"]["next"]["retrieve"]:
         with mtps_infer.Model("tested-bundle") as model:
             check_nothing_seen(model, rows)
