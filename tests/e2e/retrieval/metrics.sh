@@ -101,6 +101,16 @@ same "  watches the recall" true "$(json stopped_early <stopped/result.json)"
 expect_exit 0 "a comparison" "$MTPS" compare -c job.yaml --set data.eval=test.csv --vary tasks.next.retrieve.negatives=8,all -o compared
 check "  lists it" grep -q 'recall@20' "$out"
 
+# ---- without the training files
+cp train.csv gone.csv
+expect_exit 0 "a run whose counters are all lists without times" train gone --set data.train=gone.csv --set data.eval_counters=continued
+recall() { "$MTPS" eval gone test.csv --json | json 'recall@20'; }
+scores() { "$MTPS" predict gone -i test.csv | checksum; }
+recall_before=$(recall) scores_before=$(scores)
+rm gone.csv
+same "  has the same recall once its training files are gone" "$recall_before" "$(recall)"
+same "  and the same scores" "$scores_before" "$(scores)"
+
 # ---- bundles
 expect_exit 0 "a bundle with the histories" "$MTPS" export one -o bundle --with-counters --with-joins
 expect_exit 0 "  scores as the checkpoint does" "$MTPS" verify-export --ckpt one --bundle bundle --set data.eval=test.csv
