@@ -273,7 +273,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         const char **files;
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
-        /* Lists without times, such as the seen items, come from the checkpoint, so their files may be gone. */
+        /* Earlier files may be gone if no counter reads them: the checkpoint has the lists without times. */
         if (st == ST_NOINPUT && !counters_read_earlier_rows(data)) continue;
         if (st != ST_OK) return error_wrap(err, st, "data.eval_counters: continued");
         pack_files(spec, 1 + data->n_joins + i, files, n, out);
