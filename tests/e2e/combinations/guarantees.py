@@ -124,8 +124,11 @@ def new_rates(t):
     if "follow" in t.config:
         raise DoesNotApply
     stored = json.loads(t.mtps("config", "get", "whole/config.yaml"))
-    halved = sets({key: {kind: keys | {"lr": keys["lr"] / 2}}
-                   for key, choice in keys_named("optimizer", stored) for kind, keys in choice.items()})
+    # A table of biases follows the items' table only until the user names it, so its other keys are repeated.
+    repeated = {f"tables.{name}.{key}": value for name, table in stored["tables"].items() for key, value in table.items()
+                if name.startswith("item_bias") and key in t.config.get("tables", {}).get("item", {})}
+    halved = sets(repeated | {key: {kind: keys | {"lr": keys["lr"] / 2}}
+                              for key, choice in keys_named("optimizer", stored) for kind, keys in choice.items()})
     t.train("whole", *halved, codes=(MISMATCH,))
     t.pause("once", 1)
     if not t.code:
