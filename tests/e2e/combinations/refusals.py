@@ -65,13 +65,19 @@ def refusal(folder, *words):
     return done.returncode, " ".join(lines)
 
 
+def needs_levels(config, reason):
+    """Whether the error is about the width of a one_hot feature, which is its number of values in the rows."""
+    names = [feature.get("name") for feature in config.get("features", []) if feature.get("kind") == "one_hot"]
+    return "their widths must be equal" in reason and any(f"'{name}' is [" in reason for name in names)
+
+
 def disagreement(folder, config):
     (folder / "job.yaml").write_text(json.dumps(config))
     checked, objection = refusal(folder, "config", "check")
     trained, reason = refusal(folder, "train", "--run-dir", "run", "--set", "train.max_steps=1")
     for made in ("run", "published"):
         shutil.rmtree(folder / made, ignore_errors=True)
-    if trained in OF_CONFIGURATION and not checked:
+    if trained in OF_CONFIGURATION and not checked and not needs_levels(config, reason):
         return f"config check accepts what train refuses: {reason}"
     # A followed job only warns of a side table that does not fit, since a better one may come.
     if checked and not trained and "follow" not in config:
