@@ -31,7 +31,7 @@ struct args {
 /* What one way of scoring gives for one task. */
 struct difference {
     double most;
-    uint64_t n_different; /* rows */
+    uint64_t n_different, n_infinite; /* rows */
 };
 
 struct verifying {
@@ -95,9 +95,8 @@ static const struct cli_syntax command_line = {
              "they must be those that an export would have now. If it can recommend, the "
              "lists of the first "
              "rows must have the scores of its model, within 1e-4.\n"
-             "Exits with 1 if a difference exceeds the tolerance, and with 78 if the "
-             "bundle was exported "
-             "from another checkpoint.\v"
+             "Exits with 1 if a difference exceeds the tolerance, or if one applies and a score is "
+             "infinite. Exits with 78 if the bundle was exported from another checkpoint.\v"
              "Example:\n"
              "  mtps verify-export runs/my --bundle models/my"};
 
@@ -188,6 +187,11 @@ static void compare(struct verifying *v, const struct scored_block *b, size_t ro
         double d = verify_difference(got, v->want[k]);
         struct difference *x = &v->library[k];
         if (d == 0) continue;
+        /* The trainer's file has an empty field for an infinite score. */
+        if (isinf(got) && isnan(v->want[k])) {
+            x->n_infinite++;
+            continue;
+        }
         if (d > x->most) x->most = d;
         x->n_different++;
     }
@@ -312,6 +316,13 @@ static double largest_difference(const struct verifying *v, double promise)
     return largest;
 }
 
+static bool has_infinite_score(const struct verifying *v)
+{
+    for (size_t k = 0; k < v->n_outputs; k++)
+        if (v->library[k].n_infinite) return true;
+    return false;
+}
+
 static bool lists_are_kept(const struct verifying *v, double promise)
 {
     return promise < 0 || v->lists.most <= fmax(promise, LISTS_PROMISE);
@@ -319,7 +330,7 @@ static bool lists_are_kept(const struct verifying *v, double promise)
 
 static bool is_kept(const struct verifying *v, double promise)
 {
-    bool has_same_scores = promise < 0 || largest_difference(v, promise) <= promise;
+    bool has_same_scores = promise < 0 || (largest_difference(v, promise) <= promise && !has_infinite_score(v));
     return has_same_scores && onnx_is_kept(v, promise) && lists_are_kept(v, promise) &&
            !v->counters.different;
 }
@@ -329,6 +340,9 @@ static void print_verdict(const struct verifying *v, double promise)
     double largest = largest_difference(v, promise);
     if (promise >= 0 && largest > promise)
         printf("FAILED: largest difference %.3g (tolerance %g)\n", largest, promise);
+    else if (promise >= 0 && has_infinite_score(v))
+        printf("FAILED: an infinite score cannot be compared; look for huge values in data.eval, or train "
+               "with lower learning rates\n");
     else if (v->counters.different)
         printf("FAILED: the states of counters differ; those of a finished run change "
                "with its files\n");
@@ -349,9 +363,14 @@ static void print_library(const struct verifying *v)
 {
     printf("%llu rows; largest difference between the inference library and the checkpoint:\n",
            (unsigned long long)v->rows);
-    for (size_t k = 0; k < v->n_outputs; k++)
-        printf("%-13s %.3g in %llu rows%s\n", output_name(v, k), v->library[k].most,
-               (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": bit-identical");
+    for (size_t k = 0; k < v->n_outputs; k++) {
+        const struct difference *x = &v->library[k];
+        printf("%-13s %.3g in %llu rows", output_name(v, k), x->most, (unsigned long long)x->n_different);
+        if (x->n_infinite)
+            printf("; %llu rows have an infinite score\n", (unsigned long long)x->n_infinite);
+        else
+            puts(x->n_different ? "" : ": bit-identical");
+    }
     if (v->model->counters.n)
         printf("%llu states of counters; %llu differ in the bundle\n", (unsigned long long)v->counters.states,
                (unsigned long long)v->counters.different);
@@ -374,14 +393,24 @@ static void print_onnx(const struct verifying *v, double promise)
     for (size_t k = 0; k < v->n_outputs; k++) printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
 }
 
+/* JSON has no infinity, which is the difference between a number and a missing score. */
+static json_t *json_difference(double d)
+{
+    return isfinite(d) ? json_real(d) : json_null();
+}
+
+static json_t *library_json(const struct difference *x)
+{
+    return json_pack("{s:o, s:I, s:o*}", "library", json_difference(x->most), "different", (json_int_t)x->n_different,
+                     "infinite", x->n_infinite ? json_integer((json_int_t)x->n_infinite) : NULL);
+}
+
 /* failed: what ONNX Runtime did, or NULL. */
 static void print_json(const struct verifying *v, double promise, const char *failed)
 {
     json_t *tasks = json_object(), *named = json_object();
     for (size_t k = 0; k < v->n_outputs; k++)
-        json_object_set_new(k < v->n_tasks ? tasks : named, output_name(v, k),
-                            json_pack("{s:f, s:I}", "library", v->library[k].most, "different",
-                                      (json_int_t)v->library[k].n_different));
+        json_object_set_new(k < v->n_tasks ? tasks : named, output_name(v, k), library_json(&v->library[k]));
     json_t *doc = json_pack("{s:I, s:b, s:o}", "rows", (json_int_t)v->rows, "ok", !failed && is_kept(v, promise), "tasks", tasks);
     if (promise >= 0) json_object_set_new(doc, "promise", json_real(promise));
     if (v->model->counters.n)
@@ -391,17 +420,17 @@ static void print_json(const struct verifying *v, double promise, const char *fa
                                       (json_int_t)v->counters.different));
     if (v->lists.lists)
         json_object_set_new(doc, "recommended",
-                            json_pack("{s:I, s:I, s:o?}", "lists",
+                            json_pack("{s:I, s:I, s:o}", "lists",
                                       (json_int_t)v->lists.lists, "items",
                                       (json_int_t)v->lists.items, "difference",
-                                      json_real(v->lists.most)));
+                                      json_difference(v->lists.most)));
     bool compared = !failed && !*v->why;
     if (failed) json_object_set_new(doc, "onnx_failed", json_string(failed));
     if (*v->why) json_object_set_new(doc, "onnx_skipped", json_string(v->why));
     if (compared) json_object_set_new(doc, "onnx_rows", json_integer((json_int_t)v->onnx_rows));
     for (size_t k = 0; k < v->n_outputs && compared; k++)
         json_object_set_new(json_object_get(k < v->n_tasks ? tasks : named, output_name(v, k)), "onnx",
-                            json_real(v->by_onnx[k]));
+                            json_difference(v->by_onnx[k]));
     if (v->model->named.n) json_object_set(doc, "named_scores", named);
     json_decref(named);
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);

@@ -36,6 +36,12 @@ def check_published(t, want):
     compare("the published version", t.predict("--bundle", "published")[0], want)
 
 
+def only_overflows(tasks):
+    """Whether verify-export has met an infinite score, which fails it, and has found no difference."""
+    return any("infinite" in task for task in tasks) and all(
+        not task["different"] and task["onnx"] is not None and task["onnx"] <= REORDERED for task in tasks)
+
+
 def check_other_exports(t, want):
     with contextlib.suppress(Refused):
         option = t.dice.choice([["--project"], ["--shared", "user"]])
@@ -44,9 +50,12 @@ def check_other_exports(t, want):
     with contextlib.suppress(Refused):
         t.export("onnx", "--to", "onnx", may_refuse=True)
         if t.args.onnx and "eval" in t.config["data"]:
-            report = t.mtps("verify-export", "--ckpt", "whole", "--bundle", "bundle", "--json")
-            if "onnx_rows" not in json.loads(report):
+            report = t.mtps("verify-export", "--ckpt", "whole", "--bundle", "bundle", "--json", codes=(0, 1))
+            result = json.loads(report)
+            if "onnx_rows" not in result:
                 raise Broken(f"ONNX was not checked: {report}")
+            if t.code and not only_overflows(result["tasks"].values()):
+                raise Broken(f"verify-export fails: {report}")
 
 
 @contextlib.contextmanager

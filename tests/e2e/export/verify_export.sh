@@ -52,6 +52,25 @@ check "and gives other scores" test "$(cmp bf16.csv f32.csv || true)" != ""
 
 expect_exit 0 "left-out rows promise nothing" "$MTPS" verify-export --ckpt runs/small --bundle b/some
 
+# ---- a score that overflows
+awk 'BEGIN { print "x,play"; for (i = 0; i < 2000; i++) print i % 5 "," exp(i % 5) - 1 }' >plays.csv
+printf 'x,play\n1,2\n1000000,9\n3,20\n' >far.csv
+cat >plays.yaml <<'YAML'
+version: 2
+data: {train: plays.csv, eval: far.csv}
+features: [{name: x, kind: dense}]
+tasks: {play: {label: play, loss: log_mse}}
+model: {type: lr}
+YAML
+expect_exit 0 "a model whose score grows exponentially" "$MTPS" train -c plays.yaml --run-dir runs/plays
+expect_exit 0 "its bundle" "$MTPS" export runs/plays -o b/plays
+expect_exit 1 "an infinite score" "$MTPS" verify-export runs/plays --bundle b/plays
+check "is named as the reason" grep -q '^FAILED: an infinite score cannot be compared' "$out"
+check "and is not called a difference" grep -qE '^play +0 in 0 rows.*; 1 rows have an infinite score' "$out"
+expect_exit 1 "as JSON" "$MTPS" verify-export runs/plays --bundle b/plays --json
+same "its task is listed" "false 0 1" "$(json ok <"$out") $(json different <"$out") $(json infinite <"$out")"
+expect_exit 0 "bf16 promises nothing for it either" "$MTPS" verify-export runs/plays --bundle b/plays --precision bf16
+
 # ---- ONNX Runtime beside them
 export MTPS_PYTHON=/nowhere/python
 expect_exit 0 "without a Python" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
@@ -69,6 +88,12 @@ expect_exit 1 "other scores of ONNX Runtime" "$MTPS" verify-export --ckpt runs/s
 check "are not well" grep -q '^FAILED' "$out"
 expect_exit 1 "nor with left-out rows" "$MTPS" verify-export --ckpt runs/small --bundle b/most
 check "of which the rest is compared" grep -q '^FAILED' "$out"
+cat >python <<'SH'
+#!/bin/sh
+head -c $(($4 * 12)) /dev/zero | tr '\0' '\377' >"$3/out"
+SH
+expect_exit 1 "scores that are NaN" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
+same "have a difference that is no number" null "$(json onnx <"$out")"
 printf '#!/bin/sh\ntouch "$3/started"; exit 1\n' >python
 expect_error 70 'ONNX Runtime failed' "a runtime that fails on the model" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
 same "does so behind the library's figures" 3 "$(grep -c 'bit-identical' "$out")"
