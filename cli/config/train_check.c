@@ -11,6 +11,7 @@
 #include "common/config/rules/rules.h"
 #include "common/math/optim.h"
 #include "data/feature/user_side.h"
+#include "data/raw/join/moments.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble/count.h"
@@ -169,6 +170,18 @@ enum status train_check_interactions(const struct schema *schema, struct error *
 
 /* ---- the whole ---- */
 
+/* A followed job reads the time of every row, even if no join or counter needs it. */
+static enum status check_followed_time(const struct schema *schema, struct error *err)
+{
+    const struct settings *s = schema->settings;
+    if (!s->follow.enabled || !s->data.time.text) return ST_OK;
+    const struct raw_columns columns = schema_columns(schema);
+    struct moments time = {0};
+    enum status st = moments_add_time(&time, &s->data, &columns, err);
+    moments_close(&time);
+    return st;
+}
+
 static enum status check_with_columns(const struct settings *s,
                                       const struct raw_columns *columns,
                                       struct error *err)
@@ -177,6 +190,7 @@ static enum status check_with_columns(const struct settings *s,
     struct model_trial trial = {0};
     TRY(schema_build(s, columns, false, &schema, err));
     enum status st = schema_check_reading(schema, err);
+    if (st == ST_OK) st = check_followed_time(schema, err);
     if (st == ST_OK) st = train_check_interactions(schema, err);
     if (st == ST_OK) st = model_trial_open(schema, &trial, err);
     if (st == ST_OK) st = check_model(schema, columns, &trial, err);
