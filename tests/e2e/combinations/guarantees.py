@@ -128,7 +128,8 @@ def new_rates(t):
     repeated = {f"tables.{name}.{key}": value for name, table in stored["tables"].items() for key, value in table.items()
                 if name.startswith("item_bias") and key in t.config.get("tables", {}).get("item", {})}
     halved = sets(repeated | {key: {kind: keys | {"lr": keys["lr"] / 2}}
-                              for key, choice in keys_named("optimizer", stored) for kind, keys in choice.items()})
+                              for key, choice in keys_named("optimizer", stored) for kind, keys in choice.items()
+                              if "lr" in keys})  # a named table stores only the keys that were written
     t.train("whole", *halved, codes=(MISMATCH,))
     t.pause("once", 1)
     if not t.code:

@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import sys
+import traceback
 
 import draw
 
@@ -55,7 +56,9 @@ def run(args, name, check, to_train, other_draw=lambda seed: None):
             accepted.append(config)
         except Refused as reason:
             print(f"      seed {seed} is refused: {reason}", flush=True)
-        except Broken as fault:
+        except Exception as fault:  # a mistake of the test must not hide its seed, or the later seeds
+            if not isinstance(fault, Broken):
+                traceback.print_exc()
             well = verdict(False, f"seed {seed}: {fault}")
             places = " ".join(f"{key}={os.environ[key]}" for key in ("MTPS", "TOP", "BUILD"))
             options = "".join(f" {word}" for word in sys.argv[2:])
