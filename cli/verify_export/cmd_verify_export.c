@@ -95,8 +95,8 @@ static const struct cli_syntax command_line = {
              "they must be those that an export would have now. If it can recommend, the "
              "lists of the first "
              "rows must have the scores of its model, within 1e-4.\n"
-             "Exits with 1 if a difference exceeds the tolerance, or if one applies and a score is "
-             "infinite. Exits with 78 if the bundle was exported from another checkpoint.\v"
+             "Exits with 1 if a difference exceeds the tolerance. An infinite score fails any finite "
+             "tolerance. Exits with 78 if the bundle was exported from another checkpoint.\v"
              "Example:\n"
              "  mtps verify-export runs/my --bundle models/my"};
 
@@ -316,8 +316,9 @@ static double largest_difference(const struct verifying *v, double promise)
     return largest;
 }
 
-static bool has_infinite_score(const struct verifying *v)
+static bool fails_by_infinite_score(const struct verifying *v, double promise)
 {
+    if (promise < 0 || isinf(promise)) return false;
     for (size_t k = 0; k < v->n_outputs; k++)
         if (v->library[k].n_infinite) return true;
     return false;
@@ -330,9 +331,9 @@ static bool lists_are_kept(const struct verifying *v, double promise)
 
 static bool is_kept(const struct verifying *v, double promise)
 {
-    bool has_same_scores = promise < 0 || (largest_difference(v, promise) <= promise && !has_infinite_score(v));
+    bool has_same_scores = promise < 0 || largest_difference(v, promise) <= promise;
     return has_same_scores && onnx_is_kept(v, promise) && lists_are_kept(v, promise) &&
-           !v->counters.different;
+           !v->counters.different && !fails_by_infinite_score(v, promise);
 }
 
 static void print_verdict(const struct verifying *v, double promise)
@@ -340,7 +341,7 @@ static void print_verdict(const struct verifying *v, double promise)
     double largest = largest_difference(v, promise);
     if (promise >= 0 && largest > promise)
         printf("FAILED: largest difference %.3g (tolerance %g)\n", largest, promise);
-    else if (promise >= 0 && has_infinite_score(v))
+    else if (fails_by_infinite_score(v, promise))
         printf("FAILED: an infinite score cannot be compared; look for huge values in data.eval, or train "
                "with lower learning rates\n");
     else if (v->counters.different)

@@ -36,10 +36,16 @@ def check_published(t, want):
     compare("the published version", t.predict("--bundle", "published")[0], want)
 
 
-def only_overflows(tasks):
+def only_overflows(result):
     """Whether verify-export has met an infinite score, which fails it, and has found no difference."""
-    return any("infinite" in task for task in tasks) and all(
-        not task["different"] and task["onnx"] is not None and task["onnx"] <= REORDERED for task in tasks)
+    def is_within(difference, tolerance):
+        return difference is not None and difference <= tolerance
+
+    outputs = [*result["tasks"].values(), *result.get("named_scores", {}).values()]
+    return (any("infinite" in output for output in outputs)
+            and all(not output["different"] and is_within(output["onnx"], 1e-5) for output in outputs)
+            and not result.get("counters", {}).get("different")
+            and is_within(result.get("recommended", {}).get("difference", 0), 1e-4))
 
 
 def check_other_exports(t, want):
@@ -54,7 +60,7 @@ def check_other_exports(t, want):
             result = json.loads(report)
             if "onnx_rows" not in result:
                 raise Broken(f"ONNX was not checked: {report}")
-            if t.code and not only_overflows(result["tasks"].values()):
+            if t.code and not only_overflows(result):
                 raise Broken(f"verify-export fails: {report}")
 
 

@@ -70,6 +70,7 @@ check "and is not called a difference" grep -qE '^play +0 in 0 rows.*; 1 rows ha
 expect_exit 1 "as JSON" "$MTPS" verify-export runs/plays --bundle b/plays --json
 same "its task is listed" "false 0 1" "$(json ok <"$out") $(json different <"$out") $(json infinite <"$out")"
 expect_exit 0 "bf16 promises nothing for it either" "$MTPS" verify-export runs/plays --bundle b/plays --precision bf16
+expect_exit 0 "and an infinite tolerance allows it" "$MTPS" verify-export runs/plays --bundle b/plays --tolerance inf
 
 # ---- ONNX Runtime beside them
 export MTPS_PYTHON=/nowhere/python
