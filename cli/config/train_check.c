@@ -170,7 +170,8 @@ enum status train_check_interactions(const struct schema *schema, struct error *
 
 /* ---- the whole ---- */
 
-/* A followed job reads the time of every row, even if no join or counter needs it. */
+/* A followed job reads the time of every row, even if no join or counter needs it. This
+ * only warns, because the job may leave out the first file, whose columns are checked here. */
 static enum status check_followed_time(const struct schema *schema, struct error *err)
 {
     const struct settings *s = schema->settings;
@@ -179,7 +180,12 @@ static enum status check_followed_time(const struct schema *schema, struct error
     struct moments time = {0};
     enum status st = moments_add_time(&time, &s->data, &columns, err);
     moments_close(&time);
-    return st;
+    if (st != ST_USAGE) return st;
+    log_line(LOG_WARN, "config",
+             "%s; the check reads the first file of data.train, and "
+             "a followed job learns no file without its time",
+             err->text);
+    return ST_OK;
 }
 
 static enum status check_with_columns(const struct settings *s,

@@ -62,6 +62,8 @@ def refusal(folder, *words):
     lines = [line for line in done.stderr.splitlines() if line.startswith("error: ")]
     if "only 'mtps train --follow' takes" in done.stderr:
         return 64, "it needs --follow"
+    if "a followed job learns no file without its time" in done.stderr:
+        return 64, "no file has the time"  # the check only warns, since it reads just the first file
     return done.returncode, " ".join(lines)
 
 

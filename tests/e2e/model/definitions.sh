@@ -84,10 +84,11 @@ expect_exit 0 "unless the job looks like one that follows a log" \
     "$MTPS" config check graph.yaml --set data.valid=null --set 'calibration={}' --set follow.min_rows=10
 check "  which it then says" grep -q "only 'mtps train --follow' takes" "$err"
 expect_exit 0 "which a followed job has" "$MTPS" config check graph.yaml --follow --set data.valid=null --set 'calibration={}'
-expect_error 64 "data.time: .* there is no column 'typo'" "config check finds a followed job's misspelt time" \
+expect_exit 0 "a followed job may leave out a first file without its time" \
     "$MTPS" config check graph.yaml --follow --set data.time=typo
-expect_exit 0 "  and accepts the right one" "$MTPS" config check graph.yaml --follow --set data.time=day
-expect_exit 0 "  or one that no part of the job needs" "$MTPS" config check graph.yaml --set data.time=typo
+check "  so config check only warns" grep -q "^warning: data.time: .* there is no column 'typo'" "$err"
+expect_exit 0 "a followed job with the right time" "$MTPS" config check graph.yaml --follow --set data.time=day
+same "  gets no such warning" 0 "$(grep -c data.time "$err")"
 levels=(--set 'model.blocks=[{name: x, mlp: {out: 3}, of: user}, {name: hidden, add: {}, of: [x, level]}]')
 expect_exit 0 "a one_hot feature may have the levels that a block needs" "$MTPS" config check graph.yaml "${levels[@]}" \
     --set 'features=[{name: user}, {name: level, column: user, kind: one_hot, max_levels: 3}]'
