@@ -29,6 +29,8 @@ OK, BAD_REQUEST = 200, 400
 TINY_CACHE = 2500  # bytes, for a few items
 # After a sum in another order, a value may be rounded to the neighbouring bf16, which is 2^-8 of it away.
 REORDERED_BF16 = 0.03
+# A list's retrieval scores stay in f32. Whole rows are rounded, and a temperature of 0.1 magnifies that tenfold.
+RECOMMENDED_BF16 = 0.1
 VALGRIND = ["valgrind", "-q", "--error-exitcode=99", "--exit-on-first-error=yes"]
 
 
@@ -93,7 +95,9 @@ class Check:
         whole = [{name: row[name] for name in scores[0]} for row in json.loads(text)["predictions"]]
         is_large = any(abs(score or 0) > DIVERGED for row in whole for score in row.values())
         tolerance = REORDERED_DIVERGED if is_large else REORDERED
-        compare(route, scores, whole, REORDERED_BF16 if "--precision=bf16" in self.export.options else tolerance)
+        if "--precision=bf16" in self.export.options:
+            tolerance = RECOMMENDED_BF16 if request.verb == "recommend" else REORDERED_BF16
+        compare(route, scores, whole, tolerance)
 
     def check_whole_rows(self, client):
         # Other columns of a recommended item come from the catalogue.
