@@ -149,6 +149,10 @@ class Trial:
             if any(self.folder.glob("whole/checkpoints/step-*")):
                 raise Broken(f"the configuration is refused only after training: {reason}") from None
             raise
+        except Broken:
+            if self.log or "error: training diverged" not in self.messages:
+                raise
+            raise Refused("its drawn rates make the training diverge, and mtps says so") from None
         if objection:
             raise Broken(f"config check refuses what train accepts: {objection}")
 
