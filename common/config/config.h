@@ -38,7 +38,8 @@ enum status config_create(struct settings **out, struct error *err) MUST_USE;
 
 /* settings_flow.c: removes from an effective tree the keys with `since` that scoring does not use,
  * so that older readers can open a bundle. These are the keys that only shape training or nothing,
- * and those that have their default. The root must have `version` if a default depends on it. */
+ * and those that have their default and would inherit no other value. The root must have `version` if a
+ * default depends on it. */
 enum status config_drop_new_keys(struct arena *a, const struct option_group *group, struct node *root,
                                  struct error *err) MUST_USE;
 
@@ -104,6 +105,8 @@ enum status ranges_expand(struct arena *a, struct node *root, const char *stored
 /* bind.c: fill s and s->tree->root from the written tree. */
 enum status bind_settings(struct settings *s, const struct node *written,
                           struct error *err) MUST_USE;
+/* `retrieve` of the first task that has it, or NULL. Later tasks inherit its keys. */
+const struct node *bind_first_retrieve(const struct node *tasks);
 
 /* bind.c: reads a mapping by rows that are not part of the option table, such as the options of
  * a kind of block, into the zeroed struct `out`. *effective gets the keys with their defaults. */

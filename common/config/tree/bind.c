@@ -624,7 +624,7 @@ static bool only_retrieves(const struct node *tasks)
     return tasks->n > 0;
 }
 
-static const struct node *first_retrieve(const struct node *tasks)
+const struct node *bind_first_retrieve(const struct node *tasks)
 {
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
         const struct node *task = tasks->items[i];
@@ -645,7 +645,7 @@ enum status bind_settings(struct settings *s, const struct node *written, struct
     const struct node *data = node_get(written, "data");
     b.data_header = data && data->kind == NODE_MAP && node_get(data, "header");
     b.only_retrieves = only_retrieves(node_get(written, "tasks"));
-    b.first_retrieve = first_retrieve(node_get(written, "tasks"));
+    b.first_retrieve = bind_first_retrieve(node_get(written, "tasks"));
     const struct node *train = node_given(written, "train");
     if (!data && train && train->kind != NODE_MAP) { /* this explains the missing `data` */
         push(&b, "train");

@@ -6,12 +6,14 @@
 #include "common/config/auto_epochs.h"
 #include "common/config/auto_weight.h"
 #include "common/config/presets/presets.h"
+#include "common/config/table/option_rows.h"
 #include "common/config/tree/flow.h"
 
 /* ---- keys that older readers lack ---- */
 
 struct dropping {
     struct arena *arena;
+    const struct node *root;
     bool is_version_2;
     struct error *err;
 };
@@ -20,6 +22,7 @@ struct dropping {
 struct key_context {
     struct option_effect effect;
     bool is_new;
+    const struct node *inherited; /* gives the keys that the mapping lacks, or NULL */
 };
 
 static bool is_same(const struct node *a, const struct node *b)
@@ -33,7 +36,25 @@ static bool is_same(const struct node *a, const struct node *b)
     return true;
 }
 
-/* Whether a reader gives a key this value if it is left out. */
+/* The mapping whose keys the value of `o` inherits, or NULL. Tables and towers inherit too, but
+ * no new key that scoring uses. */
+static const struct node *inherited_by(const struct dropping *d, const struct option *o)
+{
+    if (o->flags & (OPTION_SOURCE | OPTION_JOIN)) return node_get(d->root, "data");
+    if (o->group == &option_retrieve)
+        return bind_first_retrieve(node_get(d->root, "tasks"));
+    return NULL;
+}
+
+static bool inherits_other_value(struct key_context outer, const char *key,
+                                 const struct node *value)
+{
+    const struct node *inherited =
+        outer.inherited ? node_get(outer.inherited, key) : NULL;
+    return inherited && !is_same(inherited, value);
+}
+
+/* Whether a reader gives a key this value if it is left out and not inherited. */
 static enum status is_default(const struct dropping *d, const struct option *o,
                               const struct node *value, bool *out)
 {
@@ -72,7 +93,7 @@ static enum status drop_in_map(const struct dropping *d, const struct option_gro
         const struct option *o = option_find(group, map->keys[i]->text);
         if (!o) continue;
         const struct key_context context = {option_effect(o, outer.effect),
-                                            outer.is_new || o->since};
+                                            outer.is_new || o->since, inherited_by(d, o)};
         TRY(drop_in_value(d, o, context, map->items[i]));
         if (!context.is_new) continue;
         /* A mapping may hold keys that shape more than it does itself. */
@@ -80,7 +101,8 @@ static enum status drop_in_map(const struct dropping *d, const struct option_gro
         bool is_unused = !holds_keys && !(context.effect.shapes &
                                           ~(unsigned)(SHAPES_TRAINING | SHAPES_NOTHING));
         if (o->flags & OPTION_BUNDLED) is_unused = false;
-        if (!is_unused) TRY(is_default(d, o, map->items[i], &is_unused));
+        if (!is_unused && !inherits_other_value(outer, o->key, map->items[i]))
+            TRY(is_default(d, o, map->items[i], &is_unused));
         if (is_unused) node_remove(map, i);
     }
     return ST_OK;
@@ -90,8 +112,9 @@ enum status config_drop_new_keys(struct arena *a, const struct option_group *gro
                                  struct node *root, struct error *err)
 {
     const struct node *version = node_get(root, "version");
-    const struct dropping d = {a, version && strcmp(version->text, "1") != 0, err};
-    return drop_in_map(&d, group, (struct key_context){OPTION_EFFECT_ROOT, false}, root);
+    const struct dropping d = {a, root, version && strcmp(version->text, "1") != 0, err};
+    return drop_in_map(&d, group, (struct key_context){OPTION_EFFECT_ROOT, false, NULL},
+                       root);
 }
 
 /* ---- writing and reading ---- */

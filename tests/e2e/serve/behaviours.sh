@@ -71,6 +71,14 @@ for run in three ranks resumed; do same "the same model: $run" "$(digest one)" "
 expect_exit 0 "its bundle" "$MTPS" export one -o rich
 expect_exit 0 "  is verified" "$MTPS" verify-export one --bundle rich --set data.eval=test.csv
 
+# ---- a later task that asks for the general default, where the first task has another value
+for own in temperature=0.1 'user_side={}'; do
+    expect_exit 0 "a later task trains with $own" train "own-${own%=*}" --set data.user=user --set train.epochs=1 \
+        --set tasks.next.retrieve.temperature=0.2 --set tasks.next.retrieve.user_side.of=buyer --set "tasks.cart.retrieve.$own"
+    expect_exit 0 "  and is exported" "$MTPS" export "own-${own%=*}" -o "own-${own%=*}.bundle"
+    expect_exit 0 "  with its own scores" "$MTPS" verify-export "own-${own%=*}" --bundle "own-${own%=*}.bundle"
+done
+
 # ---- shared keys
 expect_error 64 'tasks.cart.retrieve.negatives: all retrieval tasks share' "a later task has no negatives of its own" \
     train refused --set tasks.cart.retrieve.negatives=8

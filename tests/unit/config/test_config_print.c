@@ -60,6 +60,15 @@ static void reads_back(const char *text)
     settings_destroy(third);
 }
 
+/* A bundle leaves out new keys that have their default, but these would then be inherited. */
+static void defaults_that_override_read_back(void **state)
+{
+    (void)state;
+    reads_back("data: {skip_empty_rows: true, train: {files: [a.csv], skip_empty_rows: false},\n"
+               "  joins: [{files: [b.csv], key: a, skip_empty_rows: false}]}\n"
+               "features: [{name: a}]\ntasks: {c: {label: c}}\nmodel: {type: lr}\n");
+}
+
 /* Thousands of names go over several lines. */
 static void long_lists_read_back(void **state)
 {
@@ -250,6 +259,7 @@ int main(void)
         cmocka_unit_test(shipped_configurations_read_back),
         cmocka_unit_test(origins_are_printed),
         cmocka_unit_test(resume_allows_what_does_not_change_training),
+        cmocka_unit_test(defaults_that_override_read_back),
         cmocka_unit_test(long_lists_read_back),
         cmocka_unit_test(long_strings_read_back),
         cmocka_unit_test(resume_names_what_differs),
