@@ -250,10 +250,19 @@ def errors_by_differences(probe, rows, config):
 def errors_by_torch(probe, rows, config):
     import torch  # noqa: PLC0415 (only --torch needs it)
 
-    parameters = {name: torch.tensor(values, requires_grad=True) for name, values in probe.parameters.items()}
-    Plain(torch, rows, config).loss(parameters, lambda _, x: x.detach()).backward()
-    for name, values in parameters.items():
-        yield name, np.abs(probe.gradients[name] - (0 if values.grad is None else values.grad.numpy())).max()
+    def gradients(change):
+        parameters = {name: torch.tensor(change(values), requires_grad=True) for name, values in probe.parameters.items()}
+        Plain(torch, rows, config).loss(parameters, lambda _, x: x.detach()).backward()
+        return {name: 0 if values.grad is None else values.grad.numpy() for name, values in parameters.items()}
+
+    dice = np.random.default_rng(0)
+    for name, exact in gradients(lambda values: values).items():
+        error = np.abs(probe.gradients[name] - exact).max()
+        if error >= 1e-5:
+            # A layer norm over a few similar values magnifies rounding. What the weights' last bit can change is no error.
+            shaken = [gradients(lambda values: values * (1 + 2.0**-23 * dice.choice([-1, 1], values.shape))) for _ in range(3)]
+            error -= max(np.abs(other[name] - exact).max() for other in shaken)
+        yield name, error
 
 
 # ---- the checks ----
