@@ -136,11 +136,12 @@ def new_rates(t):
         raise DoesNotApply
     shutil.copytree(t.folder / "once", t.folder / "twice", symlinks=True)
     t.train("once", *halved)
+    skips_steps = "skipped: a loss or gradient" in t.messages
     t.pause("twice", t.dice.randint(2, 5), *halved)
     t.train("twice", *halved, "--set=cluster.threads=2")
     if t.digest("once") != t.digest("twice"):
         raise Broken("a further pause changes the run with new rates")
-    if t.digest("once") == t.digest("whole") and "early_stop" not in stored["train"]:
+    if t.digest("once") == t.digest("whole") and "early_stop" not in stored["train"] and not skips_steps:
         raise Broken("the new rates have no effect")
     if not t.decisions("twice")["train.rate_changes"]["value"].startswith("at step 1: "):
         raise Broken("the run has forgotten when its rates changed")
