@@ -12,12 +12,15 @@
 #include "common/base/os/presence.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/check/splits.h"
+#include "common/config/config.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/print/diff.h"
 #include "common/config/print/flat.h"
 #include "common/config/shape.h"
 #include "common/config/table/options.h"
+#include "common/config/tree/flow.h"
 #include "common/store/earlier_run.h"
+#include "model/assemble/describe.h"
 #include "worker/hot/plan/hot_source.h"
 #include "worker/report/report.h"
 #include "worker/resume_changes.h"
@@ -78,6 +81,42 @@ static struct settings *stored_settings(const struct settings *s)
     return settings_load(path_of(s, "config.yaml", path), NULL, 0, &then, &why) == ST_OK
                ? then
                : NULL;
+}
+
+/* Gives block `i` a copy of these options that outlives them. */
+static enum status copy_options(struct settings *s, size_t i, const struct node *options,
+                                struct error *err)
+{
+    struct buffer text = {0};
+    struct node *copy;
+    flow_put(&text, options);
+    enum status st =
+        text.failed ? mem_error(err, "model.blocks", text.n)
+                    : flow_parse(s->arena, text.text, text.n, "model.blocks", &copy, err);
+    buffer_close(&text);
+    return st == ST_OK ? config_set_block_options(s, i, copy, err) : st;
+}
+
+/* Spells unchanged blocks as the first training has stored them. It may have left out their defaults,
+ * which a resume writes out, and would then count as another model. */
+static enum status spell_blocks_as_stored(const struct settings *s, struct error *err)
+{
+    const struct model_cfg *now = &s->holdout->model;
+    if (!now->n_blocks) return ST_OK;
+    struct settings *stored = stored_settings(s), *complete = stored_settings(s);
+    const bool is_comparable = stored && complete &&
+                               stored->model.n_blocks == now->n_blocks &&
+                               assemble_check(complete, &(struct error){0}) == ST_OK;
+    enum status st = ST_OK;
+    for (size_t i = 0; is_comparable && st == ST_OK && i < now->n_blocks; i++) {
+        const struct open_cfg *a = &complete->model.blocks[i].kind,
+                              *b = &now->blocks[i].kind;
+        if (!strcmp(a->key, b->key) && node_equal(a->value, b->value))
+            st = copy_options(s->holdout, i, stored->model.blocks[i].kind.value, err);
+    }
+    settings_destroy(stored);
+    settings_destroy(complete);
+    return st;
 }
 
 bool holdout_has_other_rows(const struct settings *s)
@@ -257,6 +296,7 @@ enum status holdout_find(const struct settings *s, const char *resume, json_t **
     struct reached run;
     enum first_training first;
     *result = NULL;
+    if (resume) TRY(spell_blocks_as_stored(s, err));
     TRY(find_reached(s, resume, &run, err));
     json_t *stored = report_last_result(s->holdout->run_dir);
     enum status st =

@@ -61,6 +61,27 @@ expect_exit 75 "a run with data.holdout" "${held[@]}" --until 2
 expect_exit 0 "  takes another rate" "${held[@]}" "$dense"
 check "  and warns of its metrics" grep -q 'metrics are from a training with other rates' "$err"
 
+# A file with retrieval takes keys from its checkpoint, so a resume derives the first training anew.
+cat >blocks.yaml <<'YAML'
+version: 2
+data: {train: rows.csv, holdout: n >= 48, user: n}
+features: [{name: id}, {name: x}]
+tables: {default: {dim: 4}}
+tasks: {next: {retrieve: {item: x, user_side: {of: taste}}}}
+model: {blocks: [{name: taste, mlp: {out: 4}, of: id}]}
+train: {batch_size: 8, lanes: 2, epochs: 1}
+YAML
+first_steps() { ls -i "$1/holdout/checkpoints"; }
+for n in 1 3; do
+    blocks=(ranks "$n" "$MTPS" train blocks.yaml --run-dir "blocks$n")
+    expect_exit 75 "a model in blocks with data.holdout, on $n ranks" "${blocks[@]}" --until 2
+    first=$(first_steps "blocks$n")
+    expect_exit 75 "  resumes" "${blocks[@]}" --until 4
+    expect_exit 0 "  also with another rate" "${blocks[@]}" --set train.optimizer.adam.lr=0.0005
+    same "  and keeps its first training" "$first" "$(first_steps "blocks$n")"
+    same "  which never starts again" 0 "$(cat "blocks$n"/logs/* | grep -c 'starts again')"
+done
+
 expect_exit 0 "a comparison" "$MTPS" compare m.yaml --seeds 1 -o compared
 cell=$(echo compared/cells/*) && seed=$(basename "$cell"/seed-*)
 want=$(digest "$cell/$seed")
