@@ -97,8 +97,8 @@ static enum status copy_options(struct settings *s, size_t i, const struct node 
     return st == ST_OK ? config_set_block_options(s, i, copy, err) : st;
 }
 
-/* Spells unchanged blocks as the first training has stored them. It may have left out their defaults,
- * which a resume writes out, and would then count as another model. */
+/* Gives each unchanged block the options that the first training has stored. Those may lack their
+ * defaults, whereas a resume writes them out. The two would otherwise compare as different models. */
 static enum status spell_blocks_as_stored(const struct settings *s, struct error *err)
 {
     const struct model_cfg *now = &s->holdout->model;

@@ -187,7 +187,7 @@ static void compare(struct verifying *v, const struct scored_block *b, size_t ro
         double d = verify_difference(got, v->want[k]);
         struct difference *x = &v->library[k];
         if (d == 0) continue;
-        /* The trainer's file has an empty field for an infinite score. */
+        /* The checkpoint's infinite score is read from its file as NaN, so the two cannot be compared. */
         if (isinf(got) && isnan(v->want[k])) {
             x->n_infinite++;
             continue;
@@ -394,7 +394,7 @@ static void print_onnx(const struct verifying *v, double promise)
     for (size_t k = 0; k < v->n_outputs; k++) printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
 }
 
-/* JSON has no infinity, which is the difference between a number and a missing score. */
+/* Gives null for an infinite difference, as when only one side has a score. JSON has no infinity. */
 static json_t *json_difference(double d)
 {
     return isfinite(d) ? json_real(d) : json_null();

@@ -22,7 +22,7 @@ struct dropping {
 struct key_context {
     struct option_effect effect;
     bool is_new;
-    const struct node *inherited; /* gives the keys that the mapping lacks, or NULL */
+    const struct node *inherited; /* where absent keys come from, or NULL */
 };
 
 static bool is_same(const struct node *a, const struct node *b)
