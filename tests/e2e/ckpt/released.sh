@@ -30,6 +30,8 @@
 #   averaged weights; a calibrated run with a holdout; and a pickle with its curves and importances.
 # released/13.tar.zst, by 0.13.0: a run without Fletcher32; a paused hot start that grows its model and carries its sums; two
 #   retrieval tasks with their own temperatures; two nights; and a pickle.
+# released/14.tar.zst, by 0.14.0: a run of two workers; a paused `train --from` that adds a task; a list that skips its
+#   padding; a model of JSON Lines; two nights; and a pickle.
 # released/padded_lists.tar.zst, by 0.13.0: models whose list has `missing`, for released_lists.sh.
 # released/readings.tar.zst, by 0.13.0: models with a decimal comma or JSON Lines, for released_readings.py.
 # released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.
@@ -379,7 +381,21 @@ done
 resumes 0.13.0 grown 20
 two_nights 0.13.0 base two
 
-# ---- flags, keys and C functions. The lists of 0.13.0 include those of all earlier releases.
+unpack 14
+for name in base added; do
+    checkpoint "0.14.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done
+for model in padded:padded-test.csv lines:test.jsonl; do
+    name=${model%:*} rows=${model#*:}
+    checkpoint "0.14.0, $name" "runs/$name" "$rows" "scores/$name.csv" "scores/$name.digest"
+    scores "  and so does its bundle" "scores/bundle-$name.csv" --bundle "bundles/$name" --input "$rows"
+done
+expect_exit 0 "0.14.0, added: the paused run resumes by its folder" "$MTPS" train runs/added
+check "  from its checkpoint" grep -qE 'resum.*step-0*5\b' "$err"
+scores "  and ends with the scores that the release reached" scores/added-finished.csv --ckpt runs/added --input test.csv
+two_nights 0.14.0 base
+
+# ---- flags, keys and C functions. The lists of 0.14.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -395,18 +411,18 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.13.0
-newer_keys_marked 0.13.0
+offered 0.14.0
+newer_keys_marked 0.14.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.13.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.14.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow (launch/install.sh test)"
 if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python:$TOP/tests/e2e/ckpt" PYTHONDONTWRITEBYTECODE=1)
-    for release in 13 12 11 10 9; do
+    for release in 14 13 12 11 10 9; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: its pickles open, and the estimator learns on" "${packages[@]}" "$python" -c '
 import newer_pickles, runpy
