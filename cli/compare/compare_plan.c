@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
-#include "cli/compare/compare_older.h"
 #include "cli/compare/compare_planner.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
@@ -14,7 +13,6 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/os/presence.h"
 #include "common/config/auto_epochs.h"
-#include "common/config/auto_weight.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
 #include "common/config/print/flat.h"
@@ -33,8 +31,7 @@ enum {
     MAX_SLUG = 60,
     ID_HEX = 10,
     DRAWS_PER_CELL = 100,
-    CURVE_POINTS = 100,
-    NAMED_LANES = 4 /* what train.lanes: auto means in a name, as in release 0.1.0 */
+    CURVE_POINTS = 100
 };
 
 const char *const compare_on_names[N_ON] = {"eval", "valid", "train"};
@@ -60,14 +57,10 @@ static bool is_varied(const struct compare *c, const char *key)
 }
 
 /* A folder's name covers the keys that shape the result, and those that are varied. The seed
- * is left out because it names a run of the cell. See also UNHASHED_ALWAYS. */
+ * is left out because it names a run of the cell. */
 static bool is_in_name(const struct compare *c, const struct flat_line *line)
 {
-    const char *unhashed = line->option->unhashed;
-    bool never = unhashed && !strcmp(unhashed, UNHASHED_ALWAYS);
-    if (unhashed && !never && !strcmp(unhashed, line->value)) return false;
-    if (is_varied(c, line->key)) return true;
-    return !never && (line->effect.shapes & SHAPES_RESULT) && strcmp(line->key, "seed") != 0;
+    return is_varied(c, line->key) || ((line->effect.shapes & SHAPES_RESULT) && strcmp(line->key, "seed") != 0);
 }
 
 /* Besides the data, an open session holds the settings of the tables in its schema. */
@@ -87,7 +80,7 @@ static enum status hash_buffer(struct buffer *text, enum status st, char hex[SHA
     return st;
 }
 
-/* Hash of the settings' lines that count, and of some more text. */
+/* Hash of the keys that count and differ from their defaults, and of some more text. */
 static enum status hash_settings(const struct compare *c, const struct settings *s,
                                  bool (*counts)(const struct compare *, const struct flat_line *),
                                  const char *more, char hex[SHA256_HEX],
@@ -96,7 +89,7 @@ static enum status hash_settings(const struct compare *c, const struct settings 
     struct arena a = {0};
     struct flat flat;
     struct buffer text = {0};
-    enum status st = flat_make_to_hash(&a, s, &flat, err);
+    enum status st = flat_make_changed(&a, s, &flat, err);
     for (size_t i = 0; st == ST_OK && i < flat.n; i++)
         if (counts(c, &flat.lines[i]))
             buffer_printf(&text, "%s=%s\n", flat.lines[i].key, flat.lines[i].value);
@@ -199,27 +192,6 @@ static enum status start_cell(struct planner *p, const char *const *values,
             TRY(planner_add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
     }
     return ST_OK;
-}
-
-/* Runs with and without boosts cannot be compared, so an older release's comparison goes on without them. */
-static enum status keep_older_weights(struct planner *p, struct compare_cell *cell)
-{
-    struct arena *a = p->c->arena;
-    struct settings *s;
-    if (!compare_older_lacks_auto_weight(p->c)) return ST_OK;
-    TRY(planner_load_cell(p, cell, &s));
-    enum status st = ST_OK;
-    for (size_t k = 0; k < s->n_tasks && st == ST_OK; k++) {
-        const char *key = arena_printf(a, "tasks.%s.weight", s->tasks[k].name);
-        if (!auto_weight_applies(s, k) || (key && config_given(s, key))) continue;
-        st = planner_add_set(p, cell, key ? arena_printf(a, "%s=1", key) : NULL);
-        if (!p->told_of_weights)
-            log_line(LOG_WARN, "compare", "%s has runs of an earlier release, so rare tasks keep the weight 1; "
-                     "for automatic weights, name another folder with -o", p->c->out);
-        p->told_of_weights = true;
-    }
-    settings_destroy(s);
-    return st;
 }
 
 /* PLE with one level is CGC, which is not what a comparison of types asks for. */
@@ -415,7 +387,7 @@ static enum status pretrain_digest(const struct settings *s, char hex[33], struc
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     enum status st = session_open(&spec, &session, err);
     char name[SESSION_DATA_NAME];
-    if (st == ST_OK) st = session_data_name(session, name, err);
+    if (st == ST_OK) session_data_name(session, name);
     if (st == ST_OK) snprintf(hex, 33, "%.32s", name);
     session_close(session);
     return st == ST_OK ? st : error_wrap(err, st, "pretrain");
@@ -454,37 +426,12 @@ static const char *run_dir(const struct compare *c, const char *id, uint64_t see
     return arena_printf(c->arena, "%s/cells/%s/seed-%llu", c->out, id, (unsigned long long)seed);
 }
 
-/* Like a run that resumes, a cell with train.lanes: auto keeps the lanes of the runs in its
- * folder. `s` has the lanes of the name, and gets `fresh` unless a run has those too. */
-static enum status settle_lanes(struct planner *p, struct compare_cell *cell,
-                                struct settings *s, size_t fresh)
+static enum status name_cell(struct planner *p, struct compare_cell *cell, const struct settings *s)
 {
-    struct compare *c = p->c;
-    for (size_t k = 0; k < c->n_seeds; k++) {
-        const char *dir = run_dir(c, cell->id, c->first_seed + k);
-        const char *path = dir ? arena_printf(c->arena, "%s/cell.yaml", dir) : NULL;
-        if (!path) return no_memory(p->err);
-        if (!file_exists(path)) continue;
-        struct settings *stored = NULL;
-        if (settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) return ST_NOMEM;
-        bool same = stored && stored->train.lanes == s->train.lanes;
-        settings_destroy(stored);
-        if (same)
-            return planner_add_set(p, cell, arena_printf(c->arena, "train.lanes=%zu", s->train.lanes));
-    }
-    return settings_set_lanes(s, fresh, p->err);
-}
-
-enum status planner_name_cell(struct planner *p, struct compare_cell *cell, struct settings *s)
-{
-    bool is_auto = settings_lanes_auto(s);
-    size_t fresh = s->train.lanes, named = NAMED_LANES;
-    while (s->train.batch_size % named) named /= 2;
-    if (is_auto) TRY(settings_set_lanes(s, named, p->err));
     char more[4 * SHA256_HEX], hex[SHA256_HEX], exact[SHA256_HEX], slug[MAX_SLUG + 1], start[33];
     TRY(start_digest(s, start, p->err));
     char data[SESSION_DATA_NAME];
-    TRY(session_data_name(p->session, data, p->err));
+    session_data_name(p->session, data);
     snprintf(more, sizeof more, "%s%s%s", data, *start ? " " : "", start);
     TRY(hash_settings(p->c, s, is_in_name, more, hex, p->err));
     size_t n = 0;
@@ -497,14 +444,14 @@ enum status planner_name_cell(struct planner *p, struct compare_cell *cell, stru
     slug[n] = '\0';
     cell->id = arena_printf(p->c->arena, "%s-%.*s", slug, ID_HEX, hex);
     if (!cell->id) return no_memory(p->err);
-    if (is_auto) TRY(settle_lanes(p, cell, s, fresh));
     TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
     cell->fingerprint = arena_printf(p->c->arena, "%s %s", hex, exact);
     return cell->fingerprint ? ST_OK : no_memory(p->err);
 }
 
-enum status planner_check_run(struct planner *p, const struct compare_cell *cell, uint64_t seed,
-                             bool *other)
+/* Sets *other when the folder has a run of this seed that the cell would train differently,
+ * or whose configuration cannot be read. */
+static enum status check_run(struct planner *p, const struct compare_cell *cell, uint64_t seed, bool *other)
 {
     struct arena *a = p->c->arena;
     const char *dir = run_dir(p->c, cell->id, seed);
@@ -526,7 +473,7 @@ enum status planner_check_run(struct planner *p, const struct compare_cell *cell
     return st;
 }
 
-/* Names stay the same across releases, so two models can have one name. The second model
+/* Two models can have one name, as when a default has changed. The second model
  * then gets the folder NAME-2, the third NAME-3. */
 static enum status choose_folder(struct planner *p, struct compare_cell *cell)
 {
@@ -536,7 +483,7 @@ static enum status choose_folder(struct planner *p, struct compare_cell *cell)
         bool taken = false;
         for (size_t i = 0; i < c->n_cells && !taken; i++) taken = !strcmp(c->cells[i].id, cell->id);
         for (size_t k = 0; k < c->n_seeds && !taken; k++)
-            TRY(planner_check_run(p, cell, c->first_seed + k, &taken));
+            TRY(check_run(p, cell, c->first_seed + k, &taken));
         if (!taken) return ST_OK;
         cell->id = arena_printf(c->arena, "%s-%zu", name, next);
         if (!cell->id) return no_memory(p->err);
@@ -617,7 +564,9 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
     enum status st = check_rows(p, cell, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
-    if (st == ST_OK) st = planner_name_and_settle(p, cell, s, &final);
+    if (st == ST_OK) st = planner_settle_batch(p, cell, s);
+    if (st == ST_OK) st = planner_load_cell(p, cell, &final);
+    if (st == ST_OK) st = name_cell(p, cell, final);
     if (st == ST_OK) st = describe_training(p, cell, final);
     if (st == ST_OK) st = name_scores(p, cell, final);
     if (st == ST_OK) st = set_progress(p, cell, final);
@@ -634,7 +583,6 @@ static enum status add_cell(struct planner *p, const char *const *values)
     struct compare *c = p->c;
     struct compare_cell *cell = &c->cells[c->n_cells];
     TRY(start_cell(p, values, cell));
-    TRY(keep_older_weights(p, cell));
     TRY(warn_of_levels(p, cell));
     TRY(describe_cell(p, cell));
     for (size_t i = 0; i < c->n_cells; i++) {

@@ -84,7 +84,7 @@ static bool has_digest(const struct search *s, const struct dataset *d, const ch
     const struct former_paths *former = s->files.former.moved.n ? &s->files.former : NULL;
     char digest[DATASET_DIGEST];
     struct error ignored;
-    const enum status st = dataset_digest_is_released(then) ? digest_released(d, former, false, digest, &ignored)
+    const enum status st = dataset_digest_is_released(then) ? digest_released(d, former, digest, &ignored)
                                                             : digest_of_listed(d, former, digest, &ignored);
     return st == ST_OK && *digest && !strncmp(digest, then, strlen(digest));
 }

@@ -38,13 +38,6 @@ bool config_reserve(struct arena *a, void *array, size_t n, size_t *capacity,
 /* settings.c: empty settings with an arena and a tree. */
 enum status config_create(struct settings **out, struct error *err) MUST_USE;
 
-/* settings_flow.c: removes from an effective tree the keys with `since` that scoring does not use,
- * so that older readers can open a bundle. These are the keys that only shape training or nothing,
- * and those that have their default and would inherit no other value. The root must have `version` if a
- * default depends on it. */
-enum status config_drop_new_keys(struct arena *a, const struct option_group *group, struct node *root,
-                                 struct error *err) MUST_USE;
-
 /* include.c: a file without its key `include`, and the files that this key names. */
 struct included {
     struct node *root;
@@ -107,8 +100,6 @@ enum status ranges_expand(struct arena *a, struct node *root, const char *stored
 /* bind.c: fill s and s->tree->root from the written tree. */
 enum status bind_settings(struct settings *s, const struct node *written,
                           struct error *err) MUST_USE;
-/* `retrieve` of the first task that has it, or NULL. Later tasks inherit its keys. */
-const struct node *bind_first_retrieve(const struct node *tasks);
 
 /* bind.c: reads a mapping by rows that are not part of the option table, such as the options of
  * a kind of block, into the zeroed struct `out`. *effective gets the keys with their defaults. */
@@ -182,8 +173,6 @@ void check_values(struct settings *s);
 enum status check_counters(struct settings *s, struct error *err) MUST_USE;
 /* The counter of this name, or NULL. */
 const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name);
-/* Sets publish.with_counters, also for printing. */
-enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err) MUST_USE;
 /* check_blocks.c, called by it: the names of blocks and their tasks. */
 enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */

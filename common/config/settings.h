@@ -126,8 +126,6 @@ bool settings_lanes_auto(const struct settings *s);
 /* What auto means for so many workers: one lane each if they are a power of two, and otherwise
  * enough lanes to load them evenly. */
 size_t settings_lanes_for(const struct settings *s, size_t workers);
-/* The training's choice, which the effective configuration then has. */
-enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *err) MUST_USE;
 
 /* The index of K in metrics.top_k when name is "KIND@K", else SIZE_MAX. */
 size_t settings_top_index(const struct settings *s, const char *kind, const char *name);

@@ -62,8 +62,6 @@ void fit_set_histories(struct fit *f, const struct histories *h);
 /* Converts to named arrays for a checkpoint (valid until fit_destroy), and back. find
  * returns the array with a name, or NULL. */
 const struct named_array *fit_arrays(const struct fit *f, size_t *n);
-/* Whether one of these arrays, which may include others, has a label's scale. */
-bool fit_arrays_have_scales(const struct named_array *arrays, size_t n);
 struct fit_source {
     const struct named_array *(*find)(void *arg, const char *name);
     void *arg;

@@ -152,15 +152,6 @@ const struct named_array *fit_arrays(const struct fit *f, size_t *n)
     return f->arrays;
 }
 
-bool fit_arrays_have_scales(const struct named_array *arrays, size_t n)
-{
-    static const char prefix[] = "fit/task/";
-    for (size_t i = 0; i < n; i++)
-        if (!strncmp(arrays[i].name, prefix, strlen(prefix)) && arrays[i].rows == SCALED_LABELS)
-            return true;
-    return false;
-}
-
 /* ---- finding ---- */
 
 /* cols SIZE_MAX: any number of rows, one dimension. */

@@ -138,9 +138,9 @@ static bool any_feature_reads_number(const struct schema *s, const char *counter
     return false;
 }
 
-/* Returns the first counter that those releases give to a feature or a task wrongly, or NULL. With `counts_filters`, it
- * is enough that the counter has chosen rows. */
-static const char *find_counter(const struct schema *s, const struct settings *trained, bool counts_filters)
+/* Returns the first counter that those releases give to a feature or a task wrongly, or that has chosen rows,
+ * or NULL. */
+static const char *find_counter(const struct schema *s, const struct settings *trained)
 {
     const struct data_cfg *d = &trained->data;
     const char *found = NULL;
@@ -152,9 +152,9 @@ static const char *find_counter(const struct schema *s, const struct settings *t
         if (!may_have_fractions(&d->counters[i])) continue;
         const bool is_filtered = chose_rows(d, name);
         const struct readers tasks = readers_among_tasks(trained, name);
-        const bool was_text = is_filtered || needs_text(s, uses, tasks, name) || was_kept(trained, name);
+        const bool was_text = needs_text(s, uses, tasks, name) || was_kept(trained, name);
         const bool is_read_as_number = tasks.n || any_feature_reads_number(s, name);
-        if ((is_filtered && counts_filters) || (was_text && is_read_as_number)) found = name;
+        if (is_filtered || (was_text && is_read_as_number)) found = name;
     }
     mem_free(uses);
     return found;
@@ -162,16 +162,11 @@ static const char *find_counter(const struct schema *s, const struct settings *t
 
 const char *misread_counters_warning(const struct schema *s, const struct settings *trained, const char *build)
 {
-    const char *counter = misread_counters_are_possible(&trained->data, build) ? find_counter(s, trained, true) : NULL;
+    const char *counter = misread_counters_are_possible(&trained->data, build) ? find_counter(s, trained) : NULL;
     if (!counter) return NULL;
     return arena_printf(s->arena,
                         "counter %s: release %.*s trained this model with data.decimal: comma, and took a value "
                         "such as 54.781 for 54781; the model now gets 54.781, so train it again from scratch, "
                         "unless the counter has only whole numbers",
                         counter, (int)strcspn(build, "-"), build);
-}
-
-bool misread_counters_need_this_release(const struct schema *s, const char *build)
-{
-    return !release_is_before(build, MENDED_IN) && find_counter(s, s->settings, false);
 }

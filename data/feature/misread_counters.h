@@ -12,8 +12,4 @@ bool misread_counters_are_possible(const struct data_cfg *data, const char *buil
  * memory is short. The schema has the model's features, and its arena gets the text. */
 const char *misread_counters_warning(const struct schema *s, const struct settings *trained, const char *build);
 
-/* Whether `build` has trained the model with the right value of a counter that those releases would misread. They must
- * then refuse its bundle. */
-bool misread_counters_need_this_release(const struct schema *s, const char *build);
-
 #endif

@@ -78,9 +78,8 @@ const char *dataset_digest(const struct dataset *d);
 /* Whether a checkpoint's digest is of the kind that releases up to 0.2.0 wrote. */
 bool dataset_digest_is_released(const char *digest);
 /* Computes that kind, by reading the files. It is "" for Parquet, whose old digest depended on
- * the old reader. Checkpoints have it without the `where` of side tables. */
-enum status dataset_released_digest(const struct dataset *d, bool side_filters,
-                                    char out[DATASET_DIGEST], struct error *err) MUST_USE;
+ * the old reader. */
+enum status dataset_released_digest(const struct dataset *d, char out[DATASET_DIGEST], struct error *err) MUST_USE;
 
 /* The largest U_f (batch.h) of a batch of `rows`, for each id feature. For a list it is
  * also the largest N. */

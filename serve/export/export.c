@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config/presets/presets.h"
 #include "common/math/tiny.h"
 #include "data/feature/fit.h"
 #include "data/feature/misread_counters.h"
@@ -290,55 +289,17 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
     buffer_puts(b, ", ");
 }
 
-static bool has_composite_key(const struct data_cfg *data)
-{
-    for (size_t j = 0; j < data->n_joins; j++)
-        if (data->joins[j].keys.n > 1) return true;
-    return false;
-}
-
-static bool has_aligned_lists(const struct export *e)
-{
-    for (size_t i = 0; e->counters.n && i < e->settings->data.n_counters; i++)
-        if (e->settings->data.counters[i].beside.n) return true;
-    return false;
-}
-
-/* Numbers the entries of `features` that skip their missing items, and returns whether there are any. */
-static bool put_skipping_entries(const struct export *e, struct buffer *b)
+/* Numbers the entries of `features` that skip their missing items. */
+static void put_skipping_entries(const struct export *e, struct buffer *b)
 {
     const struct feature_cfg *last = NULL;
     for (size_t f = 0; f < e->schema->n_features; f++) {
         const struct feature_cfg *entry = e->schema->features[f].cfg;
         if (!e->schema->plan->features[f].skipped || entry == last) continue;
-        buffer_printf(b, "%s%td", last ? ", " : "\"" BUNDLE_NEEDS_SKIPPED_ITEMS "\": [", entry - e->settings->features);
+        buffer_printf(b, "%s%td", last ? ", " : "\"" BUNDLE_SKIPPED_ITEMS "\": [", entry - e->settings->features);
         last = entry;
     }
     if (last) buffer_puts(b, "], ");
-    return last != NULL;
-}
-
-/* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
-static void put_needs(const struct export *e, struct buffer *b)
-{
-    const struct settings *s = e->settings;
-    const bool skips_items = put_skipping_entries(e, b);
-    const char *needs[] = {
-        has_aligned_lists(e) ? BUNDLE_NEEDS_ALIGNED_LISTS : NULL,
-        preset_reads_blocks(&s->model, s->tasks, s->n_tasks) ? BUNDLE_NEEDS_BLOCKS : NULL,
-        e->catalogue.n_columns ? BUNDLE_NEEDS_CATALOGUE : NULL,
-        has_composite_key(&s->data) ? BUNDLE_NEEDS_COMPOSITE_KEYS : NULL,
-        export_needs_counters(e) ? BUNDLE_NEEDS_COUNTERS : NULL,
-        export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL,
-        e->published.is_layered ? BUNDLE_NEEDS_LAYERED_PARTS : NULL,
-        e->has_packed_states ? BUNDLE_NEEDS_PACKED_COUNTERS : NULL,
-        misread_counters_need_this_release(e->schema, e->trained_by) ? BUNDLE_NEEDS_COUNTER_FRACTIONS : NULL,
-        skips_items ? BUNDLE_NEEDS_SKIPPED_ITEMS : NULL,
-        e->has_label_scales ? BUNDLE_NEEDS_LABEL_SCALES : NULL};
-    size_t n = 0;
-    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
-        if (needs[i]) buffer_printf(b, "%s\"%s\"", n++ ? ", " : "\"needs\": [", needs[i]);
-    if (n) buffer_puts(b, "],\n");
 }
 
 /* Events and times are read by the names of the training rows' columns. */
@@ -428,7 +389,7 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
         buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
     if (!e->ckpt) put_published(e, projected, &b);
-    put_needs(e, &b);
+    put_skipping_entries(e, &b);
     put_shared(e, &b);
     put_log_columns(e, &b);
     export_put_counters(e, &b);
@@ -442,13 +403,9 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
 }
 
 /* A projected bundle is made from a plain one, which is written first and removed again. */
-enum status export_write_bundle(const struct export *model, struct contents c, const char *path, struct stored_part *out,
+enum status export_write_bundle(const struct export *e, struct contents c, const char *path, struct stored_part *out,
                                 struct error *err)
 {
-    struct export described = *model;
-    const struct export *e = &described;
-    described.has_label_scales = fit_arrays_have_scales(c.dense.state, c.dense.n_state);
-    described.has_packed_states = c.packed != NULL;
     char plain[PATH_MAX + sizeof ".plain"], *head;
     snprintf(plain, sizeof plain, "%s.plain", path);
     TRY(export_head(e, false, &head, err));

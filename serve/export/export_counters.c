@@ -128,7 +128,7 @@ enum status export_make_counters(struct export *e, struct error *err)
     struct export_counters *c = &e->counters;
     size_t most = e->settings->data.n_counters;
     if (!e->spec->with_counters && export_recommends(e) && e->spec->warn) warn_of_missing_states(e);
-    if (!e->spec->with_counters) return counters_set_bundled(e->settings, false, err);
+    if (!e->spec->with_counters) return ST_OK;
     c->before = INFINITY;
     c->split = NAN;
     if (e->spec->counters_before) TRY(read_before(e, err));
@@ -136,9 +136,6 @@ enum status export_make_counters(struct export *e, struct error *err)
     c->v = mem_array(most + 1, sizeof(const struct counter_cfg *));
     if (!c->which || !c->v) return mem_error(err, "counters", most * sizeof *c->which);
     choose_counters(e);
-    /* Release 0.3.0 does not read `needs`, and would score without the states. It refuses a key of
-     * the settings that it does not know. */
-    TRY(counters_set_bundled(e->settings, c->n > 0, err));
     e->shape.n_counters = c->n;
     e->shape.counters = c->v;
     if (c->n) return find_columns(e, err);
@@ -152,16 +149,6 @@ void export_close_counters(struct export *e)
     state_lists_close(&e->counters.states);
     mem_free(e->counters.which);
     mem_free(e->counters.v);
-}
-
-/* A reader must know every counter in the settings, also one that has no states. */
-bool export_needs_counters(const struct export *e)
-{
-    const struct data_cfg *data = &e->settings->data;
-    bool needs = e->counters.n > 0;
-    for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++)
-        needs |= !counter_is_plain(c) || c->gives == COUNTER_AGE;
-    return needs;
 }
 
 /* Whether a number that is sent for the counter could mean something else in a file: with a decimal comma, or if

@@ -37,7 +37,6 @@ struct export_published {
     const char *run;       /* the id of the run, for the model card */
     struct buffer retired; /* that member, if it has any names */
     struct part_ids parts;
-    bool is_layered;         /* its parts need BUNDLE_NEEDS_LAYERED_PARTS */
     char extends[BUNDLE_ID]; /* PARTS_EXTENDS, or "" */
     uint64_t erasures;    /* names the ids that its parts are free of, or ERASURES_UNNAMED */
     const bool *withheld; /* [n_tasks] or NULL */
@@ -71,8 +70,6 @@ struct export {
     struct export_join *joins;   /* [data.n_joins] */
     struct side_contents *sides; /* [data.n_joins] of those that were read */
     bool shares_sides;           /* some are left to the base */
-    bool has_label_scales;       /* export_write_bundle() finds this out */
-    bool has_packed_states;      /* likewise */
     struct export_counters counters;
     struct catalogue_contents catalogue;
 };
@@ -126,7 +123,6 @@ bool export_has_join(const struct export *e, size_t join);       /* it is inside
 enum status export_make_counters(struct export *e, struct error *err) MUST_USE;
 void export_close_counters(struct export *e);
 void export_put_counters(const struct export *e, struct buffer *b); /* members of the header */
-bool export_needs_counters(const struct export *e);                 /* that release 0.3.0 does not know */
 /* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
 struct followed_counts;
 enum status export_states_of_counts(const struct export *e, const struct followed_counts *counts, bool only_changed,

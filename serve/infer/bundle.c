@@ -214,9 +214,11 @@ static enum status read_prefix(const struct bundle *b, int fd, struct bundle_pre
     TRY(read_at(b, fd, 0, p, sizeof *p, err));
     if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
             "not a bundle: the file does not start with a bundle's signature");
-    if (p->version != BUNDLE_VERSION && p->version != BUNDLE_VERSION_SHARED)
-        return error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads versions %d and %d",
-                         b->path, (unsigned long long)p->version, BUNDLE_VERSION, BUNDLE_VERSION_SHARED);
+    if (p->version == 0 || p->version > BUNDLE_VERSION_SHARED) {
+        error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads versions 1 to %d",
+                  b->path, (unsigned long long)p->version, BUNDLE_VERSION_SHARED);
+        return error_hint(err, ST_DATA, "upgrade the server or the library to the release that wrote the bundle");
+    }
     if (!all_zero(p->zero, sizeof p->zero)) return damaged(b, err,
             "corrupt bundle: the reserved bytes at the start of the file are not 0");
     if (p->file_bytes != b->bytes)
@@ -236,8 +238,10 @@ static enum status read_contents(struct bundle *b, int fd, unsigned flags, struc
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
     b->bytes = (uint64_t)s.st_size;
     TRY(read_prefix(b, fd, p, err));
+    b->format = p->version;
+    b->shares = p->version % 2 == BUNDLE_VERSION_SHARED % 2;
     /* Each mapped file costs a system call in every request, and a version may have dozens of small parts. */
-    if (flags & BUNDLE_CHECK_ON_USE && p->version == BUNDLE_VERSION_SHARED && b->bytes <= SMALL_PART) b->mapped = false;
+    if (flags & BUNDLE_CHECK_ON_USE && b->shares && b->bytes <= SMALL_PART) b->mapped = false;
     /* A bundle that does not fit in memory can only be mapped. */
     uint64_t available = b->bytes > BUNDLE_SMALL ? memory_use_available("") : 0;
     if (available && b->bytes > available) b->mapped = true;
@@ -470,36 +474,6 @@ static enum status check_id(struct bundle *b, const char *header, size_t n, stru
     return strcmp(id, b->id) == 0 ? ST_OK : header_fault(b, "id", "does not match the header's contents", err);
 }
 
-static bool is_known_need(const char *name)
-{
-    static const char *const known[] = {BUNDLE_NEEDS_BLOCKS, BUNDLE_NEEDS_CATALOGUE,
-                                        BUNDLE_NEEDS_COUNTERS, BUNDLE_NEEDS_DATED_TABLES,
-                                        BUNDLE_NEEDS_COMPOSITE_KEYS, BUNDLE_NEEDS_ALIGNED_LISTS,
-                                        BUNDLE_NEEDS_LAYERED_PARTS, BUNDLE_NEEDS_SKIPPED_ITEMS,
-                                        BUNDLE_NEEDS_LABEL_SCALES, BUNDLE_NEEDS_PACKED_COUNTERS,
-                                        BUNDLE_NEEDS_COUNTER_FRACTIONS};
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (!strcmp(name, known[i])) return true;
-    return false;
-}
-
-/* A bundle names under "needs" whatever a reader must know to score it rightly. */
-static enum status check_needs(const struct bundle *b, struct error *err)
-{
-    const struct node *needs = node_get(b->header, "needs");
-    if (!needs) return ST_OK;
-    if (needs->kind != NODE_LIST) return header_fault(b, "needs", "expected a list of names", err);
-    for (size_t i = 0; i < needs->n; i++) {
-        const struct node *need = needs->items[i];
-        if (need->kind != NODE_SCALAR) return header_fault(b, "needs", "expected a list of names", err);
-        if (is_known_need(need->text)) continue;
-        error_set(err, ST_DATA, "%s: the bundle needs the feature '%.100s', which this version of mtps lacks", b->path,
-                  need->text);
-        return error_hint(err, ST_DATA, "upgrade the server or the library to the release that wrote the bundle");
-    }
-    return ST_OK;
-}
-
 static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
                                 struct error *err)
 {
@@ -514,11 +488,9 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     const char *format = NULL;
     TRY(bundle_text(b, "format", &format, err));
     if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "expected mtps-bundle", err);
-    TRY(check_needs(b, err));
-    b->format = p->version;
     bool shares = node_get(header, "part") || node_get(header, "row_parts") || node_get(header, "base");
-    if (b->format == BUNDLE_VERSION_SHARED && !shares)
-        return damaged(b, err, "corrupt bundle: it has format version 2, but neither parts nor a base");
+    if (b->shares && !shares)
+        return damaged(b, err, "corrupt bundle: its format version asks for parts or a base, but it has neither");
     if (!node_get(header, "part")) TRY(bundle_text(b, "settings", &b->settings, err));
     return check_id(b, text, p->header_bytes, err);
 }

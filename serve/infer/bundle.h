@@ -26,27 +26,17 @@
 #define BUNDLE_FILE "model.mtps"
 /* In a folder of versions: rows that a version must be able to score before it is served. */
 #define BUNDLE_WARM_UP "warm_up.jsonl"
-/* Names under `needs` in the header. */
-#define BUNDLE_NEEDS_ALIGNED_LISTS "aligned_lists"
-#define BUNDLE_NEEDS_BLOCKS "blocks"
-#define BUNDLE_NEEDS_CATALOGUE "catalogue"
-#define BUNDLE_NEEDS_COMPOSITE_KEYS "composite_keys"
-#define BUNDLE_NEEDS_COUNTERS "counters"
-#define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
-#define BUNDLE_NEEDS_LABEL_SCALES "standardized_labels"
-#define BUNDLE_NEEDS_LAYERED_PARTS "layered_parts"
-#define BUNDLE_NEEDS_PACKED_COUNTERS "packed_counters"
-/* Also the member of the header that numbers the entries of `features` which skip their missing items. */
-#define BUNDLE_NEEDS_SKIPPED_ITEMS "skipped_items"
-#define BUNDLE_NEEDS_COUNTER_FRACTIONS "counter_fractions" /* data/feature/misread_counters.h */
+/* The member of the header that numbers the entries of `features` which skip their missing items. */
+#define BUNDLE_SKIPPED_ITEMS "skipped_items"
 /* Names of sections begin with these: the checksums of another section's pieces, and the copy of a
  * table's most frequent rows. */
 #define BUNDLE_CHECKS "checks/"
 #define BUNDLE_FREQUENT "frequent/"
 
 enum {
-    BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */
-    BUNDLE_VERSION_SHARED = 2, /* of one that leaves some to its parts or its base, and of a part */
+    /* Raise both by 2 when a reader that ignores a new member or section would score wrongly. */
+    BUNDLE_VERSION = 3,        /* of a bundle that has all its sections itself */
+    BUNDLE_VERSION_SHARED = 4, /* of one that leaves some to its parts or its base, and of a part */
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
     BUNDLE_PIECE = 4096, /* bytes of the file that are read and checked together */
@@ -86,6 +76,7 @@ struct bundle {
     const char *path;          /* of the file */
     char id[BUNDLE_ID];
     uint64_t format;      /* the format version */
+    bool shares;          /* it is a part, or leaves sections to its parts or its base */
     const char *settings; /* flow text; NULL in a part (version_parts.h) */
     struct bundle_section *sections;
     size_t n_sections;

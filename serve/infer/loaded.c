@@ -107,7 +107,7 @@ enum status loaded_columns(const struct mtps_model *m, const char *member, struc
 /* The entries that the header does not number keep the rule of earlier releases. */
 static enum status read_item_rules(struct mtps_model *m, struct error *err)
 {
-    const struct node *skipping = node_get(m->bundle->header, BUNDLE_NEEDS_SKIPPED_ITEMS);
+    const struct node *skipping = node_get(m->bundle->header, BUNDLE_SKIPPED_ITEMS);
     for (size_t i = 0; i < m->settings->n_features; i++) item_rule_set(m->settings, i, true);
     bool is_valid = !skipping || skipping->kind == NODE_LIST;
     for (size_t i = 0; is_valid && skipping && i < skipping->n; i++) {
@@ -118,7 +118,7 @@ static enum status read_item_rules(struct mtps_model *m, struct error *err)
         if (is_valid) item_rule_set(m->settings, (size_t)entry, false);
     }
     if (is_valid) return ST_OK;
-    return loaded_fault(m, err, "header: " BUNDLE_NEEDS_SKIPPED_ITEMS ": expected a list of indexes into `features`");
+    return loaded_fault(m, err, "header: " BUNDLE_SKIPPED_ITEMS ": expected a list of indexes into `features`");
 }
 
 static enum status make_schema(struct mtps_model *m, struct error *err)
@@ -296,7 +296,7 @@ const struct bundle *loaded_side_file(const struct mtps_model *m, const char *se
     bool ignored;
     if (!is_new) is_new = &ignored;
     *is_new = true;
-    if (bundle_find(m->bundle, section) || m->bundle->format != BUNDLE_VERSION_SHARED) return m->bundle;
+    if (bundle_find(m->bundle, section) || !m->bundle->shares) return m->bundle;
     for (size_t i = m->parts.n_of_rows; i < m->parts.n; i++) {
         *is_new = m->parts.is_new[i];
         if (bundle_find(m->parts.v[i]->bundle, section)) return m->parts.v[i]->bundle;

@@ -56,13 +56,6 @@ void side_parts_drop_layers(struct side_parts *p)
         if (i < STACK_OF_JOINS || p->stacks[i].n > 1) p->stacks[i].n = 0;
 }
 
-bool side_parts_are_layered(const struct side_parts *p)
-{
-    for (size_t i = 0; i < p->n_stacks; i++)
-        if (p->stacks[i].n > (i < STACK_OF_JOINS ? 0U : 1U)) return true;
-    return false;
-}
-
 /* ---- one side table ---- */
 
 struct side_job {

@@ -36,8 +36,6 @@ void side_parts_close(struct side_parts *p);
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
 /* Forgets the stacks whose older parts have rows that newer ones hide. */
 void side_parts_drop_layers(struct side_parts *p);
-/* Whether a reader needs BUNDLE_NEEDS_LAYERED_PARTS. */
-bool side_parts_are_layered(const struct side_parts *p);
 
 struct side_source {
     const struct data_cfg *data;     /* its joins name the files */

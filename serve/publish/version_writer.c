@@ -448,7 +448,6 @@ static enum status complete_parts(struct version_writer *w, const struct version
     TRY(model_parts_update(&w->sides, &v->dense, *same->extended != 0, err));
     memcpy(published->extends, same->extended, BUNDLE_ID);
     if (!w->sides.has_only_grown || !has_same_counters) *published->extends = '\0';
-    published->is_layered = side_parts_are_layered(&w->sides);
     list_parts(w, &published->parts);
     part_watch_set(&w->watch, &published->parts);
     return ST_OK;

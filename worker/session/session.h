@@ -134,10 +134,9 @@ enum status session_assemble(const struct session *s, struct model **out, struct
 enum status session_after_model(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
                                 struct error *err) MUST_USE;
 
-/* Names the contents of all open data sets, as the same text in every release. The first 32
- * characters name the training data. */
+/* Names the contents of all open data sets. The first 32 characters name the training data. */
 enum { SESSION_DATA_NAME = 4 * DATASET_DIGEST };
-enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME], struct error *err) MUST_USE;
+void session_data_name(const struct session *s, char out[SESSION_DATA_NAME]);
 
 /* ST_MISMATCH unless the session's training data (and validation data in files of
  * its own) is what the checkpoint was trained on. Only the leader checks. */

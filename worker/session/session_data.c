@@ -454,28 +454,12 @@ enum status session_open_data(struct session *s, struct error *err)
 
 /* ---- names of the data ---- */
 
-/* Gives a digest under which the same files keep the name that releases up to 0.2.0 gave them.
- * That kind reads all files, so data.one_pass gets the current kind, and so do Parquet files,
- * which have no other. Without data it is empty. */
-static enum status lasting_digest(const struct session *s, const struct dataset *d, bool side_filters,
-                                  char out[DATASET_DIGEST], struct error *err)
+void session_data_name(const struct session *s, char out[SESSION_DATA_NAME])
 {
-    out[0] = '\0';
-    if (d && !s->spec.settings->data.one_pass) TRY(dataset_released_digest(d, side_filters, out, err));
-    if (d && !out[0]) snprintf(out, DATASET_DIGEST, "%s", dataset_digest(d));
-    return ST_OK;
-}
-
-enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME], struct error *err)
-{
-    char train[DATASET_DIGEST], valid[DATASET_DIGEST], eval[DATASET_DIGEST], both[SESSION_DIGEST];
-    TRY(lasting_digest(s, s->train, false, train, err));
-    TRY(lasting_digest(s, s->valid, false, valid, err));
-    join_digests(s, train, valid, both);
-    TRY(lasting_digest(s, s->eval, true, eval, err));
-    TRY(lasting_digest(s, s->valid, true, valid, err));
-    snprintf(out, SESSION_DATA_NAME, "%s %s %s", both, eval, valid);
-    return ST_OK;
+    const struct dataset *const sets[] = {s->train, s->valid, s->eval};
+    size_t n = 0;
+    for (size_t i = 0; i < sizeof sets / sizeof *sets; i++)
+        n += (size_t)snprintf(out + n, SESSION_DATA_NAME - n, "%s ", sets[i] ? dataset_digest(sets[i]) : "");
 }
 
 /* ---- resuming ---- */
@@ -487,8 +471,8 @@ static enum status released_digest(const struct session *s, struct ckpt *ckpt, c
 {
     /* An empty digest is one that cannot be computed, so "-" stands for no validation files. */
     char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "-";
-    TRY(dataset_released_digest(s->train, false, train, err));
-    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, false, valid, err));
+    TRY(dataset_released_digest(s->train, train, err));
+    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, valid, err));
     join_digests(s, train, valid, out);
     if (*train && *valid) return ST_OK;
     /* From here on, a return before the last leaves a digest that differs from the checkpoint's. */

@@ -187,17 +187,6 @@ size_t settings_lanes_for(const struct settings *s, size_t workers)
     return lanes;
 }
 
-enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *err)
-{
-    s->train.lanes = lanes;
-    struct node *train = config_node(s, "train");
-    size_t i = node_find(train, "lanes");
-    char text[32];
-    int n = snprintf(text, sizeof text, "%zu", s->train.lanes);
-    train->items[i] = node_scalar(s->arena, text, (size_t)n, true, train->items[i]->at);
-    return train->items[i] ? ST_OK : config_no_memory(err);
-}
-
 static enum status check_lanes(struct settings *s, struct error *err)
 {
     size_t lanes = s->train.lanes, batch = s->train.batch_size;

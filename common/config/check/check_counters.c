@@ -119,13 +119,3 @@ enum status check_counters(struct settings *s, struct error *err)
     for (size_t i = 0; i < s->n_features; i++) TRY(warn_of_cut_history(s, i, err));
     return ST_OK;
 }
-
-enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err)
-{
-    const char *text = bundled ? "true" : "false";
-    struct node *publish = config_node(s, "publish");
-    struct node **value = &publish->items[node_find(publish, "with_counters")];
-    s->publish.with_counters = bundled;
-    *value = node_scalar(s->arena, text, strlen(text), true, (*value)->at);
-    return *value ? ST_OK : config_no_memory(err);
-}

@@ -145,7 +145,6 @@ static void put_facts(struct buffer *out, const struct option *o, bool inherits,
     if (effect.resumable || (effect.decided && (!o->group || o->type == OPTION_CHOICE)))
         buffer_printf(out, "  resume:   %s\n",
                       effect.resumable ? "may change" : "must match the checkpoint");
-    if (o->since) buffer_printf(out, "  since:    %s\n", o->since);
     if (o->models)
         buffer_printf(out, "  used by:  model type %s\n",
                       set_text(o->models, "model.type", text, sizeof text));
@@ -321,7 +320,6 @@ struct page {
     size_t n_rows;
     struct outer_mapping {
         struct option_effect effect;
-        const char *since;
         size_t n_rows; /* before its own keys */
         bool is_listed;
     } outer[MAX_DEPTH + 1]; /* of the keys of each depth */
@@ -335,7 +333,7 @@ static bool same_text(const char *a, const char *b)
 static bool same_entry(const struct option *a, const struct option *b)
 {
     return same_text(a->key, b->key) && same_text(a->help, b->help) && same_text(a->def, b->def) &&
-           same_text(a->def_text, b->def_text) && same_text(a->since, b->since) && a->type == b->type &&
+           same_text(a->def_text, b->def_text) && a->type == b->type &&
            a->min == b->min && a->max == b->max && a->flags == b->flags && a->shapes == b->shapes &&
            a->models == b->models && a->group == b->group && !memcmp(a->needs, b->needs, sizeof a->needs);
 }
@@ -398,7 +396,6 @@ static void put_marks(struct page *p, const struct option_place *place)
     if (place->effect.decided && (!outer->effect.decided || place->effect.shapes != outer->effect.shapes))
         buffer_printf(out, " *Shapes %s.*", shapes_text(place->effect, text, sizeof text));
     if (place->effect.resumable && !outer->effect.resumable) buffer_puts(out, " *Changeable.*");
-    if (o->since && !same_text(o->since, outer->since)) buffer_printf(out, " *Since %s.*", o->since);
 }
 
 static void put_row(struct page *p, const struct option_place *place)
@@ -433,8 +430,8 @@ static bool visit_markdown(void *context, const struct option_place *place)
     const struct outer_mapping *outer = &p->outer[place->depth];
     bool is_listed = outer->is_listed && !place->shared && o->type != OPTION_NOTHING &&
                      !listed_under(p, outer->n_rows, o);
-    p->outer[place->depth + 1] = (struct outer_mapping){place->effect, o->since ? o->since : outer->since,
-                                                        place->depth ? p->n_rows : 0, is_listed && !find_twin(p, o)};
+    p->outer[place->depth + 1] = (struct outer_mapping){place->effect, place->depth ? p->n_rows : 0,
+                                                        is_listed && !find_twin(p, o)};
     if (!is_listed) return true;
     if (place->depth == 0 && o->group) {
         buffer_printf(&p->out, "\n## %s\n\n%s", o->key, o->help);
@@ -524,8 +521,8 @@ static bool visit_key(void *out, const struct option_place *place)
     const struct option *o = place->o;
     char shapes[MAX_TEXT];
     if (place->shared || (place->depth == 0 && o->group)) return true;
-    buffer_printf(out, "%s\t%s\t%s\t%s\n", place->path, option_type_text(o),
-                  shapes_text(place->effect, shapes, sizeof shapes), o->since ? o->since : "");
+    buffer_printf(out, "%s\t%s\t%s\n", place->path, option_type_text(o),
+                  shapes_text(place->effect, shapes, sizeof shapes));
     return true;
 }
 

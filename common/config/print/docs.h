@@ -26,8 +26,8 @@ enum status docs_kinds(const struct option_group *kinds, char **out, struct erro
 /* JSON Schema (draft 2020-12) for editors. Caller frees with mem_free. */
 enum status docs_schema(const struct option_group *kinds, char **out, struct error *err) MUST_USE;
 
-/* A line for each key, also for those that the page lists only once: its path, its type, what it
- * shapes and its own `since`, separated by tabs. */
+/* A line for each key, also for those that the page lists only once: its path, its type and what it
+ * shapes, separated by tabs. */
 enum status docs_keys(char **out, struct error *err) MUST_USE;
 
 #endif

@@ -14,7 +14,7 @@
 
 enum { MAX_KEY = 400 };
 
-enum flat_style { FLAT_SHOWN, FLAT_HASHED, FLAT_EXACT };
+enum flat_style { FLAT_SHOWN, FLAT_CHANGED, FLAT_EXACT };
 
 struct flattening {
     const struct settings *s;
@@ -48,7 +48,7 @@ static void put_real(struct flattening *f, double x)
 {
     char text[40];
     number_print_real(x, text, sizeof text);
-    if (f->style != FLAT_HASHED && strstr(text, "e+") && x > -1e15 && x < 1e15) snprintf(text, sizeof text, "%.0f", x);
+    if (strstr(text, "e+") && x > -1e15 && x < 1e15) snprintf(text, sizeof text, "%.0f", x);
     buffer_puts(&f->value, text);
 }
 
@@ -103,7 +103,7 @@ static void put_value(struct flattening *f, const struct option *o, const void *
     struct buffer *out = &f->value;
     const char *text;
     bool may_be_unset = o->flag && (o->type == OPTION_COUNT || o->type == OPTION_STRINGS);
-    if (f->style == FLAT_EXACT && may_be_unset && !flag) buffer_puts(out, "not given: ");
+    if (f->style != FLAT_SHOWN && may_be_unset && !flag) buffer_puts(out, "not given: ");
     switch (o->type) {
     case OPTION_BOOL:
         if (o->word && flag)
@@ -331,10 +331,35 @@ static enum status flat_valid_where(struct flattening *f)
     return add(f, "data.valid.files where");
 }
 
-/* The names of comparisons date from a default of 1. */
-static bool shows_auto_weight(const struct flattening *f, const struct task_cfg *t)
+/* Adds the line at hand, unless only changed keys are wanted and it has the default of its row. */
+static enum status add_leaf(struct flattening *f, const struct option *o, const char *key)
 {
-    return f->style != FLAT_HASHED && auto_weight_applies(f->s, (size_t)(t - f->s->tasks));
+    if (f->style != FLAT_CHANGED) return add(f, key);
+    if (o->type == OPTION_TRANSFORMS) return f->value.n ? add(f, key) : ST_OK;
+    TRY(add(f, key));
+
+    struct leaf {
+        union {
+            struct list_cfg list;
+            struct sizes_cfg sizes;
+            struct every_cfg every;
+            struct pairs_cfg pairs;
+            struct text_cfg text;
+        } value;
+        bool flag;
+    } leaf;
+    memset(&leaf, 0, sizeof leaf);
+    const struct option row = {.key = o->key, .type = o->type, .def = o->def_v2 ? o->def_v2 : o->def,
+                               .names = o->names, .word = o->word,
+                               .flag = o->flag ? 1 + offsetof(struct leaf, flag) : 0};
+    const struct option_group group = {.options = &row, .n = 1};
+    struct node *effective;
+    TRY(bind_options(f->out->arena, &group, &(struct node){.kind = NODE_MAP}, "", &leaf, &effective, f->err));
+    put_value(f, &row, &leaf.value, leaf.flag);
+    const char *value = f->out->lines[f->out->n - 1].value;
+    if (strlen(value) == f->value.n && (!f->value.n || !memcmp(value, f->value.text, f->value.n))) f->out->n--;
+    f->value.n = 0;
+    return ST_OK;
 }
 
 static enum status flat_option(struct flattening *f, const struct option_row *row,
@@ -345,7 +370,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
     bool flag = o->flag && *(const bool *)(const void *)(base + o->flag - 1);
     switch (o->type) {
     case OPTION_GROUP:
-        if (o->flag) {
+        if (o->flag && (flag || f->style != FLAT_CHANGED)) {
             buffer_puts(&f->value, flag ? "given" : "not given");
             TRY(add(f, key));
         }
@@ -362,9 +387,10 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
         if (!strcmp(key, "data.typed_values")) flag = source_values_are_unwrapped(f->s);
         if (!strcmp(o->key, "own_dim")) flag = true; /* auto stands for its number by now */
         if (!strcmp(o->key, "standardize")) flag &= auto_weight_depends_on_standardize((const void *)base);
-        if (o->word && !strcmp(o->key, "weight")) flag = shows_auto_weight(f, (const void *)base);
+        if (o->word && !strcmp(o->key, "weight"))
+            flag = auto_weight_applies(f->s, (size_t)((const struct task_cfg *)(const void *)base - f->s->tasks));
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
-        return add(f, key);
+        return add_leaf(f, o, key);
     }
 }
 
@@ -404,10 +430,10 @@ enum status flat_make(struct arena *a, const struct settings *s, struct flat *ou
     return make(a, s, FLAT_SHOWN, out, err);
 }
 
-enum status flat_make_to_hash(struct arena *a, const struct settings *s, struct flat *out,
+enum status flat_make_changed(struct arena *a, const struct settings *s, struct flat *out,
                               struct error *err)
 {
-    return make(a, s, FLAT_HASHED, out, err);
+    return make(a, s, FLAT_CHANGED, out, err);
 }
 
 enum status flat_fingerprint(const struct settings *s, unsigned shapes, struct buffer *out,

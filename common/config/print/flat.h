@@ -23,8 +23,8 @@ struct flat {
 enum status flat_make(struct arena *a, const struct settings *s, struct flat *out,
                       struct error *err) MUST_USE;
 
-/* The same with 20 as 2e+01, as in the hashes by which comparisons find their finished runs. */
-enum status flat_make_to_hash(struct arena *a, const struct settings *s, struct flat *out,
+/* Leaves out the keys that have their defaults too, so that a new key adds no line. */
+enum status flat_make_changed(struct arena *a, const struct settings *s, struct flat *out,
                               struct error *err) MUST_USE;
 
 /* Appends a line for each key that shapes any of `shapes` (enum option_shapes). Two settings

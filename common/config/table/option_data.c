@@ -42,21 +42,17 @@ static const struct option reading_rows[] = {
     {"encoding", OPTION_ENUM, .def = "utf-8", .names = encodings, AT(source_cfg, encoding),
      .help = "Character encoding. UTF-16 with a byte order mark is detected regardless of this "
              "key. CSV files from Excel are usually cp1252 in western locales and gbk in China."},
-    {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles, AT(source_cfg, quotes), .unhashed = "double",
-     .needs = {NEED_CSV_FILES},
+    {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles, AT(source_cfg, quotes), .needs = {NEED_CSV_FILES},
      .help = "Quoting in csv and tsv. double: a value may be enclosed in double quotes. none: "
              "a quote is an ordinary character, as in Hive and MySQL exports and in most logs."},
-    {"backslash", OPTION_BOOL, .def = "false", AT(source_cfg, backslash), .unhashed = "false",
-     .needs = {NEED_CSV_FILES},
+    {"backslash", OPTION_BOOL, .def = "false", AT(source_cfg, backslash), .needs = {NEED_CSV_FILES},
      .help = "Enables backslash escapes in csv and tsv, as written by Spark and MySQL. "
              "A backslash escapes a quote, a delimiter, a newline or a backslash; "
              "\\t is a tab and \\n a newline."},
-    {"short_rows", OPTION_BOOL, .def = "false", AT(source_cfg, short_rows), .unhashed = "false",
-     .needs = {NEED_CSV_FILES},
+    {"short_rows", OPTION_BOOL, .def = "false", AT(source_cfg, short_rows), .needs = {NEED_CSV_FILES},
      .help = "Accepts csv and tsv rows with too few fields, and treats the absent values as "
              "missing. Otherwise such a row is a bad row."},
-    {"skip_empty_rows", OPTION_BOOL, .def = "false", AT(source_cfg, skip_empty_rows), .unhashed = "false",
-     .since = "0.4.0", .needs = {NEED_CSV_FILES},
+    {"skip_empty_rows", OPTION_BOOL, .def = "false", AT(source_cfg, skip_empty_rows), .needs = {NEED_CSV_FILES},
      .help = "Skips csv and tsv lines that hold only separators, as spreadsheets save an "
              "empty row. Otherwise such a line is an example without values or labels, "
              "for which `predict` writes a line."},
@@ -64,7 +60,6 @@ static const struct option reading_rows[] = {
      .help = "Strings that count as a missing value. They are compared exactly, after `trim`. "
              "\"NA\" is not missing by default, because it is a real value in some data."},
     {"command", OPTION_STRINGS, .def_text = "files are read directly", AT(source_cfg, command), .flags = OPTION_COMMAND,
-     .unhashed = "",
      .help = "A command whose standard output is read as the data, "
              "given as a list of arguments: [psql, -c, \"copy log to stdout csv header\"]. "
              "If an argument is \"{file}\", the command runs once for each file, "
@@ -106,7 +101,7 @@ static const struct option source_rows[] = {
      .help = "Only rows for which this is true are used. A missing result counts as "
              "false."},
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items), FLAG(source_cfg, items.given),
-     .def_text = "rows are used unchanged", .unhashed = "not given",
+     .def_text = "rows are used unchanged",
      .help = "Explodes a list column into one row per item (docs/train/pretraining.md). "
              "With this key, any unreadable row is an error."},
 };
@@ -137,26 +132,24 @@ static const struct option_group valid = {ROWS(valid_rows),
 
 static const struct option events_rows[] = {
     {"wait", OPTION_SECONDS, .flags = OPTION_REQUIRED | OPTION_ABOVE_MIN, .max = 1e10, .unit = "seconds",
-     AT(join_cfg, events.wait), .unhashed = UNHASHED_ALWAYS,
+     AT(join_cfg, events.wait),
      .help = "An event belongs to a row if it has the same key and happens at most this "
              "long after the row, such as 10 min. With --follow, a row is not trained "
              "on until the event log has reached the row's time plus this duration."},
     {"flag", OPTION_STRING, .def_text = "no such column", .flags = OPTION_NOT_EMPTY, AT(join_cfg, events.flag),
-     .unhashed = UNHASHED_ALWAYS, .help = "Name of a new column that is 1 in rows with an event, and 0 in the others."},
-    {"match", OPTION_STRINGS, .def = "[]", AT(join_cfg, events.match), .unhashed = UNHASHED_ALWAYS,
+     .help = "Name of a new column that is 1 in rows with an event, and 0 in the others."},
+    {"match", OPTION_STRINGS, .def = "[]", AT(join_cfg, events.match),
      .help = "Columns besides `key` that must be equal in the row and the event."},
-    {"time", OPTION_TEXT, .def_text = "as data.time", AT(join_cfg, events.time), .unhashed = UNHASHED_ALWAYS,
+    {"time", OPTION_TEXT, .def_text = "as data.time", AT(join_cfg, events.time),
      .help = "Timestamp of an event: a column of the event log, or an expression."},
     {"early", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(join_cfg, events.early),
-     .unhashed = UNHASHED_ALWAYS,
      .help = "An event may be this much earlier than its row, to allow for clocks that differ."},
     {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(join_cfg, events.delay),
-     .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING, .unhashed = UNHASHED_ALWAYS,
-     .needs = {NEED_FOLLOW_OR_COUNTERS},
+     .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING, .needs = {NEED_FOLLOW_OR_COUNTERS},
      .help = "With --follow: how far the files of the event log can be out of order. Rows "
              "wait this much longer."},
     {"timeout", OPTION_SECONDS, .def = "1 h", .max = 1e10, .unit = "seconds", AT(join_cfg, events.timeout),
-     .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING, .unhashed = UNHASHED_ALWAYS, .needs = {NEED_FOLLOW},
+     .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING, .needs = {NEED_FOLLOW},
      .help = "With --follow: how much longer rows wait if the event log stalls. They "
              "then train only the tasks that do not need that log. Events are also "
              "kept this much longer, for rows that arrive late."},
@@ -173,20 +166,18 @@ static const struct option join_rows[] = {
              "without a match, the side table's columns are missing."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
      .help = "Keeps only the side table's rows for which this is true."},
-    {"replace", OPTION_BOOL, .def = "false", AT(join_cfg, replaces), .unhashed = UNHASHED_ALWAYS, .since = "0.8.0",
+    {"replace", OPTION_BOOL, .def = "false", AT(join_cfg, replaces),
      .help = "Allows a key in several files of the side table. The file whose path sorts last "
              "then gives its row, so an upload can replace a row (docs/train/joins.md)."},
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key", AT(join_cfg, as_of),
-     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "The time from which a row of the side table is valid: a column of that "
              "table, or an expression. A key may then have several rows, and is joined as "
              "of data.time (docs/train/joins.md)."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items), FLAG(join_cfg, source.items.given),
-     .def_text = "rows are used unchanged", .unhashed = "not given",
+     .def_text = "rows are used unchanged",
      .help = "Builds the side table by exploding a list column and aggregating by key: how often "
              "each key occurs, and how often its item is also in other lists (docs/train/joins.md)."},
     {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given), .def_text = "an ordinary side table",
-     .unhashed = UNHASHED_ALWAYS,
      .help = "Makes the side table an event log, whose rows, such as likes, provide labels "
              "some time after the impression. It needs data.time (docs/train/joins.md)."},
 };
@@ -197,8 +188,6 @@ static const struct option_group join = {ROWS(join_rows),
                                          .size = sizeof(struct join_cfg),
                                          .at = offsetof(struct join_cfg, source.at) + 1,
                                          .max_elements = 256};
-
-#define SINCE_0_4 .unhashed = UNHASHED_ALWAYS, .since = "0.4.0"
 
 static const struct option counter_rows[] = {
     {"name", OPTION_STRING, AT(counter_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
@@ -218,46 +207,44 @@ static const struct option counter_rows[] = {
              "the time since the group's previous row, or missing if there is none. "
              "session: a session id, which is the time of the session's first row in "
              "milliseconds. age: the seconds since the group's first row, or 0 if there is none."},
-    {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
+    {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where),
      .help = "Only the earlier rows for which this is true count. It may read labels and "
              "late events, such as `is_like`."},
-    {"sum", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, sum), SINCE_0_4,
+    {"sum", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, sum),
      .help = "Gives the sum of this expression over the earlier rows."},
-    {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean), SINCE_0_4,
+    {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean),
      .help = "Gives the smoothed mean of this expression over the earlier rows. The mean "
              "of a label that is 0 or 1 is a rate."},
-    {"smooth", OPTION_REAL, .def = "10", .max = 1e12, .unit = "rows", AT(counter_cfg, smooth), SINCE_0_4,
-     .needs = {NEED_MEAN},
+    {"smooth", OPTION_REAL, .def = "10", .max = 1e12, .unit = "rows", AT(counter_cfg, smooth), .needs = {NEED_MEAN},
      .help = "A `mean` is (sum + smooth * prior) / (rows + smooth), so that a group with "
              "few rows stays close to `prior`. 0: no smoothing."},
     {"prior", OPTION_REAL, .def = "auto", .word = "auto", .min = -1e30, .max = 1e30, AT(counter_cfg, prior),
-     FLAG(counter_cfg, prior_from_log), SINCE_0_4,
+     FLAG(counter_cfg, prior_from_log),
      .help = "The `mean` of a group without rows. auto: the mean of the first 1,000 "
              "counted rows over all groups. Each row uses only those that are known at "
              "its time."},
-    {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, last), SINCE_0_4,
+    {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, last),
      .help = "Length of a list that holds the `value` of each of the latest rows, the "
              "oldest first. 0: the counter is a number."},
-    {"value", OPTION_TEXT, .def_text = "none; required with `last`", AT(counter_cfg, value), SINCE_0_4,
+    {"value", OPTION_TEXT, .def_text = "none; required with `last`", AT(counter_cfg, value),
      .help = "The column or expression that gives the items of the list; see `last`."},
-    {"others", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, others), SINCE_0_4,
+    {"others", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, others),
      .help = "For logs without times: makes a list of the group's distinct values in the "
              "training rows. A training row gets this many of them at random, but never "
              "its own value. Evaluated and scored rows get all of them. 0: a row gets the "
              "values of earlier rows."},
-    {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, window), SINCE_0_4,
+    {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, window),
      .help = "A count, sum or mean covers only this period before the row, such as 7 d. "
              "The window's start is rounded down to a multiple of 1/24 of its length. 0: "
              "all earlier rows."},
-    {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, half_life), SINCE_0_4,
+    {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, half_life),
      .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
              "1 d. 0: all rows weigh the same."},
-    {"once_per", OPTION_TEXT, .def_text = "every row counts", AT(counter_cfg, once_per), .unhashed = UNHASHED_ALWAYS,
-     .since = "0.6.0",
+    {"once_per", OPTION_TEXT, .def_text = "every row counts", AT(counter_cfg, once_per),
      .help = "In a count with a `half_life`, a row replaces the earlier row that has the "
              "same value of this column or expression, such as the user. A group "
              "remembers its latest 8 distinct values."},
-    {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, delay), SINCE_0_4,
+    {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(counter_cfg, delay),
      .help = "A row begins to count only when this much time has passed since its "
              "timestamp. Set it to the time that an outcome needs to happen and to "
              "reach the server."},
@@ -286,16 +273,15 @@ static const struct option_group bad_rows = {ROWS(bad_rows_rows)};
 
 static const struct option negatives_rows[] = {
     {"keep", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1, AT(negatives_cfg, keep), .needs = {NEED_TRAINING_ROWS},
-     .unhashed = UNHASHED_ALWAYS,
      .help = "Share of the negative rows that training uses. The seed decides which, and "
              "every epoch has the same ones. Validation and evaluation keep all rows."},
     {"sampled", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1, AT(negatives_cfg, sampled),
-     .needs = {NEED_TRAINING_ROWS}, .unhashed = UNHASHED_ALWAYS,
+     .needs = {NEED_TRAINING_ROWS},
      .help = "For training files that were sampled when they were written: the share of "
              "the negative rows that was kept. Files outside data.train count as "
              "unsampled."},
     {"tasks", OPTION_STRINGS, .def_text = "all tasks with the loss bce", AT(negatives_cfg, tasks),
-     .unhashed = UNHASHED_ALWAYS, .needs = {NEED_SAMPLING, NEED_TRAINING_ROWS},
+     .needs = {NEED_SAMPLING, NEED_TRAINING_ROWS},
      .help = "A row is negative if none of these tasks has a label above 0 on it."},
 };
 static const struct option_group negatives = {ROWS(negatives_rows)};
@@ -309,14 +295,13 @@ static const struct option data_rows[] = {
      .help = "The test data for the final metrics. It never influences training: "
              "early stopping uses data.valid. A number holds out that share of data.train."},
     {"holdout", OPTION_TEXT, .def_text = "none", AT(data_cfg, holdout), .shapes = SHAPES_TRAINING,
-     .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS, .since = "0.5.0",
-     .needs = {NEED_OWN_FILES, NEED_TRAINING_ROWS},
+     .flags = OPTION_RESUMABLE, .needs = {NEED_OWN_FILES, NEED_TRAINING_ROWS},
      .help = "Chooses test rows of data.train by a condition or a share, such as 0.2, "
              "in place of data.eval. A first training "
              "leaves them out and is evaluated on them. The run's model then learns all "
              "rows (docs/train/data.md). A missing value chooses no row."},
     {"optional_columns", OPTION_STRINGS, .def_text = "none", AT(data_cfg, optional_columns), .shapes = SHAPES_TRAINING,
-     .flags = OPTION_RESUMABLE | OPTION_BUNDLED, .unhashed = UNHASHED_ALWAYS, .since = "0.7.0",
+     .flags = OPTION_RESUMABLE,
      .help = "Columns of tasks or features that all files may lack, as a late day lacks an added "
              "label. Their values are then missing."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid), FLAG(data_cfg, valid.given),
@@ -334,30 +319,30 @@ static const struct option data_rows[] = {
      .help = "Columns that are computed from the earlier rows of a group: counts, sums, "
              "rates and lists of the latest values (docs/train/counters.md)."},
     {"eval_counters", OPTION_ENUM, .def = "separate", .names = eval_countings, AT(data_cfg, eval_counters),
-     .flags = OPTION_RESUMABLE, SINCE_0_4, .needs = {NEED_COUNTERS},
+     .flags = OPTION_RESUMABLE, .needs = {NEED_COUNTERS},
      .help = "separate: the counters of files that are evaluated or scored see only those "
              "files. continued: they also see the earlier rows of the training and "
              "validation files."},
     {"user", OPTION_TEXT, .def_text = "inferred", AT(data_cfg, user), .shapes = SHAPES_METRICS,
-     .flags = OPTION_RESUMABLE, SINCE_0_4,
+     .flags = OPTION_RESUMABLE,
      .help = "The column that identifies the user. The events of a request update only "
              "the counters that are grouped by it. With a retrieval task, the default "
              "is data.group. Without one, mtps looks at the counters with `last` or "
              "`gap`: if their `of` all begin with the same column, that is the "
              "default, and otherwise data.group."},
     {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized", .names = readings,
-     AT(data_cfg, values.reading), .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
+     AT(data_cfg, values.reading), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "How values are interpreted in files, side tables, requests and expressions "
              "(docs/reference/values.md). normalized: different spellings of a value are equal, so 1005, "
              "1005.0 and 1.005e3 are one id, True equals 1, and NaN and NULL are missing. "
              "as_written: values are compared byte for byte. Changing this key requires retraining."},
     {"hex_ids", OPTION_BOOL, .def = "false", .def_v2 = "true", AT(data_cfg, values.hex_ids),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false", .needs = {NEED_NORMALIZED_IDS},
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
      .help = "Keeps hexadecimal ids that look like numbers, such as 12e4, unchanged with "
              "values: normalized. With false, 12e4 and 120000 are one id. Changing this "
              "key requires retraining."},
     {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true", .word = "unwrapped", AT(data_cfg, values.typed),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false", .needs = {NEED_NORMALIZED_IDS},
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
      .help = "With values: normalized, reads typed values by their meaning instead of "
              "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "
              "timestamp is one id in every spelling and time zone. A row is bad if it "
@@ -365,11 +350,11 @@ static const struct option data_rows[] = {
              "unwrapped: also reads a list of one value, such as [12.7], as that value. "
              "Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals, AT(data_cfg, values.decimal),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open", .needs = {NEED_NORMALIZED},
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
      .help = "Decimal separator for ambiguous numbers, with values: normalized. point: 1,234 "
              "is read as 1234. comma: it is read as 1.234. open (undecided): it is rejected."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders, AT(data_cfg, values.dates),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open", .needs = {NEED_NORMALIZED},
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
      .help = "Order of day and month in ambiguous dates such as 05/01/2026, with values: "
              "normalized. open (undecided): such dates are rejected."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot), .needs = {NEED_SLOT_FILES},
@@ -379,7 +364,7 @@ static const struct option data_rows[] = {
      .help = "Groups the rows for GAUC and other per-group metrics: a column such as the "
              "user or the request, a list of columns, or an expression "
              "(docs/reference/metrics.md)."},
-    {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time), .unhashed = UNHASHED_ALWAYS,
+    {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time),
      .help = "Timestamp of a row (docs/reference/values.md). Event logs need it, and "
              "tables.TABLE.evict.unseen uses it instead of the clock."},
     {"negatives", OPTION_GROUP, .group = &negatives, AT(data_cfg, negatives), .shapes = SHAPES_DATA | SHAPES_TRAINING,
@@ -390,7 +375,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_NOTHING,
      .help = "Directory that caches preprocessed data. Runs with the same input files and "
              "features reuse it (docs/train/data.md)."},
-    {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL, .unhashed = "false",
+    {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL,
      .help = "Reads all input files in full at every start to detect changes. "
              "Otherwise a known file is recognised by its size, "
              "its modification time and a sample of its bytes (docs/reference/values.md)."},
@@ -400,7 +385,7 @@ static const struct option data_rows[] = {
     {"dictionary_limit", OPTION_COUNT, .def = "4M", UP_TO_ANY, .unit = "keys", AT(data_cfg, dictionary_limit),
      .help = "Number of distinct values of a one_hot feature that are counted at once. With "
              "more, its most frequent values are found in several rounds over the data."},
-    {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle), .unhashed = "true",
+    {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle),
      .help = "Shuffles the training rows. With false, every epoch reads them in file order, "
              "which suits logs that are sorted by time (docs/train/model-options.md). "
              "The rows of `pretrain` are always shuffled."},
@@ -411,7 +396,6 @@ static const struct option data_rows[] = {
              "default size, and with a batch other than the base batch, do more than 8 lanes "
              "share the rows of 8 buffers."},
     {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass), .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "
              "once and nothing is cached, but the statistics come from a sample "
              "(docs/train/sources.md)."},

@@ -65,7 +65,6 @@ static const struct option feature_rows[] = {
     {"split", OPTION_STRING, .def_text = "one value", AT(feature_cfg, split), .kinds = ID, .flags = OPTION_NOT_EMPTY,
      .help = "Separator that splits the value into a list."},
     {"weight_split", OPTION_STRING, .def_text = "items have no weights", AT(feature_cfg, weight_split), .kinds = ID,
-     .unhashed = "",
      .help = "Separator between id and weight in list items such as `id:weight`. Its last "
              "occurrence in an item counts. An item without it has weight 1 "
              "(docs/spec/formulas.md)."},
@@ -100,7 +99,7 @@ static const struct option feature_rows[] = {
              "a number, or `mean` for the mean of the training rows."},
     {"max_levels", OPTION_COUNT, .def = "1000", .min = 1, .max = 65536, .unit = "values", AT(feature_cfg, max_levels),
      .kinds = ONE_HOT, .help = "Maximum number of one-hot inputs. The most frequent values get them."},
-    {"training_only", OPTION_BOOL, .def = "false", AT(feature_cfg, training_only), .unhashed = UNHASHED_ALWAYS,
+    {"training_only", OPTION_BOOL, .def = "false", AT(feature_cfg, training_only),
      .help = "Marks a feature that is known only after the item was shown, such as its "
              "position. It feeds model.bias_tower alone, and evaluation files and requests "
              "do not need it (docs/serve/ranking.md). Its kind must be one_hot or dense."},
@@ -137,17 +136,16 @@ static const struct option evict_rows[] = {
      .help = "A hot start deletes the embedding rows and admission counts of ids that were not "
              "seen in this many days. Each hot start counts as one day. 0: nothing is deleted."},
     {"unseen", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(table_cfg, evict.unseen),
-     .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS, .needs = {NEED_CLOCK},
+     .flags = OPTION_RESUMABLE, .needs = {NEED_CLOCK},
      .help = "With --follow, deletes the embedding rows and admission counts of ids that "
              "have not occurred for this long, such as 30 d. The time is that of the rows if "
              "data.time is set, and otherwise that of the journal. 0: nothing is deleted."},
-    {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows", AT(table_cfg, evict.max_rows), .unhashed = "0",
+    {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows", AT(table_cfg, evict.max_rows),
      .help = "Maximum number of embedding rows on all servers together. Above it the least "
              "recently used rows are evicted, 5 % at a time; an id that returns starts from "
              "its initial values. The limit is divided evenly among 1,024 hash buckets, "
              "and it also limits the ids that await admission. 0: no limit (docs/train/tables.md)."},
-    {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch), .unhashed = "false",
-     .needs = {NEED_LATER_EPOCH},
+    {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch), .needs = {NEED_LATER_EPOCH},
      .help = "Reinitialises the embeddings at the start of every epoch after the first. "
              "The dense layers keep their weights, "
              "so they can train for several epochs without overfitting on rare ids. "
@@ -161,15 +159,13 @@ static const struct option table_rows[] = {
     {"dim", OPTION_COUNT, .def = "16", .min = 1, .max = 4096, .unit = "floats", AT(table_cfg, dim),
      .needs = {NEED_EMBEDDINGS, NEED_DEEP_READER}, .help = "Embedding dimension."},
     {"vectors", OPTION_TEXT, .def_text = "the rows are trained", AT(table_cfg, vectors), .flags = OPTION_NOT_EMPTY,
-     .since = "0.8.0", .unhashed = UNHASHED_ALWAYS,
      .help = "A column of a side table that has a vector of `dim` numbers for each id, such as "
              "a content embedding. These vectors are the table's rows, and are never trained. "
              "An id without a vector gets zeros (docs/reference/vectors.md)."},
-    {"center", OPTION_BOOL, .def = "false", AT(table_cfg, center), .since = "0.8.0", .unhashed = UNHASHED_ALWAYS,
+    {"center", OPTION_BOOL, .def = "false", AT(table_cfg, center),
      .help = "With `vectors`, subtracts the mean vector from each vector, and scales the result "
              "to length 1. The mean is computed at the first training, and then stays fixed."},
-    {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype), .unhashed = "f32",
-     .needs = {NEED_DEEP_READER},
+    {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype), .needs = {NEED_DEEP_READER},
      .help = "Storage type of the embeddings on the servers. bf16 halves their memory; "
              "it has 8 significant bits and uses stochastic rounding, "
              "so small updates count on average. Optimiser state, "
@@ -186,7 +182,6 @@ static const struct option table_rows[] = {
              "Each update adds l2 * weight to the gradient of such a row once, "
              "however often its id occurs. The reported loss excludes this term."},
     {"id_dropout", OPTION_REAL, .def = "0", .min = 0, .max = 0.95, AT(table_cfg, id_dropout), .shapes = SHAPES_TRAINING,
-     .since = "0.8.0", .unhashed = UNHASHED_ALWAYS,
      .help = "Share of the ids that each training step hides, by reading their embeddings as zeros. "
              "The model then learns to score an item by its other features, as it must for a new "
              "item (docs/serve/new-videos.md)."},

@@ -116,7 +116,7 @@ static const struct option hot_start_rows[] = {
      .help = "Learning rate multipliers (0 or more), as {PATTERN: FACTOR}. The last "
              "matching pattern applies."},
     {"relearn", OPTION_BOOL, .def_text = "only if none is new", AT(hot_start_cfg, relearn),
-     FLAG(hot_start_cfg, has_relearn), .since = "0.7.0", .unhashed = UNHASHED_ALWAYS,
+     FLAG(hot_start_cfg, has_relearn),
      .needs = {NEED_KNOWN_ROWS},
      .help = "Whether `mode: all` trains an unchanged model on the examples that it has learnt. "
              "With false and no new example, the run takes no step."},

@@ -62,7 +62,7 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
 #define OWN_INPUTS(text)                                                                                               \
     {                                                                                                                  \
         "of", OPTION_STRINGS, AT(mlp_cfg, of),                                                                         \
-            .def_text = "what the model type gives it", .flags = OPTION_NOT_EMPTY, .since = "0.4.0", .unhashed = "",   \
+            .def_text = "what the model type gives it", .flags = OPTION_NOT_EMPTY,                                     \
             .help = text ": features, patterns, and blocks as `mtps config blocks` lists them."                        \
     }
 
@@ -74,22 +74,20 @@ static const struct option stack_rows[] = {
 const struct option_group option_stack = {ROWS(stack_rows), .size = sizeof(struct mlp_cfg)};
 
 static const struct option block_rows[] = {
-    {"name", OPTION_STRING, AT(block_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY, .since = "0.4.0",
+    {"name", OPTION_STRING, AT(block_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "Name of the block, and prefix of its tensors' names."},
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it", .flags = OPTION_NOT_EMPTY,
-     .since = "0.4.0",
      .help = "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. "
              "A pattern gives features in order of name. "
              "`KIND: [INPUTS]` is short for `KIND: {}, of: [INPUTS]`."},
-    {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none", .since = "0.4.0",
+    {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none",
      .help = "Features that the patterns in `of` leave out: names, ranges or patterns."},
     {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks), .word = "tasks",
-     .def_text = "one block, which all tasks share", .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
+     .def_text = "one block, which all tasks share", .flags = OPTION_NOT_EMPTY,
      .help = "Makes a copy NAME/TASK of the block for each listed task; the word "
              "`tasks` means all of them. If an input also has a copy for that task, "
              "the block reads that copy."},
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count), .def_text = "one block",
-     .since = "0.4.0",
      .help = "Makes this many blocks NAME/0, NAME/1 and so on, each with its own weights. "
              "NAME then stands for all of them."},
 };
@@ -107,7 +105,6 @@ static const struct option_group mlp = {ROWS(mlp_rows)};
 
 static const struct option bias_tower_rows[] = {
     {"layers", OPTION_SIZES, .def = "[32]", .min = 1, .max = 65536, .unit = "units", AT(mlp_cfg, layers),
-     .unhashed = UNHASHED_ALWAYS,
      .help = "Hidden layer widths, with the activation tanh. [] gives one weight for each "
              "input, which learns slowly."},
 };
@@ -236,13 +233,13 @@ static const struct option model_rows[] = {
              "blocks: the graph in `blocks`; the type may then be left out. Keys of "
              "other types are validated and ignored, with a warning only if --set gives them."},
     {"blocks", OPTION_LIST, .group = &option_block, AT(model_cfg, blocks), N_AT(model_cfg, n_blocks),
-     .def_text = "none; required by the type blocks", .since = "0.4.0", .needs = {NEED_BLOCK_READER},
+     .def_text = "none; required by the type blocks", .needs = {NEED_BLOCK_READER},
      .help = "The model as a graph of named blocks. Each entry has one more key, its kind, "
              "whose value is a mapping of that kind's options (docs/reference/block-kinds.md). "
              "With another model type, the bottom, experts, gates and towers can name "
              "these blocks in their key `of`."},
     {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS, .flags = OPTION_NOT_EMPTY,
-     .def_text = "a tower for each task, over the last entry of `blocks`", .since = "0.4.0", .unhashed = "",
+     .def_text = "a tower for each task, over the last entry of `blocks`",
      .needs = {NEED_RANKING_TASK, NEED_TASK_WITH_DEFAULT},
      .help = "Blocks of width 1 whose sum is a task's logit. If a block has a copy for "
              "each task, each task uses its own copy."},
@@ -267,7 +264,7 @@ static const struct option model_rows[] = {
      .help = "A small network for each task over the features with `training_only`. Its "
              "output is added to the task's logit in training, and left out in scoring."},
     {"interactions", OPTION_STRINGS, .def = "[]", AT(model_cfg, interactions), .models = TOWERS | FOR(MODEL_DNN),
-     .since = "0.8.0", .unhashed = UNHASHED_ALWAYS, .needs = {NEED_RANKING_TASK, NEED_PLACE_FOR_PAIRS},
+     .needs = {NEED_RANKING_TASK, NEED_PLACE_FOR_PAIRS},
      .help = "Id features whose embeddings are multiplied, such as [user_id, video_id]. "
              "The dot product of each pair is added to every task's logit, with a learned "
              "weight for each pair and task. It takes 2 to 362 features, which may be lists. "
@@ -289,7 +286,7 @@ static const struct option model_rows[] = {
      AT(model_cfg, temperature), .models = TWO_TOWER, .needs = {NEED_RANKING_TASK},
      .help = "Temperature of two_tower: the logit is cosine / temperature + bias."},
     {"members", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "models", AT(model_cfg, members),
-     .unhashed = "1", .needs = {NEED_NO_VECTORS, NEED_NO_RETRIEVAL},
+     .needs = {NEED_NO_VECTORS, NEED_NO_RETRIEVAL},
      .help = "Size of an ensemble. The members have different initial values, "
              "train on the same batches in one run, and their scores are averaged. "
              "Embeddings and dense parameters grow by this factor."},
@@ -324,7 +321,7 @@ static const struct option task_rows[] = {
      .help = "Loss function. It also decides which labels are valid, how a logit becomes a "
              "prediction and which metrics are reported (docs/reference/training-kinds.md)."},
     {"loss_expression", OPTION_TEXT, .def_text = "the formula of `loss`", AT(task_cfg, loss_expression),
-     .shapes = SHAPES_TRAINING, .since = "0.4.0", .unhashed = "",
+     .shapes = SHAPES_TRAINING,
      .help = "The loss of one row in training, as an expression of `label`, `prediction` and "
              "`logit`. mtps finds its derivative. `loss` still decides how a logit becomes a "
              "prediction, which labels are valid and which metrics are reported."},
@@ -336,12 +333,11 @@ static const struct option task_rows[] = {
      .shapes = SHAPES_MODEL, .needs = {NEED_HUBER},
      .help = "The Huber loss is quadratic for errors up to this size and linear above it."},
     {"tweedie_power", OPTION_REAL, .def = "1.5", .min = 1, .max = 1.99, AT(task_cfg, tweedie_power),
-     .shapes = SHAPES_TRAINING, .since = "0.8.0", .unhashed = UNHASHED_ALWAYS, .needs = {NEED_TWEEDIE},
+     .shapes = SHAPES_TRAINING, .needs = {NEED_TWEEDIE},
      .help = "The Tweedie loss assumes that a label's variance grows with this power of "
              "its mean. 1 gives the Poisson loss, and values near 2 the gamma loss."},
     {"standardize", OPTION_BOOL, .def = "auto", .word = "auto", AT(task_cfg, standardize),
-     FLAG(task_cfg, standardize_is_auto), .shapes = SHAPES_TRAINING, .since = "0.7.0", .unhashed = UNHASHED_ALWAYS,
-     .needs = {NEED_REGRESSION},
+     FLAG(task_cfg, standardize_is_auto), .shapes = SHAPES_TRAINING, .needs = {NEED_REGRESSION},
      .help = "Scales the loss of a regression task, so that it does not drown the other tasks, and lets "
              "mse and huber learn large or small labels in standard units. Predictions keep the "
              "label's unit. With false, `weight` multiplies the raw loss. With true, the weight of mse "
@@ -349,13 +345,11 @@ static const struct option task_rows[] = {
              "for the raw loss, but never counts more than 1 "
              "(docs/reference/values.md#the-weight-of-a-regression)."},
     {"list_weight", OPTION_REAL, .def = "0", .min = 0, .max = 1000, AT(task_cfg, list_weight), .shapes = SHAPES_MODEL,
-     .since = "0.6.0", .unhashed = "0",
      .help = "Weight of a softmax loss within each list, which is added to the task's "
              "own loss. A list is a run of neighbouring rows with one data.group. A larger "
              "weight favours the order within a list over the log loss (docs/serve/ranking.md)."},
     {"output", OPTION_STRINGS, AT(task_cfg, output), .models = BLOCKS, .flags = OPTION_INHERITS | OPTION_NOT_EMPTY,
-     .def_text = "model.output", .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = "",
-     .help = "Overrides model.output for this task."},
+     .def_text = "model.output", .shapes = SHAPES_MODEL, .help = "Overrides model.output for this task."},
     {"tower", OPTION_GROUP, .group = &mlp, AT(task_cfg, tower), .models = TOWERS | BLOCKS, .flags = OPTION_INHERITS,
      .def_text = "model.towers", .shapes = SHAPES_MODEL, .needs = {NEED_TOWER},
      .help = "Overrides model.towers for this task."},
@@ -366,14 +360,13 @@ static const struct option task_rows[] = {
      .models = OWN_EXPERTS, .flags = OPTION_INHERITS, .def_text = "model.experts.own", .shapes = SHAPES_MODEL,
      .help = "Task-specific experts of this task."},
     {"own_dim", OPTION_COUNT, .def = "auto", .word = "auto", .min = 0, .max = 64, AT(task_cfg, own_dim),
-     FLAG(task_cfg, own_dim_is_auto), .shapes = SHAPES_MODEL, .since = "0.7.0", .unhashed = "0",
-     .needs = {NEED_OWN_LOGIT, NEED_ID_FEATURE},
+     FLAG(task_cfg, own_dim_is_auto), .shapes = SHAPES_MODEL, .needs = {NEED_OWN_LOGIT, NEED_ID_FEATURE},
      .help = "Dimension of the task's own embeddings, which add a term to its logit alone; 0 "
              "gives it none. With 1, each id has a bias for the task. Wider ones go through "
              "a hidden layer, so ids can interact. auto: 4 for a task that a hot start adds, "
              "the checkpoint's value for an old task, and 0 in a cold start."},
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve), FLAG(task_cfg, retrieve.given),
-     .def_text = "none: a ranking task", .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,
+     .def_text = "none: a ranking task", .shapes = SHAPES_MODEL,
      .help = "Makes this a retrieval task, which learns from positive rows to find their "
              "item in the whole catalogue (docs/serve/retrieval.md). The first such task finds the "
              "candidates. Later ones take its keys, so {} is enough, and may have their own "

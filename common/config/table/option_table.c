@@ -30,7 +30,6 @@ static const struct option step_rows[] = {
      .flags = OPTION_ABOVE_MIN,
      .help = "Factor of each reduction."},
     {"floor", OPTION_REAL, .def = "0", .min = 0, .max = 1, AT(schedule_cfg, decay_floor),
-     .unhashed = UNHASHED_ALWAYS,
      .help = "Lowest learning rate as a fraction of the base rate."},
 };
 static const struct option_group step_decay = {ROWS(step_rows)};
@@ -77,7 +76,6 @@ static const struct option train_rows[] = {
              "steps gets a larger batch only by naming auto (docs/train/tuning.md)."},
     {"base_batch_size", OPTION_COUNT, .def_text = "the run's first train.batch_size; at most 1024 with auto",
      .min = 1, .max = 1 << 24, .unit = "rows", AT(train_cfg, base_batch_size),
-     .unhashed = UNHASHED_ALWAYS, .since = "0.7.0",
      .help = "The batch size that the optimisers, l2 and the steps of schedules refer to. mtps "
              "rescales them for any other train.batch_size."},
     {"lanes", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
@@ -96,8 +94,7 @@ static const struct option train_rows[] = {
              "with data.time and 12 without, or as many as fit into 50 million examples, "
              "but at least 1."},
     {"continued_epochs", OPTION_COUNT, .min = 1, .max = 1e6, .unit = "epochs", .def_text = "train.epochs",
-     AT(train_cfg, continued_epochs), .flags = OPTION_RESUMABLE, .since = "0.7.0",
-     .unhashed = UNHASHED_ALWAYS,
+     AT(train_cfg, continued_epochs), .flags = OPTION_RESUMABLE,
      .needs = {NEED_CONTINUED_MODEL},
      .help = "The most epochs of a hot start that continues an unchanged model on new rows. "
              "With 1 it learns its validation split too, unless it has data.eval or a calibration."},
@@ -107,7 +104,6 @@ static const struct option train_rows[] = {
      .help = "Training stops after this many steps, even if epochs remain."},
     {"staleness", OPTION_COUNT, .def = "auto", .word = "auto", .min = 0, .max = 64, .unit = "updates",
      AT(train_cfg, staleness), .flags = OPTION_RESUMABLE,
-     .unhashed = "0",
      .help = "Recent updates that a step does not see yet. Above 0, communication "
              "overlaps with computation, and the model is still the same on every "
              "cluster layout. 0: fully synchronous. On several hosts, 1 hides most of "
@@ -115,12 +111,10 @@ static const struct option train_rows[] = {
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "train.staleness; 0 if that is auto", AT(train_cfg, network_staleness),
      FLAG(train_cfg, has_network_staleness), .flags = OPTION_RESUMABLE,
-     .unhashed = "0",
      .help = "Staleness of the dense parameters. Above 0, more communication overlaps with "
              "computation, but a batch above the base batch then loses AUC (docs/train/tuning.md)."},
     {"fresh_steps", OPTION_COUNT, .def = "100", .min = 0, .max = 1e15, .unit = "steps",
      AT(train_cfg, fresh_steps),
-     .unhashed = "100",
      .needs = {NEED_STALENESS},
      .help = "Initial steps that are fully synchronous, whatever the staleness. "
              "Parameters change fastest at the start, where staleness hurts tasks with "
@@ -131,7 +125,6 @@ static const struct option train_rows[] = {
      .help = "Optimiser of everything except the embedding tables."},
     {"rescale_beta2", OPTION_BOOL, .def_text = "true from the step at which the batch is raised",
      AT(train_cfg, optimizer.rescales_beta2), .flags = OPTION_RESUMABLE,
-     .unhashed = UNHASHED_ALWAYS, .since = "0.8.0",
      .needs = {NEED_DENSE_WEIGHTS, NEED_ADAM},
      .help = "In a step of k base batches, the network's Adam uses beta2 to the power of k, down to "
              "0.95, so that it forgets old gradients after as many rows. false: beta2 holds for each step."},
@@ -141,12 +134,11 @@ static const struct option train_rows[] = {
      .needs = {NEED_DENSE_WEIGHTS},
      .help = "Clips the gradient of the dense parameters to this global norm. 0: no clipping."},
     {"average_weights", OPTION_BOOL, .def_text = "false", AT(train_cfg, average_weights),
-     .unhashed = UNHASHED_ALWAYS, .since = "0.12.0",
      .needs = {NEED_DENSE_WEIGHTS},
      .help = "Scores come from a running mean of the dense weights, while training goes on from the raw ones. "
              "They vary less between nights and seeds, but follow a change later (docs/spec/training-step.md)."},
     {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes", AT(train_cfg, table_memory),
-     .flags = OPTION_RESUMABLE, .unhashed = "0",
+     .flags = OPTION_RESUMABLE,
      .help = "Memory limit for all embedding tables together, divided evenly among the servers. "
              "Above it the least recently used rows of any table are evicted. 0: no limit "
              "(docs/train/tables.md)."},
@@ -157,14 +149,14 @@ static const struct option train_rows[] = {
              "batch. auto: chosen for each feature from data statistics, and stored in the "
              "checkpoint."},
     {"precision", OPTION_ENUM, .def = "f32", .names = precisions, AT(train_cfg, precision),
-     .flags = OPTION_RESUMABLE, .unhashed = "f32",
+     .flags = OPTION_RESUMABLE,
      .needs = {NEED_MATRICES},
      .help = "Precision of the matrix products of dense layers, cross layers and other blocks. "
              "bf16 rounds the operands to 8 significant bits and accumulates in f32. It can be "
              "faster only with AMX or AVX-512 BF16; other processors emulate it. "
              "Weights, losses, output layers, optimisers, evaluation and scoring stay f32."},
     {"products", OPTION_ENUM, .def = "own", .names = product_kinds, AT(train_cfg, products),
-     .flags = OPTION_RESUMABLE, .unhashed = "own",
+     .flags = OPTION_RESUMABLE,
      .help = "Library for the f32 matrix products of training. own: the kernels of mtps, which "
              "give the same bits on every processor. blas: OpenBLAS, whose bits depend on the "
              "processor. It is usually slower, and serves as a cross-check."},
@@ -206,7 +198,6 @@ static const struct option checkpoint_rows[] = {
          "fraction of the last full one's size. This limits how much is read on resume."},
     {"mirror", OPTION_STRING, .def_text = "none", AT(checkpoint_cfg, mirror),
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_NOT_EMPTY,
-     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =
          "Address, such as s3://bucket/runs/NAME, at which the job keeps a copy of its "
          "checkpoints and its journal. On an empty disk, the same command resumes from "
@@ -217,45 +208,41 @@ static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 static const char *const publish_row_types[] = {"f32", "f16", "int8", NULL};
 static const struct option publish_rows[] = {
     {"keep", OPTION_COUNT, .def = "8", .min = 2, .max = 1e6, .unit = "versions",
-     AT(publish_cfg, keep), OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
+     AT(publish_cfg, keep), OPERATIONAL,
      .needs = {NEED_VERSIONS},
      .help = "Recent versions to keep. They share their embedding rows on disk. Versions "
              "written by `mtps export` are never removed."},
     {"rows", OPTION_ENUM, .def = "f32", .names = publish_row_types, AT(publish_cfg, rows),
-     OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
+     OPERATIONAL,
      .needs = {NEED_VERSIONS},
      .help = "Data type of the published embedding rows, as `mtps export --rows`."},
     {"with_joins", OPTION_BOOL, .def = "true", AT(publish_cfg, with_joins), OPERATIONAL,
-     .unhashed = UNHASHED_ALWAYS,
      .needs = {NEED_JOINS, NEED_VERSIONS},
      .help = "Includes the side tables that features read, so that requests need only their "
              "keys. false: requests must send those columns."},
     {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters),
      .word = "always", FLAG(publish_cfg, exports_counters),
-     .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
-     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE,
      .needs = {NEED_COUNTERS},
      .help = "Includes the states of data.counters, so that requests need only ids, context "
              "and time. Such versions hold users' histories (docs/serve/follow.md). "
              "always: `mtps export` includes the states too, unless --without-counters "
              "is given."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
-     .unhashed = UNHASHED_ALWAYS,
      .needs = {NEED_VERSIONS},
      .help = "Features that have the same value in all rows of a ranking request, as "
              "`mtps export --shared`."},
     {"min_count", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "occurrences",
-     AT(publish_cfg, min_count), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     AT(publish_cfg, min_count), OPERATIONAL,
      .needs = {NEED_VERSIONS},
      .help = "Leaves out the embedding rows of ids that occurred fewer than this many "
              "times in training, as `mtps export --min-count`."},
     {"max_age", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "steps",
-     AT(publish_cfg, max_age), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     AT(publish_cfg, max_age), OPERATIONAL,
      .needs = {NEED_VERSIONS},
      .help = "Leaves out the embedding rows that were last updated more than this many "
              "steps ago, as `mtps export --max-age`. 0: no limit."},
     {"project", OPTION_BOOL, .def = "false", AT(publish_cfg, project), OPERATIONAL,
-     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .needs = {NEED_VERSIONS},
      .help = "Multiplies the embedding rows by the first layer, as `mtps export --project`. "
              "Scoring is faster, but every version is larger and has all rows."},
@@ -283,7 +270,7 @@ static const struct option cluster_rows[] = {
      .help = "Threads per parameter server. auto: the available cores divided among "
              "their servers; a step wakes more than 8 only if it has work for them."},
     {"wire", OPTION_ENUM, .def = "auto", .names = wire_formats, AT(cluster_cfg, wire),
-     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Number format of the gradients, parameters and embeddings that workers and servers "
              "exchange. bf16 halves most messages; sums, stored parameters and optimiser state "
              "stay f32. A single process rounds in the same way, so the model is the same on "
@@ -318,7 +305,6 @@ static const struct option_group logging = {ROWS(log_rows)};
 static const struct option metrics_rows[] = {
     {"top_k", OPTION_SIZES, .def = "[]", .min = 1, .max = 100000, .unit = "rows",
      AT(metrics_cfg, top_k), .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE,
-     .unhashed = "[]",
      .help =
          "Reports ndcg@K and recall@K within each group of data.group, for each K in this "
          "list (at most 8 values). A retrieval task is measured over the whole catalogue "
@@ -383,7 +369,7 @@ static const struct option root_rows[] = {
      .help = "Batch size, length of training, optimiser and validation."},
     {"pretrain", OPTION_GROUP, .group = &option_pretrain, AT(settings, pretrain),
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
-     .shapes = SHAPES_TRAINING, .unhashed = "not given",
+     .shapes = SHAPES_TRAINING,
      .help = "Pretrains the embeddings on other data at the start of the run "
              "(docs/train/pretraining.md). It is skipped when hot_start.from is set or hot_start.mode "
              "is cold."},
@@ -405,7 +391,7 @@ static const struct option root_rows[] = {
      .help = "Named scores that combine the tasks into one number to rank by (docs/serve/ranking.md)."},
     {"calibration", OPTION_GROUP, .group = &option_calibration, AT(settings, calibration),
      FLAG(settings, calibration.given), .def_text = "no calibration",
-     .shapes = SHAPES_TRAINING, .unhashed = "not given",
+     .shapes = SHAPES_TRAINING,
      .help = "Calibrates the probabilities on data.valid, or with --follow on the passes "
              "(docs/serve/ranking.md). {} takes the defaults."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),

@@ -47,7 +47,6 @@ enum option_flags {
     OPTION_RESUMABLE = 512, /* may change on resume; on a mapping: with all keys inside */
     OPTION_RANGES = 1024,   /* a list of columns: loading expands C1..26 (load/ranges.c) */
     OPTION_COLUMNS = 2048,  /* an expression: a list of columns stands for their concat() */
-    OPTION_BUNDLED = 4096,  /* a bundle keeps it unless it has its default, whatever it shapes */
 };
 
 /* What a key's value shapes. Resuming, scoring and `mtps compare` have no lists of keys: they
@@ -63,12 +62,6 @@ enum option_shapes {
     SHAPES_NOTHING = 16, /* the same model and metrics with any value: paths, threads, logs */
     SHAPES_RESULT = SHAPES_DATA | SHAPES_MODEL | SHAPES_TRAINING | SHAPES_METRICS,
 };
-
-/* `mtps compare` names its folders by a hash of the keys of release 0.1.0. A later key must
- * not change these names, or finished runs would not be found after an upgrade. Its row says
- * `.unhashed = UNHASHED_ALWAYS`, or gives the one value that the hash leaves out. Names only
- * find folders; cli/compare checks a folder's configuration before it reuses a run. */
-#define UNHASHED_ALWAYS "*" /* unless the key is varied */
 
 /* Sets of model types or feature kinds. */
 #define FOR(kind) (1u << (kind))
@@ -97,9 +90,6 @@ struct option {
     int value;               /* of a choice */
     unsigned flags;
     unsigned shapes;         /* enum option_shapes; 0 = as the mapping around it */
-    const char *unhashed;    /* see UNHASHED_ALWAYS; a value as flat.h writes it */
-    const char *since;       /* the release that added the key, if it is after 0.3.0; on a
-                                mapping: with all keys inside. See config_drop_new_keys(). */
     unsigned models;         /* FOR(type)...: others do not use the key; 0 = all */
     unsigned kinds;          /* FOR(kind)...: an error for other features; 0 = all */
     enum option_role role;

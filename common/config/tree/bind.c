@@ -624,7 +624,8 @@ static bool only_retrieves(const struct node *tasks)
     return tasks->n > 0;
 }
 
-const struct node *bind_first_retrieve(const struct node *tasks)
+/* `retrieve` of the first task that has it, or NULL. Later tasks inherit its keys. */
+static const struct node *bind_first_retrieve(const struct node *tasks)
 {
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
         const struct node *task = tasks->items[i];

@@ -10,7 +10,6 @@
 
 #include <jansson.h>
 
-#include "common/base/item_rule_comment.h"
 #include "common/base/os/file_sum.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_attach.h"
@@ -138,14 +137,6 @@ static json_t *print_tensors(const struct manifest *m, bool *ok)
     return list;
 }
 
-/* The lowest version that has what the checkpoint needs, so that older releases read all that they can. */
-static int version_of(const struct manifest *m)
-{
-    if (m->meta.config && strstr(m->meta.config, ITEM_RULE_COMMENT)) return MANIFEST_ITEM_RULE;
-    if (m->n_files > m->n_sparse + 2) return MANIFEST_COUNTERS;
-    return m->meta.shapes ? MANIFEST_RESHAPED : MANIFEST_INDEXED;
-}
-
 static json_t *print_all(const struct manifest *m, bool *ok)
 {
     const struct ckpt_meta *meta = &m->meta;
@@ -160,7 +151,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "s:i, s:i, s:s, s:s, s:o, s:o, "
                      "s:o, s:o, s:s}",
                      "format", FORMAT_NAME, "version",
-                     version_of(m), "step",
+                     MANIFEST_VERSION, "step",
                      number(meta->step), "updates", number(meta->updates), "epoch",
                      meta->epoch, "seed", seed, "lanes", number(meta->lanes),
                      "batch_size", number(meta->batch_size), "attempt",
@@ -492,9 +483,9 @@ static enum status read_version(const struct reader *r, const json_t *root)
     const json_t *base = json_object_get(root, "base");
     uint64_t version = 0, step;
     TRY(get_number(r, root, "version", &version));
-    if (version < MANIFEST_FULL || version > MANIFEST_ITEM_RULE) {
+    if (version < MANIFEST_FULL || version > MANIFEST_VERSION) {
         error_set(r->err, ST_NOINPUT, "%s: version is %" PRIu64 ", but this version of mtps reads only %d to %d",
-                  r->path, version, MANIFEST_FULL, MANIFEST_ITEM_RULE);
+                  r->path, version, MANIFEST_FULL, MANIFEST_VERSION);
         return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
     }
     r->m->version = version;

@@ -104,8 +104,7 @@ void digest_list_paths(const struct dataset *train, const struct dataset *valid,
     add_paths(&train->inputs, train->inputs.n_files, train->inputs.n_all, out);
 }
 
-enum status dataset_released_digest(const struct dataset *d, bool side_filters, char out[DATASET_DIGEST],
-                                    struct error *err)
+enum status dataset_released_digest(const struct dataset *d, char out[DATASET_DIGEST], struct error *err)
 {
-    return digest_released(d, NULL, side_filters, out, err);
+    return digest_released(d, NULL, out, err);
 }

@@ -17,8 +17,8 @@ enum status digest_of_listed(const struct dataset *d, const struct former_paths 
                              struct error *err) MUST_USE;
 
 /* Leader. The same for dataset_released_digest(). */
-enum status digest_released(const struct dataset *d, const struct former_paths *former, bool side_filters,
-                            char out[DATASET_DIGEST], struct error *err) MUST_USE;
+enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
+                            struct error *err) MUST_USE;
 
 /* Appends the paths that enter the digests of a training, each with its 0 byte: the training files, the validation
  * files, and then those of side tables. `valid` may be NULL. Checkpoints store them in this array. */

@@ -158,20 +158,9 @@ void inputs_hash_form(struct source_hash *h, const struct source_cfg *s)
     for (size_t i = 0; i < s->missing.n; i++) source_hash_text(h, s->missing.v[i]);
 }
 
-static uint64_t hash_side_filters(const struct data_cfg *data)
-{
-    struct source_hash h = {0, 0};
-    for (size_t j = 0; j < data->n_joins; j++) {
-        if (!data->joins[j].source.where.text) continue;
-        source_hash_add(&h, &j, sizeof j);
-        source_hash_text(&h, data->joins[j].source.where.text);
-    }
-    return h.a;
-}
-
 /* Released checkpoints hold this hash, so the functions above must keep their results. */
-enum status digest_released(const struct dataset *d, const struct former_paths *former, bool side_filters,
-                            char out[DATASET_DIGEST], struct error *err)
+enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
+                            struct error *err)
 {
     struct source_hash h = {1, HASH_VERSION};
     bool parquet = false;
@@ -181,7 +170,6 @@ enum status digest_released(const struct dataset *d, const struct former_paths *
     TRY(add_files(&d->spec, former, d->spec.source, &files, &parquet, err));
     TRY(add_side_tables(&d->spec, former, &files, &parquet, err));
     h = files.with_paths;
-    if (side_filters) h.b ^= hash_side_filters(&d->spec.schema->settings->data);
     snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
     if (parquet) out[0] = '\0';
     return ST_OK;

@@ -110,7 +110,7 @@ same "a job that loses a host ends well" 0 "$code"
 check "  by a resume" has_line restart 'resum.* step'
 same "  with the model of the week" "$(digest runs/week)" "$(digest runs/retrain/run-1)"
 rm -rf runs/week
-large_path $((counters == 20 ? 100000 : 1000000)) "the version has packed states" grep -q '"needs": .*"packed_counters"' <(head -c 50000 served/1/model.mtps)
+large_path $((counters == 20 ? 100000 : 1000000)) "the version has packed states" grep -q '"family/[^"]*/directory"' <(head -c 50000 served/1/model.mtps)
 
 # ---- the night
 

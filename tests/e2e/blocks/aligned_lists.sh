@@ -38,7 +38,6 @@ expect_exit 0 "training on two counters" "$MTPS" train -c job.yaml --run-dir fin
 check "  warns of nothing" is_silent
 expect_exit 0 "their lists" "$MTPS" predict finished -i log --keep user,t,items,sellers -o lists.csv
 expect_exit 0 "a bundle" "$MTPS" export finished -o bundle --with-counters
-check "  which an older server refuses" grep -qaE '"needs": \[[^]]*"aligned_lists"' bundle/*/model.mtps
 expect_exit 0 "a followed job whose files cut baskets" "$MTPS" train -c job.yaml --run-dir followed --follow \
     --set follow.stop_when_idle=0 --publish served --set publish.with_counters=true
 

@@ -35,7 +35,6 @@ for run in "${runs[@]}"; do
 done
 check "a card says which scores are calibrated" grep -q '^| click | calibrated probability' band/bundle/*/MODEL_CARD.md
 check "and which are not" grep -q '^| buy | probability' band/bundle/*/MODEL_CARD.md
-check "the settings of a bundle have the key, by which older libraries refuse it" grep -aq 'calibration: {' overall/bundle/*/model.mtps
 "$MTPS" export id -o projected --project >/dev/null
 expect_exit 0 "a projected bundle is calibrated too" "$MTPS" verify-export --ckpt id --bundle projected
 expect_error 64 'calibration.by an id feature cannot be combined' "a graph without ids is refused" "$MTPS" export id -o onnx --to onnx --onnx-rows 0

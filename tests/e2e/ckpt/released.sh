@@ -1,15 +1,13 @@
 #!/usr/bin/env bash
-# Files that a release stored open whole and give the scores that they gave, and its flags, keys
-# and Python functions still work.
+# Files that a release stored open whole and give the scores that they gave.
 #
 # released/1.tar.gz, by 0.1.0: a run, a bundle with a side table, rows with their scores, and the
 #   checkpoint's digest. The rows have values that data.values: normalized reads differently:
 #   1005.0, True, NaN, lists in brackets, times with a zone.
 # released/2.tar.gz, by 0.2.0: the runs of variants.txt (a name and its options), four kinds of
-#   bundles, their scores and digests, a Python program with its output, and surface.txt, which
-#   lists the release's flags and keys.
+#   bundles, their scores and digests, and a Python program with its output.
 # released/3.tar.gz, by 0.3.0: the same for every model type, with calibration and named scores; a job
-#   that followed a log, with its versions; and functions.txt, which lists the C functions.
+#   that followed a log, with its versions.
 # released/4.tar.zst, by 0.4.0: runs and bundles with blocks, counters, dated tables and retrieval, and the
 #   bundles' lists for users.csv; a followed job that has erased a user. Its store/ is for mirror/released.sh.
 # released/5.tar.zst, by 0.5.0: a paused chain of increments from two servers; a bundle with a large table,
@@ -111,18 +109,6 @@ check "  and version 11" test -d bundles/stream/11 -a ! -e bundles/stream/12
 expect_exit 0 "  and is rolled back" "$MTPS" passes rollback runs/stream 9
 same "  to before pass 9" "7 learnt 1 set aside 4 rolled back" "$(outcomes)"
 
-# Bundles leave out a newer key only if its row, or that of a mapping around it, says `since`.
-newer_keys_marked() { # RELEASE
-    "$MTPS" config keys | awk -F '\t' -v release="$1" '
-        function minor(version, parts) { split(version, parts, "."); return 1000 * parts[1] + parts[2] }
-        mapping && index($1, mapping) == 1 { next }
-        minor($4) > minor(release) { mapping = $1 "."; next }
-        { print "key " $1 }' | sort -u >keys.txt
-    grep '^key ' surface.txt | sort -u >released_keys.txt
-    expect_exit 0 "$1: every newer key is marked as such" diff released_keys.txt keys.txt
-}
-newer_keys_marked 0.3.0
-
 need zstd
 unpack 4
 checkpoint "0.4.0, graph" runs/graph test.csv scores/graph.csv scores/graph.digest
@@ -152,8 +138,6 @@ cp -r later/. .
 expect_exit 0 "0.4.0: a followed job goes on without its store" "$MTPS" train -c stream.yaml --follow \
     --set follow.stop_when_idle=0 --run-dir runs/stream
 same "  with its verdicts, to pass 12" "7 learnt 1 set aside 4 learnt" "$(outcomes)"
-sed -i '/^key mtpsconfig/d' surface.txt # three commands that were listed as keys by mistake
-newer_keys_marked 0.4.0
 
 unpack 5
 checkpoint "0.5.0, chain" runs/chain test.csv scores/chain.csv scores/chain.digest
@@ -182,7 +166,6 @@ feeds() { # RELEASE
     expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream/20 -i users.csv
 }
 feeds 0.5.0
-newer_keys_marked 0.5.0
 
 unpack 6
 for name in half grown; do
@@ -206,8 +189,6 @@ expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
 same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"
 lists "0.6.0, feed: the bundle gives the new items that it gave" scores/lists-new.csv bundles/feed --drop-seen
 feeds 0.6.0
-sed -i '/^key mtpsconfig/d' surface.txt # as in 0.4.0
-newer_keys_marked 0.6.0
 
 unpack 7
 for name in auto shaped grown short; do
@@ -238,7 +219,6 @@ shaped 16 43 train.batch_size=128
 RUNS
 same "0.7.0, auto: the run keeps its stale network and its beta2" "1 false" \
     "$(sed -nE 's/.*"train.(network_staleness|rescale_beta2)": \{"value": ([^,]*),.*/\2/p' runs/auto/decisions.json | xargs)"
-newer_keys_marked 0.7.0
 
 unpack 8
 tar -xmf bundles/packed.tar.zst -C bundles
@@ -279,7 +259,6 @@ same "  to pass 2" "2 learnt" "$(outcomes)"
 expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream -i users.csv --top-k 65 \
     --filter "author_id == 'a2'"
 check "  the new upload too" grep -q ',v65,' "$out"
-newer_keys_marked 0.8.0
 
 unpack 9
 ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
@@ -300,7 +279,6 @@ mv later/day-4.csv log
 expect_exit 0 "0.9.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
 check "  and trains the new day alone" grep -q '"rows.trained": {"value": 600,' runs/retrain/run-3/decisions.json
-newer_keys_marked 0.9.0
 
 unpack 10
 ln -s run-2 runs/retrain/served && ln -s run-2 runs/retrain/current
@@ -323,7 +301,6 @@ mv later/day-[34].csv log
 expect_exit 0 "0.10.0: a third night" "${night[@]}" --count-test --test later/day-5.csv
 same "  is published" "published 3" "$(json outcome <"$out") $(json version <"$out")"
 scores "  with the scores that the release reached" scores/bundle-third-night.csv --bundle bundles/night --input test.csv
-newer_keys_marked 0.10.0
 
 resumes() { # RELEASE NAME STEPS
     expect_exit 0 "$1, $2: the paused run resumes" "$MTPS" train "$2.yaml"
@@ -354,7 +331,6 @@ for model in bundles/wrapped runs/wrapped; do
     scores "0.11.0: $model gives the scores that it gave" scores/bundle-wrapped.csv "$model" --input wrapped.jsonl
 done
 two_nights 0.11.0 added
-newer_keys_marked 0.11.0
 
 unpack 12
 for name in added mean; do
@@ -368,7 +344,6 @@ import json, sys
 now, then = (json.load(open(path))["eval"]["click"] for path in sys.argv[1:])
 assert all(abs(now[name] - then[name]) < 1e-6 for name in then)' "$out" scores/calibrated.json
 two_nights 0.12.0 added
-newer_keys_marked 0.12.0
 
 unpack 13
 for name in base grown two; do
@@ -395,30 +370,8 @@ check "  from its checkpoint" grep -qE 'resum.*step-0*5\b' "$err"
 scores "  and ends with the scores that the release reached" scores/added-finished.csv --ckpt runs/added --input test.csv
 two_nights 0.14.0 base
 
-# ---- flags, keys and C functions. The lists of 0.14.0 include those of all earlier releases.
-# offered RELEASE: the flags and keys of surface.txt.
-offered() {
-    local gone=() line name command help
-    while read -ra line; do
-        name=${line[-1]} command=("${line[@]:0:${#line[@]}-1}")
-        if [ "${command[0]}" = key ]; then
-            "$MTPS" config explain "$name" >/dev/null 2>&1 </dev/null || gone+=("$name")
-            continue
-        fi
-        help=help.$(IFS=-; echo "${command[*]}")
-        [ -f "$help" ] || "$MTPS" "${command[@]}" --help >"$help" </dev/null
-        grep -qE -e "$name([^a-z-]|\$)" "$help" || gone+=("${line[*]}")
-    done <surface.txt
-    same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
-}
-offered 0.14.0
-newer_keys_marked 0.14.0
-
-library=${BUILD:?the build folder}/serve/libmtps_infer.so
-nm -D --defined-only "$library" >symbols.txt
-same "0.14.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
-
 # ---- Python
+library=${BUILD:?the build folder}/serve/libmtps_infer.so
 python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow (launch/install.sh test)"
 if ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     packages=(env MTPS_PROGRAM="$MTPS" MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python:$TOP/tests/e2e/ckpt" PYTHONDONTWRITEBYTECODE=1)

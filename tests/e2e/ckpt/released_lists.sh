@@ -11,7 +11,6 @@
 
 warning='feature history: the items that .missing. names are read as ids'
 warns() { same "$1" 1 "$(grep -c "$warning" "$err")"; }
-manifest_version() { "$python" -c 'import json, sys; print(json.load(open(sys.argv[1]))["version"])' "$1"/checkpoints/step-*/MANIFEST.json; }
 python=$(python_with json) || skip "there is no Python"
 unpack padded_lists
 sed 's/\( 0\)*,/,/g' test.csv >bare.csv
@@ -54,7 +53,6 @@ expect_exit 0 "a new run, with the cache of these runs" "$MTPS" train job.yaml -
 same "  does not warn" 0 "$(grep -c "$warning" "$err")"
 run "$MTPS" predict new bare.csv -o bare-scores.csv
 scores "  and ignores the padding" bare-scores.csv new test.csv
-same "  older releases refuse only its checkpoint" "6 3" "$(manifest_version new) $(manifest_version whole)"
 
 cp later.csv log/2.csv
 follow=(train job.yaml --follow --set follow.stop_when_idle=0)

@@ -45,12 +45,6 @@ def score(bundle, *rows):
         return [row["click"] for row in model.score(list(rows))]
 
 
-def needs(bundle):
-    """What a reader of the bundle must know."""
-    text = next(pathlib.Path(bundle).glob("*/model.mtps")).read_bytes().decode(errors="replace")
-    return json.JSONDecoder().raw_decode(text, text.index('{"format"'))[0].get("needs", [])
-
-
 def new_bundle(name, job, **keys):
     mtps("train", job, "--run-dir", f"{name}-run", **keys)
     mtps("export", f"{name}-run", "-o", name)
@@ -75,7 +69,6 @@ def a_model_that_learnt_the_wrong_values_warns():
     assert n_warnings("train", "--from", "id-run", "--run-dir", "hot") == 1
     assert n_warnings("train", "id-run", train__epochs=2) == 1
     assert n_warnings("predict", new_bundle("fresh", "id-run/config.yaml"), "log.csv") == 0
-    assert [needs(bundle) for bundle in ("again", new_bundle("plain", "job.yaml"), "fresh")] == [[], [], ["counter_fractions"]]
 
 
 def an_expression_hands_a_counter_on_as_its_number():

@@ -49,7 +49,6 @@ same "  lists the shapes" "$("$MTPS" ckpt show copy | grep '^from step')" "from 
 from step 13: batch_size 512, lanes 8, staleness 1, wire bf16
 from step 18: batch_size 512, lanes 8, staleness 3, wire f32
 from step 23: batch_size 300, lanes 4, staleness 2, wire f32"
-check "  in a version that older releases refuse" grep -q '"version": 4' epochs/checkpoints/step-000000000136/MANIFEST.json
 
 changes pass --set data.one_pass=true --set data.group='floor(row / 5)' --set tasks.click.list_weight=1
 trains_once pass

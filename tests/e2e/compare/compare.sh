@@ -183,37 +183,6 @@ check "the hint names its log" grep -q "^hint: see $blocked/output.log" "$err"
 rm "$blocked/checkpoints"
 expect_exit 0 "the cause removed, the same command finishes" compare "${bad[@]}"
 
-# ---- comparisons of earlier versions go on
-awk 'BEGIN { print "user,item,tags,price,click"
-    for (i = 0; i < 200; i++) print "u" i % 17 ",i" i % 11 "," i % 3 " " i % 5 "," i % 7 "," (i % 4 < 1) }' >old.csv
-awk 'BEGIN { print "item,brand"; for (i = 0; i < 11; i++) print "i" i ",b" i % 3 }' >items.csv
-cat >old.yaml <<'END'
-version: 1
-data: {train: {files: [old.csv]}, eval: {files: [old.csv]}, joins: [{files: [items.csv], key: item}]}
-features:
-  - {names: [user, item, brand]}
-  - {name: tags, split: " ", pool: mean}
-  - {name: price, kind: dense, transform: [standardize]}
-tasks: {click: {label: click}}
-model: {type: mmoe, experts: {count: 2, layers: [8]}, bottom: {layers: [8]}, towers: {layers: [4]}}
-END
-expect_exit 0 "names of cells" "$MTPS" compare -c old.yaml --vary model.type=mmoe,share_bottom,lr --dry-run --json \
-    --set train.batch_size=1024
-# A new key changes them unless its row in the option table says `.unhashed`.
-same "are those that the first release gave them" "mmoe-3d40d507fc share_bottom-3f1c82ff86 lr-c7405f6100" \
-    "$(grep -o '"id":"[^"]*"' "$out" | cut -d'"' -f4 | paste -sd' ')"
-old=(compare -c old.yaml --vary 'model.type=mmoe,lr' --seeds 1)
-lanes_in() { # FOLDER: the lanes of each run
-    local run_dir
-    for run_dir in "$1"/cells/*/seed-*; do "$MTPS" ckpt show "$run_dir" --json | json lanes; done | paste -sd' '
-}
-expect_exit 0 "a comparison with the 4 lanes of those versions" "$MTPS" "${old[@]}" --set train.lanes=4 --out runs/four
-expect_exit 0 "gets another seed with the lanes left open" "$MTPS" "${old[@]}" --seeds 2 --out runs/four
-same "and keeps its runs and their lanes" "4 4 4 4" "$(lanes_in runs/four)"
-expect_exit 0 "a new comparison" "$MTPS" "${old[@]}" --out runs/fresh
-expect_exit 0 "and another seed" "$MTPS" "${old[@]}" --seeds 2 --out runs/fresh
-same "have the one lane of mtps train" "1 1 1 1" "$(lanes_in runs/fresh)"
-
 # ---- one at a time
 mkdir -p runs/busy
 exec {held}>runs/busy/LOCK

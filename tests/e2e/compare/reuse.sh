@@ -33,7 +33,7 @@ same "other values of these keys train the same model" "$(digest "$first")" "$(t
 expect_exit 0 "a comparison with these values" compare -o study "${free[@]/#/--set=}" --set "$mirror"
 same "reuses the run" "$first 1" "$(run_dirs) $(n_results study)"
 
-# ---- keys that may change on resume, or that a folder's name does not cover
+# ---- keys that may change on resume
 for change in cluster.wire=bf16 train.precision=bf16 train.max_steps=0 train.epochs=2; do
     expect_exit 0 "a comparison with $change" compare -o study --set "$change"
     check "uses another folder" test "$(run_dirs)" != "$first"
@@ -43,10 +43,11 @@ expect_exit 0 "bf16 again" compare -o study --set cluster.wire=bf16
 expect_exit 0 "and f32 again" compare -o study
 same "find their runs" "$first 5" "$(run_dirs) $(n_results study)"
 
-expect_exit 0 "bf16 first" compare -o reversed --set cluster.wire=bf16
-same "takes the folder that release 0.2.0 gave it" "${first#study}" "$(run_dirs | sed 's/^reversed//')"
-expect_exit 0 "and f32 after it" compare -o reversed
-same "is trained anew" "$(digest "$first")" "$(digest "$(run_dirs)")"
+expect_exit 0 "a comparison that writes a default" compare -o study --set train.precision=f32
+same "reuses the run" "$first 5" "$(run_dirs) $(n_results study)"
+sed -i 's/precision: f32/precision: bf16/' "$first/cell.yaml"
+expect_exit 0 "a comparison whose folder has a run of other settings" compare -o study
+same "takes the next folder" "${first%/*}-2/${first##*/}" "$(run_dirs)"
 
 { cat small.yaml && echo 'cluster: {wire: bf16}'; } >rounded.yaml
 expect_exit 0 "two files that differ in cluster.wire alone" compare rounded.yaml --dry-run

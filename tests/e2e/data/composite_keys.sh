@@ -79,7 +79,6 @@ joins_alike followed --follow --set follow.stop_when_idle=0 --publish served
 
 scores() { "$MTPS" predict -q --bundle "$1" -i "$2" -o - | cut -d, -f1; }
 expect_exit 0 "an export with the tables" "$MTPS" export finished -o whole --with-joins
-check "  which an older server refuses" grep -qaE '"needs": \[[^]]*"composite_keys"' whole/*/model.mtps
 expect_exit 0 "and one without" "$MTPS" export finished -o bare
 same "the bundle joins likewise" "$(scores bare joined.csv | checksum)" "$(scores whole all.csv | checksum)"
 expect_exit 0 "an export of the followed job" "$MTPS" export followed -o later

@@ -106,7 +106,6 @@ expect_exit 0 "an export with the tables" "$MTPS" export "$trained" -o whole --w
 check "  which asks requests for no column" test ! -s "$err"
 expect_exit 0 "and one without" "$MTPS" export "$trained" -o bare
 check "  which names the columns that requests must send" grep -q "each request must send .*: v, a;" "$err"
-check "only the first needs dated tables" test "$(grep -alE '"needs": \[[^]]*"dated_side_tables"' {whole,bare}/*/model.mtps | cut -d/ -f1)" = whole
 check "the card of the second states the rule" grep -q 'is strictly before `t`. The caller must' bare/*/MODEL_CARD.md
 paste -d, <(cut -d, -f3 all.csv) prejoined.csv >sent.csv
 scores bare sent.csv >expected

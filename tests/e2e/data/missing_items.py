@@ -147,11 +147,11 @@ candidates = [{"seen": seen} for seen in ([4, 5, 0], [0, 4, 5], [4, 0, 0])]
 ranked = sorted(model.rank(user, candidates), key=lambda entry: entry["index"])
 expect_scores([entry["scores"]["click"] for entry in ranked], [model.score([{**user, **c}])[0]["click"] for c in candidates])
 
-# Older readers refuse what depends on the rule, and nothing else.
-assert "skipped_items" in read_header("bundle")["needs"]
+# The header names the lists that depend on the rule, and nothing else.
+assert "skipped_items" in read_header("bundle")
 train("usual", {"train": "bare.csv"}, {"missing": ["", "NULL"]})
 mtps("export", "-q", "runs/usual", "-o", "usual")
-assert "skipped_items" not in read_header("usual")["needs"]
+assert "skipped_items" not in read_header("usual")
 
 
 def hot_warnings(run, *blocks):

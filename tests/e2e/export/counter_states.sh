@@ -16,7 +16,6 @@ expect_exit 0 "an export with counters" export_as out 1
 same "has a state for each group of each counter that the model reads" "$(groups log/*)" "$(states out/1 | counted)"
 check "and says how many" grep -q " $(states out/1 | wc -l) states of counters" "$out"
 same "it holds the log up to its last row" $((1700000000 + 60 * 1500)) "$(keys until out/1)"
-check "it names what a reader needs" grep -aq '"needs": \["counters"\]' out/1/model.mtps
 check "also in a key that release 0.3.0 refuses" grep -aq 'with_counters: true' out/1/model.mtps
 check "its card says that it holds histories" grep -q 'histories of users' out/1/MODEL_CARD.md
 check "and what a request needs" grep -qF 'it needs the columns `t`, `user`, `item`. Its latest events' out/1/MODEL_CARD.md

@@ -102,7 +102,6 @@ same "a published version has the same scores" "$want" "$(scores --bundle publis
 expect_exit 0 "verify-export compares them" env MTPS_PYTHON=false "$MTPS" verify-export runs/small --bundle bundle
 check "bit for bit" grep -q '^ads .*bit-identical' "$out"
 "$MTPS" export runs/small -o plain --set ranking=null >/dev/null
-same "a bundle without them has no key that older libraries refuse" 0 "$(grep -ac 'ranking:\|score_columns' plain/32/model.mtps)"
 check "the card has the formulas" grep -q '^| .watch. | .finish \* length. |' bundle/32/MODEL_CARD.md
 new=(--set 'ranking={scores: {x: like * play}}')
 same "a bundle takes new scores" "$(scores --ckpt runs/small "${new[@]}")" "$(scores --bundle bundle "${new[@]}")"

@@ -41,7 +41,7 @@ YAML
 export_as() { "$MTPS" export runs/m -o "$1" --version "$2" "${@:3}"; }
 verify() { "$MTPS" verify-export runs/m --bundle "$@" --set 'data.eval={files: [asked.csv]}'; }
 scores() { "$MTPS" predict -q "$1" asked.csv -o - 2>/dev/null; }
-is_packed() { head -c 50000 "$1/model.mtps" | contains -a '"needs": .*"packed_counters"'; }
+is_packed() { head -c 50000 "$1/model.mtps" | contains -a '"family/[^"]*/directory"'; }
 agrees() { # BUNDLE
     scores runs/m >expected.csv && scores "$1" | paste -d, - expected.csv |
         awk -F, 'NR > 1 { bad += ($(NF / 2) - $NF) ^ 2 > 1e-11 } END { exit bad || NR != 302 }'

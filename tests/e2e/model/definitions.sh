@@ -113,7 +113,6 @@ expect_exit 0 "it resumes with a default spelt out" \
 expect_error 78 'model.blocks.hidden.mlp.layers: \[12\] \(checkpoint\) != \[6\]' "  but not with another block" \
     "$MTPS" train -q -c graph.yaml --run-dir runs/graph --set vars.width=6
 expect_exit 0 "it is exported" "$MTPS" export --ckpt runs/graph -o bundle
-check "  as a bundle that needs blocks" grep -rqa '"needs": \["blocks"\]' bundle
 expect_exit 0 "  which scores" "$MTPS" predict --bundle bundle --input eval.csv -o bundle.csv
 expect_exit 0 "a type ignores the blocks" "$MTPS" train -q -c graph.yaml --run-dir runs/typed --set model.type=mmoe
 expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/typed -o typed

@@ -58,7 +58,6 @@ expect_exit 0 "but on new ones" "$MTPS" eval plain new.csv
 expect_exit 0 "a bundle" "$MTPS" export plain -o bundles
 expect_exit 0 "  is verified" "$MTPS" verify-export --ckpt plain --bundle bundles
 check "  has the metrics in its card" grep -rq 'On data.holdout: .*day > 8.*first training' bundles
-same "  and no key that older servers lack" 0 "$(cat bundles/*/model.mtps | grep -ac holdout)"
 
 like_two_runs gaps 'price > 9' 'user != "u3" and coalesce(price, 0) <= 9' 'user != "u3" and price > 9' \
     --set 'data.train.where=user != "u3"'

@@ -60,7 +60,6 @@ holds "predictions have the label's unit" "$(paste -d, test.csv first.csv |
     awk -F, 'NR > 1 { sum += (10000 + 1000 * $5 - $NF) ^ 2 } END { print sqrt(sum / 4000) }') < 360"
 expect_exit 0 "a bundle" "$MTPS" export first -o bundle
 same_bytes "  has the same scores" first.csv <(scores bundle)
-check "  and says what it needs" grep -rq '"needs": ."standardized_labels"' bundle
 train plain tasks.y.label=amount
 expect_exit 0 "a bundle of labels of the usual size" "$MTPS" export plain -o plain-bundle
 check "  needs nothing" test -z "$(grep -rl standardized_labels plain-bundle)"

@@ -142,47 +142,6 @@ static void bounds_what_it_accepts(void **state)
     mem_free(keys);
 }
 
-/* A table as a later release might have it. */
-#define GROUP_OF(rows) (&(const struct option_group){.options = (rows), .n = sizeof(rows) / sizeof *(rows)})
-static const struct option later_inner[] = {
-    {.key = "size", .type = OPTION_COUNT, .def = "8"},
-    {.key = "width", .type = OPTION_COUNT, .def = "1", .shapes = SHAPES_MODEL},
-};
-static const struct option later_feature[] = {
-    {.key = "kind", .type = OPTION_STRING, .def = "id"},
-    {.key = "sizes", .type = OPTION_SIZES, .def = "[4, 2]", .def_v2 = "[4]", .since = "9.0"},
-};
-static const struct option later_root[] = {
-    {.key = "version", .type = OPTION_VERSION},
-    {.key = "features", .type = OPTION_LIST, .group = GROUP_OF(later_feature), .shapes = SHAPES_MODEL},
-    {.key = "patience", .type = OPTION_COUNT, .def = "3", .shapes = SHAPES_NOTHING, .since = "9.0"},
-    {.key = "sampler", .type = OPTION_GROUP, .group = GROUP_OF(later_inner), .shapes = SHAPES_TRAINING, .since = "9.0"},
-    {.key = "block", .type = OPTION_GROUP, .group = GROUP_OF(later_inner), .flag = 1, .shapes = SHAPES_MODEL, .since = "9.0"},
-};
-
-static void only_new_keys_that_scoring_uses_stay(void **state)
-{
-    static const struct {
-        const char *tree, *kept;
-    } cases[] = {
-        {"{features: [{kind: id, sizes: [4, 2]}, {sizes: [4]}]}", "{features: [{kind: id}, {sizes: [4]}]}"},
-        {"{version: 2, features: [{sizes: [4, 2]}, {sizes: [4]}]}", "{version: 2, features: [{sizes: [4, 2]}, {}]}"},
-        {"{patience: 5, sampler: {size: 9, width: 1}}", "{}"},
-        {"{sampler: {size: 9, width: 2}}", "{sampler: {width: 2}}"},
-        {"{block: {size: 8, width: 1}}", "{block: {}}"},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct node *root;
-        struct buffer text = {0};
-        assert_int_equal(flow_parse(arena, cases[i].tree, strlen(cases[i].tree), "t", &root, NULL), ST_OK);
-        assert_int_equal(config_drop_new_keys(arena, GROUP_OF(later_root), root, NULL), ST_OK);
-        flow_put(&text, root);
-        assert_string_equal(text.text, cases[i].kept);
-        buffer_close(&text);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,7 +150,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(writes_what_it_read, setup, teardown),
         cmocka_unit_test_setup_teardown(refuses_malformed_texts, setup, teardown),
         cmocka_unit_test_setup_teardown(bounds_what_it_accepts, setup, teardown),
-        cmocka_unit_test_setup_teardown(only_new_keys_that_scoring_uses_stay, setup, teardown),
     };
     return cmocka_run_group_tests_name("config_flow", tests, NULL, NULL);
 }

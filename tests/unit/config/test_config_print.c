@@ -11,6 +11,7 @@
 
 #include "common/base/mem.h"
 
+#include "common/config/print/flat.h"
 #include "tests/unit/config/config_text.h"
 
 static char *printed(const struct settings *s, bool origins)
@@ -252,9 +253,31 @@ static void scoring_compares_the_model(void **state)
            "features.user: id (checkpoint) != one_hot (config)");
 }
 
+/* The folders of a comparison are named by these lines, so a new key must not appear among them.
+ * They are the written keys that differ from their defaults, the choices, and the values that loading has worked out. */
+static void only_changed_keys_name_a_model(void **state UNUSED)
+{
+    struct settings *s = config_parse("{version: 2, data: {train: a.csv}, features: [{name: u}], tasks: {y: {label: y}}, "
+                                      "model: {type: lr}, train: {precision: f32, max_steps: 0}}", NULL);
+    struct flat flat;
+    struct buffer keys = {0};
+    assert_int_equal(flat_make_changed(s->arena, s, &flat, NULL), ST_OK);
+    for (size_t i = 0; i < flat.n; i++)
+        if (flat.lines[i].effect.shapes & SHAPES_RESULT) buffer_printf(&keys, "%s; ", flat.lines[i].key);
+    assert_string_equal(keys.text,
+                        "data.train.header; data.train.delimiter; data.train.files; features.u; features.u.column; "
+                        "features.u.pool; features.u.table; features (order); tables.default.init; "
+                        "tables.default.init.normal; tables.default.optimizer; model.balance; tasks.y; tasks.y.label; "
+                        "tasks.y.weight; tasks.y.standardize; train.batch_size; train.base_batch_size; train.lanes; "
+                        "train.max_steps; train.optimizer; train.schedule.decay; cluster.wire; ");
+    buffer_close(&keys);
+    settings_destroy(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_changed_keys_name_a_model),
         cmocka_unit_test(printing_is_the_inverse_of_parsing),
         cmocka_unit_test(shipped_configurations_read_back),
         cmocka_unit_test(origins_are_printed),

@@ -263,12 +263,12 @@ static void hostile_prefixes_are_refused(void **state)
     unsigned char *bytes = bundle_sample_read(s->path, &n);
     struct bundle_prefix good, p;
     memcpy(&good, bytes, sizeof good);
-    static const uint64_t edges[] = {0, 1, 2, 63, 64, 65, INT64_MAX, UINT64_MAX};
+    static const uint64_t edges[] = {0, 1, 2, BUNDLE_VERSION_SHARED + 1, 63, 64, 65, INT64_MAX, UINT64_MAX};
     for (size_t i = 0; i < sizeof edges / sizeof *edges; i++) {
         for (int field = 0; field < 5; field++) {
             p = good;
             uint64_t *fields[] = {&p.version, &p.header_bytes, &p.header_checksum, &p.file_bytes, &p.zero[1]};
-            if (*fields[field] == edges[i]) continue;
+            if (*fields[field] == edges[i] || (field == 0 && edges[i] && edges[i] < BUNDLE_VERSION)) continue;
             *fields[field] = edges[i];
             memcpy(bytes, &p, sizeof p);
             refuses(s, bytes, n, field == 0   ? "has format version"
@@ -304,8 +304,6 @@ static void hostile_headers_are_refused(void **state)
         {"\"id\": \"", "\"Id\": 1, \"id\": \"", "id: must be at the start of the header"},
         {"\"settings\"", "\"Settings\"", "settings: expected a string"},
         {"\"settings\": \"{", "\"settings\": \"", "settings"},
-        {"\"settings\"", "\"needs\": [\"time travel\"], \"settings\"", "needs the feature 'time travel'"},
-        {"\"settings\"", "\"needs\": [[]], \"settings\"", "needs: expected a list of names"},
         {"type: mmoe", "type: mmoe, portals: 2", "unknown key 'portals' in 'model'"},
         {"type: mmoe", "type: moe", "moe"},
         {"count: 2", "count: 4096", "larger model"},
