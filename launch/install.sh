@@ -45,10 +45,10 @@ debian_extended=(
 # Elsewhere the tests' tools go into an environment of their own, build/tools, so that they cannot
 # change the libraries of a build.
 test_programs=(zstd lz4 xz bzip2 pgrep strace curl python3)
-test_modules=(numpy pandas zstandard h5py matplotlib pyarrow duckdb)
+test_modules=(numpy pandas zstandard h5py matplotlib pyarrow)
 conda_test=(
     zstd lz4-c xz bzip2 procps-ng strace curl
-    python numpy pandas zstandard h5py matplotlib-base pyarrow python-duckdb pip setuptools
+    python numpy pandas zstandard h5py matplotlib-base pyarrow pip setuptools
 )
 # An S3 server and its client. Debian has no SeaweedFS, and its rclone is too old.
 conda_store=(rclone=1.73.3 seaweedfs=4.18)
@@ -58,9 +58,8 @@ conda_oracles=(
     scipy pandas pyarrow h5py pyyaml
 )
 ruff=0.17.5        # a linter
-duckdb=2.0.1       # reads Parquet where pyarrow is absent
-pyarrow=26.0.1     # reads Parquet; installed beside the duckdb program
-old_pyarrow=21.0.0 # for the tests of data frames: it works with Debian's NumPy 1
+pyarrow=26.0.1     # reads Parquet
+old_pyarrow=21.0.0 # works also with Debian's NumPy 1
 onnxruntime=1.32.0 # scores exported ONNX models
 tensorboard=2.22.0 # reads event files
 openapi=0.9.0      # validates docs/openapi.yaml
@@ -194,10 +193,18 @@ pypi_modules() { # FOLDER PACKAGE==VERSION...
 
 pypi_module() { pypi_modules build/python "$1"; } # PACKAGE==VERSION
 
+# mtps reads Parquet with the pyarrow of python3. Debian has no package of it.
+provide_pyarrow() { # PYTHON VERSION
+    if "$1" -c 'import pyarrow.parquet' 2>/dev/null; then return; fi
+    PIP_BREAK_SYSTEM_PACKAGES=1 "$python" -m pip --python "$("$1" -c 'import sys; print(sys.executable)')" \
+        install --retries 1 --only-binary :all: "pyarrow==$2" >/dev/null 2>&1 </dev/null ||
+        echo "warning: pyarrow $2 could not be installed from PyPI for $1, so mtps cannot read Parquet with that Python"
+}
+
 # The tests write no bytecode, so they would compile these modules at each import. pip would compile far more.
 compile_imports() {
     local module
-    for module in pyarrow.{parquet,compute,pandas_compat} duckdb onnxruntime; do
+    for module in pyarrow.{parquet,compute,pandas_compat} onnxruntime; do
         env -u PYTHONDONTWRITEBYTECODE build/python/bin/python -c "import $module" 2>/dev/null || true
     done
 }
@@ -227,11 +234,11 @@ provide_tools() {
     elif may_install || debian_has "${debian_test[@]}"; then
         if may_install; then debian_install "${wanted[@]}"; fi
         python=/usr/bin/python3 # which Debian's modules are for
-        pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
         pypi_module "pyarrow==$old_pyarrow"
-        pypi_module "duckdb==$duckdb"
         # The tests' python3. The user's own may have other modules, and hooks that slow every start.
         [ -x build/python/plain/bin/python3 ] || "$python" -m venv --without-pip build/python/plain
+        provide_pyarrow build/python/plain/bin/python3 "$pyarrow"
+        provide_pyarrow python3 "$old_pyarrow"
     elif missing=$(missing_tools) && [ -n "$missing" ]; then
         if conda_program >/dev/null; then
             conda_make build/tools "${conda_test[@]}"

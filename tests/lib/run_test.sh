@@ -7,7 +7,7 @@ top=${BASH_SOURCE[0]%/tests/lib/*}
 export OPENBLAS_NUM_THREADS=1
 # Each rank of Open MPI would load the libraries of Omni-Path and TrueScale, which measure the clock when they start.
 export OMPI_MCA_mtl=^ofi,psm,psm2
-# launch/install.sh makes this Python, which has only the standard library. python_with finds those with modules.
+# launch/install.sh makes this Python, which has only the standard library and pyarrow. python_with finds those with modules.
 if [ -x "$top/build/python/plain/bin/python3" ]; then PATH=$top/build/python/plain/bin:$PATH; fi
 
 # Syncing, creating and deleting files cost far less in memory. A container's /dev/shm is often tiny, or runs no programs.

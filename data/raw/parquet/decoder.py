@@ -1,16 +1,14 @@
-"""Decodes Parquet files into record batches for mtps, with pyarrow or else duckdb.
+"""Decodes Parquet files into record batches for mtps, with pyarrow.
 
-Standard input is a socket, over which mtps passes connections. The library is imported once,
+Standard input is a socket, over which mtps passes connections. pyarrow is imported once,
 and a forked process serves each connection. parquet_decoder.h describes the requests."""
 
 from __future__ import annotations
 
-import base64
 import contextlib
 import functools
 import glob
 import importlib.util
-import itertools
 import json
 import os
 import signal
@@ -20,7 +18,7 @@ import sys
 from dataclasses import replace
 from typing import IO, TYPE_CHECKING, Any
 
-from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, of_stream, send
+from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, send
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -37,7 +35,6 @@ SPANS = 6  # the kind of message
 SPAN_BYTES = 32 << 20  # of a sparse file at a time, unless one row group has more
 SPAN_GAP = 4 << 10  # so many bytes cost less than another request
 SPAN_PADDING = 100  # old versions of parquet-mr understate a chunk by the header of its dictionary
-QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
 
 
 def prefixes(names: list[str]) -> set[str]:
@@ -46,11 +43,8 @@ def prefixes(names: list[str]) -> set[str]:
 
 
 def retype(column: Column, formats: dict[Path, str], path: Path = ()) -> None:
-    """Restores the types that a library has dropped."""
+    """Restores the types that pyarrow has dropped."""
     if path in formats and column.format[0] in "lfw" and not column.children:
-        if (column.format, formats[path]) == ("f", "e"):
-            halves = (x if abs(x) < 65520 else float("nan") for x in memoryview(column.values).cast("f"))
-            column.values = struct.pack(f"={column.length}e", *halves)
         column.format = formats[path]
     for child in column.children:
         if column.format == "+m":
@@ -59,10 +53,8 @@ def retype(column: Column, formats: dict[Path, str], path: Path = ()) -> None:
             retype(child, formats, (*path, child.name if column.format == "+s" else ""))
 
 
-class Pyarrow:
+class File:
     """A file that pyarrow reads."""
-
-    module = "pyarrow.parquet"
 
     def __init__(self, path: str) -> None:
         import pyarrow as pa
@@ -174,132 +166,6 @@ def empty_map(name: str) -> Column:
     return Column("+m", 0, values=bytes(4), children=[Column("+s", 0, children=[nulls(0), nulls(0)])], name=name)
 
 
-def stored_formats(encoded: bytes) -> dict[Path, str]:
-    """The durations and half floats in an ARROW:schema, which is a FlatBuffers message (Schema.fbs)."""
-    floating, struct_, map_, duration = 3, 13, 17, 18
-    data = base64.b64decode(encoded)
-    data = data[8:] if data.startswith(b"\xff" * 4) else data[4:]
-
-    def read(kind: str, at: int) -> int:
-        return int(struct.unpack_from("<" + kind, data, at)[0])
-
-    def slot(table: int, index: int) -> int:
-        """The position of a table's member, or 0 if it has its default."""
-        slots = table - read("i", table)
-        at = read("H", slots + 4 + 2 * index) if 4 + 2 * index < read("H", slots) else 0
-        return at and table + at
-
-    def follow(at: int) -> int:
-        return at and at + read("I", at)
-
-    def tables(at: int) -> list[int]:
-        return [follow(follow(at) + 4 + 4 * i) for i in range(read("I", follow(at)))] if at else []
-
-    def name(field: int) -> str:
-        at = follow(slot(field, 0))
-        return data[at + 4 : at + 4 + read("I", at)].decode() if at else ""
-
-    def walk(field: int, path: Path) -> Iterator[tuple[Path, str]]:
-        kind, children = read("B", slot(field, 2)), tables(slot(field, 5))
-        if kind in (duration, floating):
-            at = slot(follow(slot(field, 3)), 0)
-            if kind == duration:
-                yield path, "tD" + "smun"[read("h", at) if at else 1]
-            elif not at or not read("h", at):
-                yield path, "e"
-        for child in tables(slot(children[0], 5))[1:] if kind == map_ else children:
-            yield from walk(child, (*path, name(child) if kind == struct_ else ""))
-
-    schema = follow(slot(read("I", 0), 2))
-    return dict(found for field in tables(slot(schema, 1)) for found in walk(field, (name(field),)))
-
-
-class Duckdb:
-    """A file that duckdb reads."""
-
-    module = "duckdb"
-    connection: Any = None
-
-    def __init__(self, path: str) -> None:
-        import duckdb
-
-        if not Duckdb.connection:
-            Duckdb.connection = duckdb.connect(config={"threads": 1, "autoinstall_known_extensions": False})
-            with contextlib.suppress(duckdb.CatalogException):  # different files have the same path here
-                Duckdb.connection.execute("SET enable_external_file_cache = false")
-        self.path = path
-        self.groups = self._query(
-            "any_value(row_group_num_rows), min(at_), max(at_ + total_compressed_size) FROM (SELECT *,"
-            " coalesce(nullif(dictionary_page_offset, 0), data_page_offset) AS at_ FROM parquet_metadata(?))"
-            " GROUP BY row_group_id ORDER BY row_group_id"
-        )
-        self.rows = [int(rows) for rows, _, _ in self.groups]
-        stored = self._query("value FROM parquet_kv_metadata(?) WHERE key = 'ARROW:schema'")
-        self.formats = stored_formats(stored[0][0]) if stored else {}
-        # duckdb renames a column whose name differs from another one only in case.
-        self.names: list[str] = []
-        self.leaves: list[str] = []  # the name of the column that each is in
-        inside = 0
-        for name, n_children in self._query("name, num_children FROM parquet_schema(?)")[1:]:
-            self.names += [] if inside else [name]
-            self.leaves += [] if n_children else self.names[-1:]
-            inside += (n_children or 0) - bool(inside)
-        self.kinds = self.connection.sql(f"FROM read_parquet('{path}')").types
-
-    def _query(self, query: str) -> Any:
-        return self.connection.execute("SELECT " + query, [self.path]).fetchall()
-
-    def extent(self, group: int) -> tuple[int, int]:
-        return int(self.groups[group][1]), int(self.groups[group][2])
-
-    @functools.cached_property
-    def _chunks(self) -> dict[tuple[int, int], tuple[int, int]]:
-        found = self._query(
-            "row_group_id, column_id, coalesce(nullif(dictionary_page_offset, 0), data_page_offset),"
-            " total_compressed_size FROM parquet_metadata(?)"
-        )
-        return {(group, column): (at, size) for group, column, at, size in found}
-
-    def spans(self, used: Iterable[int], group: int) -> list[tuple[int, int]]:
-        return [self._chunks[group, i] for i in used]
-
-    def used(self, chosen: list[str]) -> list[int]:
-        wanted = set(chosen)
-        return [i for i, name in enumerate(self.leaves) if name in wanted]
-
-    def maps(self) -> list[str]:
-        return [c.name for c in self.empty().children if any(inner.format == "+m" for inner in c.walk())]
-
-    def empty(self) -> Column:
-        def column(name: str, kind: Any) -> Column:
-            if kind.id == "struct":
-                return Column("+s", 0, children=list(itertools.starmap(column, kind.children)), name=name)
-            return empty_map(name) if kind.id == "map" else replace(nulls(0), name=name)
-
-        return Column("+s", 0, children=list(map(column, self.names, self.kinds)))
-
-    def choose(self, names: list[str]) -> list[str]:
-        wanted = {*names, *prefixes(names)}
-        return [name for name in self.names if name in wanted]
-
-    def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
-        wanted = set(chosen)
-        columns = ", ".join(f"#{i + 1} AS c{i}" for i, name in enumerate(self.names) if name in wanted)
-        begin = end = sum(self.rows[: groups.start])
-        for group in groups:
-            end += self.rows[group]
-            if end - begin < QUERY_ROWS and group != groups[-1]:
-                continue
-            query = f"SELECT {columns} FROM read_parquet('{self.path}'"
-            if end - begin < sum(self.rows):
-                query += f", file_row_number = true) WHERE (file_row_number >= {begin} AND file_row_number < {end}"
-            for batch in of_stream(self.connection.sql(query + ")"), BATCH_ROWS):
-                for i, column in enumerate(batch.children):
-                    column.name = chosen[i]
-                yield batch
-            begin = end
-
-
 class Abandoned(BaseException):
     """mtps does not want the rest of the answer."""
 
@@ -341,7 +207,7 @@ def joined(spans: list[tuple[int, int]]) -> list[bytes]:
     return [struct.pack("=2Q", *span) for span in ends]
 
 
-def sparse_batches(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range) -> Iterator[Column]:
+def sparse_batches(to: Connection, file: File, chosen: list[str], groups: range) -> Iterator[Column]:
     """Has mtps fetch the chosen columns of some row groups at a time, and then decodes those."""
     used, first, size = file.used(chosen), groups.start, 0
     spans: list[tuple[int, int]] = []
@@ -358,7 +224,7 @@ def sparse_batches(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], gr
         first, size, spans = group + 1, 0, []
 
 
-def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range, request: dict[str, Any]) -> None:
+def send_rows(to: Connection, file: File, chosen: list[str], groups: range, request: dict[str, Any]) -> None:
     limit = request.get("sample", float("inf"))
     batches: Callable[[list[str], range], Iterable[Column]] = file.batches
     if "sparse" in request:
@@ -378,13 +244,13 @@ def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups:
             to.wait()
 
 
-def answer(to: Connection, library: type[Pyarrow | Duckdb], descriptor: int, request: dict[str, Any]) -> None:
+def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
     info = os.fstat(descriptor)
     version = (info.st_dev, info.st_ino, info.st_size, info.st_ctime_ns)
     if "sample" in request and version in to.samples:
         to.send(BATCH, to.samples[version])
         return
-    file = library(f"/proc/self/fd/{descriptor}")
+    file = File(f"/proc/self/fd/{descriptor}")
     groups = range(len(file.rows))[request["begin"] : request["end"]]
     if "sample" in request:
         empty = list(encode(file.empty()))
@@ -404,7 +270,7 @@ def first_line(why: BaseException) -> bytes:
     return (str(why).partition("\n")[0] or type(why).__name__).encode("utf-8", "replace")
 
 
-def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
+def serve(connection: Connection) -> None:
     while True:
         size, files, _, _ = socket.recv_fds(connection.socket, 8, 1)
         if not size:
@@ -413,7 +279,7 @@ def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
         with contextlib.suppress(Abandoned):
             try:
                 asked = json.loads(request.decode("utf-8", "surrogateescape"))
-                answer(connection, library, files[0], asked)
+                answer(connection, files[0], asked)
                 connection.send(END)
             except Exception as why:  # one line for people, whatever it is
                 connection.send(ERROR, [first_line(why)])
@@ -429,25 +295,19 @@ def keep_numpy_out() -> None:
         sys.modules.setdefault("numpy", None)  # type: ignore[arg-type]
 
 
-def load(out: IO[bytes]) -> type[Pyarrow | Duckdb] | None:
-    """Imports the first library that works, and tells mtps the outcome."""
+def load(out: IO[bytes]) -> bool:
+    """Imports pyarrow, and tells mtps whether that has worked."""
     keep_numpy_out()
-    broken = None
-    libraries: list[type[Pyarrow | Duckdb]] = [Pyarrow, Duckdb]
-    for library in libraries:
-        try:
-            importlib.import_module(library.module)
-        except Exception as why:  # a library built for another numpy raises anything
-            absent = isinstance(why, ModuleNotFoundError) and library.module.startswith(str(why.name))
-            broken = broken if absent else why
-            continue
-        send(out, END)
-        return library
-    if broken:
-        send(out, ERROR, [first_line(broken)])
-    else:
-        send(out, NO_LIBRARY)
-    return None
+    try:
+        importlib.import_module("pyarrow.parquet")
+    except Exception as why:  # a pyarrow built for another numpy raises anything
+        if isinstance(why, ModuleNotFoundError) and why.name == "pyarrow":
+            send(out, NO_LIBRARY)
+        else:
+            send(out, ERROR, [first_line(why)])
+        return False
+    send(out, END)
+    return True
 
 
 def main() -> None:
@@ -458,15 +318,15 @@ def main() -> None:
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")  # half the memory of the default one
     control = socket.socket(fileno=0)
     with control.makefile("wb") as out:
-        library = load(out)
+        is_loaded = load(out)
     children: set[int] = set()
-    while library and (passed := socket.recv_fds(control, 1, 2)[1]):
+    while is_loaded and (passed := socket.recv_fds(control, 1, 2)[1]):
         children = {pid for pid in children if not os.waitpid(pid, os.WNOHANG)[0]}
         pid = os.fork()
         if not pid:
             try:
                 control.close()
-                serve(Connection(*passed), library)
+                serve(Connection(*passed))
             finally:
                 os._exit(0)
         children.add(pid)

@@ -2,7 +2,6 @@
 #include "data/raw/parquet/parquet_decoder.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,7 +14,6 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/memory_use.h"
-#include "common/base/os/program_path.h"
 #include "common/base/text/raw_text.h"
 
 /* The current folder holds data, so no module is imported from it. */
@@ -129,23 +127,23 @@ static void stop_at_exit(void)
 
 static enum status no_library(const char *python, const char *why, struct error *err)
 {
-    error_set(err, ST_NOINPUT, "reading a Parquet file needs pyarrow or duckdb, but %s %s", python, why);
+    error_set(err, ST_NOINPUT, "reading a Parquet file needs pyarrow, but %s %s", python, why);
     return error_hint(err, ST_NOINPUT,
                       "run 'python3 -m pip install pyarrow' (or 'conda install pyarrow'), or "
                       "set MTPS_PYTHON to a Python that has it");
 }
 
-/* Sends the program, which answers whether it has found a library. */
+/* Sends the program, which answers whether it has found pyarrow. */
 static enum status greet(const char *python, struct error *err)
 {
     struct parquet_message m;
-    char text[400], why[512] = "cannot import them: ";
+    char text[400], why[512] = "cannot import it: ";
     if (!send_all(decoder.control, batches_py, batches_py_bytes) ||
         !send_all(decoder.control, decoder_py, decoder_py_bytes) || !read_all(decoder.control, &m, sizeof m))
         return no_library(python, "is not a working Python 3.9 or later", err);
     if (m.kind == MESSAGE_END) return ST_OK;
     size_t n = m.bytes < sizeof text ? m.bytes : sizeof text, at = strlen(why);
-    if (m.kind != MESSAGE_ERROR || !read_all(decoder.control, text, n)) return no_library(python, "has neither", err);
+    if (m.kind != MESSAGE_ERROR || !read_all(decoder.control, text, n)) return no_library(python, "does not have it", err);
     raw_text_print((struct text){text, n}, 200, why + at, sizeof why - at);
     return no_library(python, why, err);
 }
@@ -177,24 +175,11 @@ static enum status start_with(const char *python, struct error *err)
     return st;
 }
 
-/* A `duckdb` program from PyPI is a script, whose first line names its own Python. */
-static bool find_python_of_duckdb(char line[PATH_MAX])
-{
-    FILE *script = program_path_find("duckdb", line) ? fopen(line, "re") : NULL;
-    if (!script) return false;
-    bool found = fgetc(script) == '#' && fscanf(script, "! %4095s", line) == 1;
-    fclose(script);
-    return found && strstr(basename(line), "python") != NULL;
-}
-
 static enum status start(struct error *err)
 {
-    char other[PATH_MAX];
     const char *named = getenv("MTPS_PYTHON");
     if (!decoder.stops_at_exit) decoder.stops_at_exit = atexit(stop_at_exit) == 0;
-    enum status st = start_with(named && *named ? named : "python3", err);
-    if (st == ST_NOINPUT && find_python_of_duckdb(other) && start_with(other, NULL) == ST_OK) return ST_OK;
-    return st;
+    return start_with(named && *named ? named : "python3", err);
 }
 
 /* ---- memory ---- */

@@ -1,5 +1,5 @@
-/* Connections to the Parquet decoder: decoder.py, run by a Python that has pyarrow or
- * duckdb. It is started on first use and ends with this process. Each connection has a
+/* Connections to the Parquet decoder: decoder.py, run by a Python that has pyarrow.
+ * It is started on first use and ends with this process. Each connection has a
  * process of its own, so threads decode in parallel and a crash affects only one file.
  *
  * A request is an open file and a JSON object, whose "begin" and "end" select row groups:

@@ -1,7 +1,7 @@
 /* Parquet files and stored data frames as rows. A range is consecutive row groups, and a
  * row's line is its number in the file. The parts of the reader are:
  *
- *   parquet_decoder   runs pyarrow or duckdb, which decode only the wanted columns
+ *   parquet_decoder   runs pyarrow, which decodes only the wanted columns
  *   parquet_file      gives the record batches of a range
  *   arrow_batch       checks a batch and finds values in it
  *   arrow_rows        makes fields of them, typed or as text (arrow_text)

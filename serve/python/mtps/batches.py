@@ -245,7 +245,7 @@ def of_pyarrow(values: Any, rows: int) -> Iterator[Column]:
 
 
 def of_stream(values: Any, rows: int) -> Iterator[Column]:
-    """The same for anything with __arrow_c_stream__, such as a duckdb relation or a polars series."""
+    """Slices anything with __arrow_c_stream__, such as a polars series, as of_pyarrow() does."""
     capsule = values.__arrow_c_stream__()  # its destructor releases the stream
     address = _capsule_pointer(capsule, b"arrow_array_stream")
     stream = _Stream.from_address(address)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A Parquet file is read as the csv file of the same table, with either library: types, lists,
+# A Parquet file is read as the csv file of the same table: types, lists,
 # row groups, parts of a folder, side tables.
 . "${TOP:?}/tests/e2e/lib.sh"
 python=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh test)"
@@ -134,38 +134,27 @@ only() { printf -- '--set=features=[{names: [%s]%s}]' "$1" "${2:-}"; }
 expect_exit 0 "csv trains" "$MTPS" train -c typed.yaml --run-dir runs/csv
 expect_exit 0 "  and scores" "$MTPS" predict runs/csv --data train.csv -o csv.csv
 
-reads() { # LIBRARY
-    local cache=--set=data.cache=cache-$1
-    expect_exit 0 "$1 trains from Parquet" "$MTPS" train -c typed.yaml --run-dir "runs/$1" "$cache" \
-        --set data.train=train.parquet --set data.eval=eval.parquet
-    same "  the same model" "$(digest runs/csv)" "$(digest "runs/$1")"
-    expect_exit 0 "  and scores ranges of row groups, without the unused column" \
-        "$MTPS" predict runs/csv --data wide.parquet -o "$1.csv" "$cache"
-    check "  alike" cmp csv.csv "$1.csv"
-    expect_exit 0 "  reads all types" "$MTPS" data head -c types.yaml
-    same_bytes "  exactly" types.txt <(sed '/^types.parquet:2/,$d' "$out")
-    same "  and their nulls" '  y = 0.0,  fixed = ["3","4"],' "$(sed '1,/^types.parquet:2/d' "$out" | grep -v 'null$\|\[\]$' | tr '\n' ,)"
-    expect_exit 0 "  reads INT96 times" "$MTPS" data head -c types.yaml --set data.train=int96.parquet "$(only seen)"
-    check "  beyond the year 2262" grep -q '"9999-12-31 00:00:00"' "$out"
-    expect_error 66 "broken.parquet: cannot read the Parquet file: " "  and names a damaged file" \
-        "$MTPS" data prepare -c types.yaml --set data.train=broken.parquet
-}
 head -c 3000 train.parquet >broken.parquet
-reads pyarrow
+expect_exit 0 "mtps trains from Parquet" "$MTPS" train -c typed.yaml --run-dir runs/parquet \
+    --set data.train=train.parquet --set data.eval=eval.parquet
+same "  the same model" "$(digest runs/csv)" "$(digest runs/parquet)"
+expect_exit 0 "  and scores ranges of row groups, without the unused column" \
+    "$MTPS" predict runs/csv --data wide.parquet -o parquet.csv
+check "  alike" cmp csv.csv parquet.csv
+expect_exit 0 "  reads all types" "$MTPS" data head -c types.yaml
+same_bytes "  exactly" types.txt <(sed '/^types.parquet:2/,$d' "$out")
+same "  and their nulls" '  y = 0.0,  fixed = ["3","4"],' "$(sed '1,/^types.parquet:2/d' "$out" | grep -v 'null$\|\[\]$' | tr '\n' ,)"
+expect_exit 0 "  reads INT96 times" "$MTPS" data head -c types.yaml --set data.train=int96.parquet "$(only seen)"
+check "  beyond the year 2262" grep -q '"9999-12-31 00:00:00"' "$out"
+expect_error 66 "broken.parquet: cannot read the Parquet file: " "  and names a damaged file" \
+    "$MTPS" data prepare -c types.yaml --set data.train=broken.parquet
 
-mkdir no-pyarrow no-duckdb
-for module in pyarrow duckdb; do echo "raise ModuleNotFoundError(name='$module')" >"no-$module/$module.py"; done
-if other=$(python_with duckdb); then
-    MTPS_PYTHON=$other PYTHONPATH=$work/no-pyarrow reads duckdb
-else
-    skip_cases "the cases that need the duckdb module"
-fi
+mkdir no-pyarrow
+echo "raise ModuleNotFoundError(name='pyarrow')" >no-pyarrow/pyarrow.py
 real_python=$("$python" -c 'import sys; print(sys.executable)')
-expect_error 66 "types.parquet: reading a Parquet file needs pyarrow or duckdb, but .* has neither" "without a library, the error says what to install" \
-    env PATH=/nowhere MTPS_PYTHON="$real_python" PYTHONPATH="$work/no-pyarrow:$work/no-duckdb" "$MTPS" data head -c types.yaml
+expect_error 66 "types.parquet: reading a Parquet file needs pyarrow, but .* does not have it" "without a library, the error says what to install" \
+    env PATH=/nowhere MTPS_PYTHON="$real_python" PYTHONPATH="$work/no-pyarrow" "$MTPS" data head -c types.yaml
 expect_error 66 "but python3 cannot be started" "  and without Python" env PATH=/nowhere MTPS_PYTHON= "$MTPS" data head -c types.yaml
-mkdir bin && printf '#!%s\n' "$real_python" >bin/duckdb && chmod +x bin/duckdb
-expect_exit 0 "the Python of a duckdb script is found" env PATH="$work/bin" MTPS_PYTHON= "$MTPS" data head -c types.yaml
 
 expect_exit 0 "as_written" "$MTPS" data head -c types.yaml --set data.values=as_written "$(only 'flag, whole')"
 same "  keeps the spelling of booleans and floats" '  flag = "true",  whole = "1005.0",' "$(sed -n 3,4p "$out" | tr '\n' ,)"

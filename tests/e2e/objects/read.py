@@ -114,14 +114,9 @@ def used_columns(store):
     chunks = [meta.row_group(g).column(c) for g in range(meta.num_row_groups) for c in range(meta.num_columns)]
     used = sum(c.total_compressed_size for c in chunks if c.path_in_schema in ("user", "item", "click"))
     job = lambda root: ({"train": f"{root}/wide.parquet"}, {})  # noqa: E731
-    runs = {"prepared": ((), {}), "in one pass": (ONE_PASS, {})}
-    if os.environ["DUCKDB_PYTHON"]:
-        write("no-pyarrow/pyarrow/__init__.py", "raise ModuleNotFoundError(name='pyarrow')")
-        write("duckdb-python", f'#!/bin/sh\nPYTHONPATH={os.getcwd()}/no-pyarrow exec {os.environ["DUCKDB_PYTHON"]} "$@"\n')
-        os.chmod("duckdb-python", 0o755)
-        runs["with duckdb"] = ((), {"MTPS_PYTHON": os.path.abspath("duckdb-python")})
-    for i, (how, (words, env)) in enumerate(runs.items()):
-        got = fetched(store, same_model(store, f"Parquet, {how}", f"parquet{i}", job, *words, **env), "wide.parquet")
+    runs = {"prepared": (), "in one pass": ONE_PASS}
+    for i, (how, words) in enumerate(runs.items()):
+        got = fetched(store, same_model(store, f"Parquet, {how}", f"parquet{i}", job, *words), "wide.parquet")
         check("  only the used columns and the two ends are fetched", used <= got < used + 150000, got, used)
 
 

@@ -6,6 +6,5 @@
 python=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh test)"
 why=$("$python" "$TOP/tests/lib/store.py" missing)
 [ -z "$why" ] || skip "$why"
-DUCKDB_PYTHON=$(python_with duckdb) || skip_cases "the cases that need duckdb"
-export DUCKDB_PYTHON PYTHONPATH=$TOP/tests/lib PYTHONDONTWRITEBYTECODE=1
+export PYTHONPATH=$TOP/tests/lib PYTHONDONTWRITEBYTECODE=1
 "$python" "$TOP/tests/e2e/objects/$1" "${@:2}"
