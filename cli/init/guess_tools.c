@@ -11,6 +11,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
+#include "common/base/text/number.h"
 #include "common/base/containers/key_sort.h"
 #include "common/base/os/control_group.h"
 #include "data/feature/task_boost.h"
@@ -112,10 +113,7 @@ const char *guess_number(struct guess *g, double x)
 {
     if (x == floor(x) && fabs(x) < 1e15) return guess_print(g, "%.0f", x);
     char text[64];
-    int digits = 1;
-    do snprintf(text, sizeof text, "%.*g", digits, x);
-    while (strtod(text, NULL) != x && ++digits <= 17);
-    return guess_copy(g, text);
+    return guess_copy(g, number_print_real(x, text, sizeof text));
 }
 
 const char *guess_constant(struct guess *g, const char *text)

@@ -12,7 +12,7 @@ mtps_library(config_core
     check/check_counters.c check/check_paths.c check/check_ranking.c table/option_ranking.c
     table/key_search.c table/option_data.c table/option_features.c table/option_guard.c table/option_hot_start.c
     table/option_follow.c table/option_model.c table/option_pretrain.c table/option_table.c table/options.c
-    tree/bind.c tree/block_kind.c tree/flow.c tree/node.c tree/read.c tree/settings_flow.c
+    tree/bind.c tree/block_kind.c tree/flow.c tree/node.c tree/read.c tree/settings_flow.c tree/yaml_quote.c
   PUBLIC mtps::base mtps::kinds)
 mtps_library(config
   SOURCES

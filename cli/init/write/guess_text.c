@@ -1,9 +1,9 @@
 #include "cli/init/write/guess_text.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "common/config/tree/yaml_quote.h"
 
 size_t text_column(const struct buffer *b)
 {
@@ -12,40 +12,9 @@ size_t text_column(const struct buffer *b)
     return n;
 }
 
-static bool is_plain(const char *text)
-{
-    static const char *const words[] = {"null", "true", "false", "yes",
-                                        "no",   "on",   "off"};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (!strcasecmp(text, words[i])) return false;
-    if (!isalnum((unsigned char)text[0]) && text[0] != '_' && text[0] != '/')
-        return false;
-    for (const char *c = text; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr("_./-", *c)) return false;
-    return true;
-}
-
 void text_scalar(struct buffer *b, const char *text)
 {
-    if (is_plain(text)) {
-        buffer_puts(b, text);
-        return;
-    }
-    /* Single quotes keep an expression's double ones readable. */
-    bool control = false;
-    for (const char *c = text; *c; c++) control |= (unsigned char)*c < ' ' || *c == 0x7f;
-    bool single = !control && strchr(text, '"');
-    buffer_puts(b, single ? "'" : "\"");
-    for (const char *c = text; *c; c++) {
-        if (single && *c == '\'') buffer_puts(b, "'");
-        if (!single && (*c == '"' || *c == '\\')) buffer_puts(b, "\\");
-        if (c[0] == '$' && c[1] == '{') buffer_puts(b, "$");
-        if ((unsigned char)*c < ' ' || *c == 0x7f)
-            buffer_printf(b, "\\x%02x", (unsigned)(unsigned char)*c);
-        else
-            buffer_add(b, c, 1);
-    }
-    buffer_puts(b, single ? "'" : "\"");
+    yaml_put_text(b, text, YAML_WITH_VARIABLES);
 }
 
 void text_entry(struct buffer *b, const char *before, const char *text, const char *after)

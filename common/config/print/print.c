@@ -1,11 +1,11 @@
 /* The effective tree as YAML. What is printed reads back as the same tree. */
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
 #include "common/config/item_rule.h"
 #include "common/config/load/yaml.h"
 #include "common/config/presets/presets.h"
+#include "common/config/tree/yaml_quote.h"
 
 enum {
     INDENT = 2,
@@ -24,52 +24,10 @@ struct printer {
 
 /* ---- words ---- */
 
-static bool starts_plain(const char *text)
-{
-    unsigned char c = (unsigned char)text[0];
-    if (c == '-' || c == '+' || c == '.') return isdigit((unsigned char)text[1]) || c == '.';
-    return isalnum(c) || c == '_' || c == '/';
-}
-
-/* A cautious subset of what YAML lets stand without quotes, also inside []. */
-static bool fits_plain(const char *text)
-{
-    size_t n = strlen(text);
-    if (!n || text[n - 1] == ' ' || !starts_plain(text)) return false;
-    for (const char *c = text; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr("_-+./% ", *c)) return false;
-    return true;
-}
-
-/* Keys hold no variables, so nothing is doubled in them. */
-static void put_quoted(struct buffer *out, const char *text, bool key)
-{
-    buffer_puts(out, "\"");
-    for (const char *c = text; *c; c++) {
-        if (*c == '"' || *c == '\\')
-            buffer_printf(out, "\\%c", *c);
-        else if ((unsigned char)*c < ' ')
-            buffer_printf(out, "\\x%02x", (unsigned)*c);
-        else if (!key && c[0] == '$' && c[1] == '{')
-            buffer_puts(out, "$$");
-        else
-            buffer_add(out, c, 1);
-    }
-    buffer_puts(out, "\"");
-}
-
-static void put_word(struct buffer *out, const struct node *node, bool key)
-{
-    if (node->plain && fits_plain(node->text))
-        buffer_puts(out, node->text);
-    else
-        put_quoted(out, node->text, key);
-}
-
 static void put_flow(struct buffer *out, const struct node *node)
 {
     if (node->kind == NODE_SCALAR) {
-        put_word(out, node, false);
+        yaml_put_node(out, node, YAML_WITH_VARIABLES);
         return;
     }
     bool map = node->kind == NODE_MAP;
@@ -82,7 +40,7 @@ static void put_flow(struct buffer *out, const struct node *node)
             line = out->n;
         }
         if (map) {
-            put_word(out, node->keys[i], true);
+            yaml_put_node(out, node->keys[i], YAML_LITERAL);
             buffer_puts(out, ": ");
         }
         put_flow(out, node->items[i]);
@@ -128,7 +86,7 @@ static void put_dropped_tasks(struct printer *p, const struct node *tasks, size_
     for (size_t k = 0; written && k < written->n; k++) {
         if (!written->items[k]->is_bare || node_get(tasks, written->keys[k]->text)) continue;
         put_indent(p, depth);
-        put_word(&p->out, written->keys[k], true);
+        yaml_put_node(&p->out, written->keys[k], YAML_LITERAL);
         buffer_puts(&p->out, ": null");
         end_line(p, written->keys[k], false);
     }
@@ -155,7 +113,7 @@ static void put_entry(struct printer *p, const struct option *o, const struct no
     }
     for (size_t i = 0; named && i < value->n; i++) {
         put_indent(p, depth + 1);
-        put_word(&p->out, value->keys[i], true);
+        yaml_put_node(&p->out, value->keys[i], YAML_LITERAL);
         if (value->items[i]->n) {
             buffer_puts(&p->out, ":\n");
             put_map(p, inside, value->items[i], depth + 2, unused);
@@ -175,7 +133,7 @@ static void put_map(struct printer *p, const struct option_group *group,
         const struct option *o = group ? option_find(group, map->keys[i]->text) : NULL;
         bool not_used = unused || (o && !preset_uses(p->model, o));
         put_indent(p, depth);
-        put_word(&p->out, map->keys[i], true);
+        yaml_put_node(&p->out, map->keys[i], YAML_LITERAL);
         put_entry(p, o, map->items[i], depth, not_used);
     }
 }
@@ -196,13 +154,6 @@ enum status settings_print(const struct settings *s, bool origins, char **out,
 
 /* ---- a model's definition ---- */
 
-static void put_name(struct buffer *out, const char *name, bool key)
-{
-    struct node word = {.kind = NODE_SCALAR, .text = name, .plain = true};
-    word.plain = !node_is_null(&word);
-    put_word(out, &word, key);
-}
-
 static void put_names(struct buffer *out, const char *key, const struct list_cfg *list)
 {
     if (!list->n) return;
@@ -213,7 +164,7 @@ static void put_names(struct buffer *out, const char *key, const struct list_cfg
             buffer_printf(out, "\n%*s", FLOW_INDENT, "");
             line = out->n;
         }
-        put_name(out, list->v[i], false);
+        yaml_put_text(out, list->v[i], YAML_WITH_VARIABLES);
     }
     buffer_puts(out, "]");
 }
@@ -221,9 +172,9 @@ static void put_names(struct buffer *out, const char *key, const struct list_cfg
 static void put_block(struct buffer *out, const struct block_cfg *b)
 {
     buffer_puts(out, "    - {name: ");
-    put_name(out, b->name, false);
+    yaml_put_text(out, b->name, YAML_WITH_VARIABLES);
     buffer_puts(out, ", ");
-    put_name(out, b->kind.key, true);
+    yaml_put_text(out, b->kind.key, YAML_LITERAL);
     buffer_puts(out, ": ");
     put_flow(out, b->kind.value);
     put_names(out, ", of", &b->of);
@@ -253,7 +204,7 @@ void definition_print(const struct definition *d, const struct task_cfg *tasks, 
     buffer_puts(out, agree ? "\n" : "tasks:\n");
     for (size_t k = 0; k < n_tasks && !agree; k++) {
         buffer_puts(out, "  ");
-        put_name(out, tasks[k].name, true);
+        yaml_put_text(out, tasks[k].name, YAML_LITERAL);
         put_names(out, ": {output", &d->outputs[k]);
         buffer_puts(out, "}\n");
     }

@@ -6,6 +6,7 @@
 
 #include "common/base/text/json_quote.h"
 #include "common/base/text/utf8.h"
+#include "common/config/tree/yaml_quote.h"
 
 /* Keys of a mapping are compared with those before: 6,000 in one mapping. */
 enum { MAX_COMPARED = 20000000 };
@@ -219,24 +220,12 @@ void flow_put_string(struct buffer *out, const char *text)
     json_quote((struct text){text, strlen(text)}, JSON_QUOTE_LOSSLESS, put_bytes, out);
 }
 
-/* Plain words are written plain unless they would read as something else. */
-static bool fits_plain(const char *text)
-{
-    size_t n = strlen(text);
-    if (!n || isspace((unsigned char)text[0]) || isspace((unsigned char)text[n - 1])) return false;
-    for (const char *c = text; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr("_-+./% ~", *c)) return false;
-    return true;
-}
-
 static void put_scalar(struct buffer *out, const struct node *node)
 {
-    if (node->plain && fits_plain(node->text))
-        buffer_puts(out, node->text);
-    else if (node->plain && !*node->text)
+    if (node_is_null(node) && !isalpha((unsigned char)*node->text))
         buffer_puts(out, "~");
     else
-        flow_put_string(out, node->text);
+        yaml_put_node(out, node, YAML_LITERAL);
 }
 
 void flow_put(struct buffer *out, const struct node *node)

@@ -83,7 +83,7 @@ static void reads_escapes(void **state)
 static void writes_what_it_read(void **state)
 {
     (void)state;
-    writes("{a: [1, \"1\", x y], \"b\\n\": {}}", "{a: [1, \"1\", x y], \"b\\u000a\": {}}");
+    writes("{a: [1, \"1\", x y], \"b\\n\": {}}", "{a: [1, \"1\", x y], \"b\\x0a\": {}}");
     writes("[a:b, ~, \"\"]", "[\"a:b\", ~, \"\"]");
 }
 
