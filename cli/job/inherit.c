@@ -43,27 +43,14 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
     return st;
 }
 
-/* Gives the newest checkpoint of a run, or NULL. One that cannot be opened is left for the job to report. */
-static struct ckpt *open_newest(const char *run_dir)
-{
-    char folder[PATH_MAX], *path = NULL;
-    struct ckpt *ckpt = NULL;
-    struct error why;
-    run_dir_path(folder, run_dir, RUN_CHECKPOINTS);
-    const bool is_open = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK && path &&
-                         ckpt_open(path, false, &ckpt, &why) == ST_OK;
-    mem_free(path);
-    return is_open ? ckpt : NULL;
-}
-
 /* A run without a checkpoint may have stopped in its pretraining, or in the first training of data.holdout. It takes
  * the rules for missing items from there, so that all its trainings read the lists alike. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
     if (!item_rule_matters_to_any(s)) return ST_OK;
     /* Prefer the checkpoint of the holdout's training, because a pretraining may lack some of the list features. */
-    struct ckpt *ckpt = s->holdout ? open_newest(s->holdout->run_dir) : NULL;
-    if (!ckpt && s->pretrain.settings) ckpt = open_newest(s->pretrain.settings->run_dir);
+    struct ckpt *ckpt = s->holdout ? ckpt_newest_of_run(s->holdout->run_dir) : NULL;
+    if (!ckpt && s->pretrain.settings) ckpt = ckpt_newest_of_run(s->pretrain.settings->run_dir);
     struct settings *then = NULL;
     if (!ckpt) return ST_OK;
     const enum status st = settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err);
@@ -115,7 +102,7 @@ static enum status keep_weights_if_same(struct settings *s, const struct ckpt *c
 
 static enum status keep_followed_weights(struct settings *s, const char *run_dir, struct error *err)
 {
-    struct ckpt *ckpt = open_newest(run_dir);
+    struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     enum status st = ckpt ? keep_weights_if_same(s, ckpt, err) : ST_OK;
     ckpt_close(ckpt);
     return st;

@@ -230,13 +230,9 @@ static enum status find_scoring_speed(struct planner *p, size_t threads, struct 
  * belongs to an earlier run, whose rows the job will not load. */
 static void open_resumed(struct planner *p)
 {
-    char dir[PATH_MAX], *path = NULL;
     struct error ignored;
-    run_dir_path(dir, p->settings->run_dir, RUN_CHECKPOINTS);
-    const bool is_open = file_is_dir(dir) && ckpt_newest_to_load(dir, NULL, NULL, &path, &ignored) == ST_OK && path &&
-                         ckpt_open(path, false, &p->resumed, &ignored) == ST_OK;
-    mem_free(path);
-    if (!is_open || p->settings->follow.enabled || session_same_data(p->session, p->resumed, &ignored) == ST_OK) return;
+    p->resumed = ckpt_newest_of_run(p->settings->run_dir);
+    if (!p->resumed || p->settings->follow.enabled || session_same_data(p->session, p->resumed, &ignored) == ST_OK) return;
     ckpt_close(p->resumed);
     p->resumed = NULL;
 }

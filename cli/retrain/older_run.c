@@ -10,7 +10,6 @@
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
-#include "common/store/run_dir.h"
 #include "worker/hot/plan/hot_source.h"
 
 /* The run that --hot has started it from, or NULL. */
@@ -68,22 +67,9 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     return st;
 }
 
-/* NULL if the run has no checkpoint that opens. */
-static struct ckpt *open_newest(const char *run_dir)
-{
-    char folder[PATH_MAX], *path = NULL;
-    struct ckpt *ckpt = NULL;
-    struct error why;
-    run_dir_path(folder, run_dir, RUN_CHECKPOINTS);
-    const bool is_open = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK && path &&
-                         ckpt_open(path, false, &ckpt, &why) == ST_OK;
-    mem_free(path);
-    return is_open ? ckpt : NULL;
-}
-
 struct settings *older_run_settings(const char *run_dir)
 {
-    struct ckpt *ckpt = open_newest(run_dir);
+    struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     struct settings *s = NULL;
     struct error why;
     const bool is_parsed = ckpt && settings_parse(ckpt_meta(ckpt)->config, run_dir, NULL, 0, &s, &why) == ST_OK;
@@ -93,7 +79,7 @@ struct settings *older_run_settings(const char *run_dir)
 
 bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
 {
-    struct ckpt *ckpt = open_newest(run_dir);
+    struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     struct differences d = {0};
     struct error why;
     const bool has = ckpt && strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
@@ -104,7 +90,7 @@ bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
 
 bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c)
 {
-    struct ckpt *ckpt = open_newest(run_dir);
+    struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     struct differences d = {0};
     struct error why;
     const bool does =

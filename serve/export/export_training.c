@@ -122,17 +122,14 @@ void export_card_training(const struct export *e, struct buffer *b)
 /* The settings of the first training of data.holdout, or NULL if its checkpoint is gone. */
 static struct settings *read_first_training(const struct export *e)
 {
-    char folder[PATH_MAX], *path = NULL;
-    struct ckpt *ckpt = NULL;
+    char run_dir[PATH_MAX];
     struct settings *first = NULL;
     struct error ignored;
-    snprintf(folder, sizeof folder, "%s/../../" SETTINGS_HOLDOUT_DIR "/checkpoints", ckpt_path(e->ckpt));
+    snprintf(run_dir, sizeof run_dir, "%s/../../" SETTINGS_HOLDOUT_DIR, ckpt_path(e->ckpt));
+    struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     const bool found =
-        ckpt_newest_to_load(folder, NULL, NULL, &path, &ignored) == ST_OK && path &&
-        ckpt_open(path, false, &ckpt, &ignored) == ST_OK &&
-        settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &first, &ignored) == ST_OK;
+        ckpt && settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &first, &ignored) == ST_OK;
     ckpt_close(ckpt);
-    mem_free(path);
     return found ? first : NULL;
 }
 

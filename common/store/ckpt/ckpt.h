@@ -179,6 +179,8 @@ enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const ch
                                  char **ckpt_path, struct error *err) MUST_USE;
 enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
                                 char **path, struct error *err) MUST_USE;
+/* Opens the newest checkpoint of a run directory. Gives NULL if the run has none that opens. */
+struct ckpt *ckpt_newest_of_run(const char *run_dir);
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err) MUST_USE;
 
 /* Compares the hashes of the files without an index, even after ckpt_trust(). */

@@ -19,6 +19,7 @@
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/history.h"
 #include "common/store/mirror/fetch.h"
+#include "common/store/run_dir.h"
 #include "common/store/unfinished_run.h"
 
 struct entry {
@@ -172,6 +173,18 @@ enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char
                                 void *arg, char **path, struct error *err)
 {
     return newest_path(dir, &(struct search){warn, arg, true, false, NULL}, path, err);
+}
+
+struct ckpt *ckpt_newest_of_run(const char *run_dir)
+{
+    char folder[PATH_MAX], *path = NULL;
+    struct ckpt *ckpt = NULL;
+    struct error why;
+    run_dir_path(folder, run_dir, RUN_CHECKPOINTS);
+    const bool is_open = ckpt_newest_to_load(folder, NULL, NULL, &path, &why) == ST_OK && path &&
+                         ckpt_open(path, false, &ckpt, &why) == ST_OK;
+    mem_free(path);
+    return is_open ? ckpt : NULL;
 }
 
 enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *),
