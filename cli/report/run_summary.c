@@ -8,30 +8,18 @@
 #include "common/base/mem.h"
 #include "common/config/print/flat.h"
 #include "common/base/os/file.h"
+#include "common/store/codec.h"
 #include "common/store/run_dir.h"
 #include "worker/report/curves.h"
 
 enum { MAX_LOG_LINE = 4096 };
-
-/* JSON strings must be UTF-8. In any other text, bytes above ASCII become '?'. */
-static json_t *text_json(const char *text)
-{
-    json_t *whole = json_string(text);
-    if (whole) return whole;
-    char *plain = mem_strdup(text);
-    for (char *c = plain; c && *c; c++)
-        if ((unsigned char)*c >= 0x80) *c = '?';
-    whole = plain ? json_string(plain) : NULL;
-    mem_free(plain);
-    return whole;
-}
 
 /* ---- warnings ---- */
 
 /* Ranks and restarts repeat a warning, so equal texts share one entry with a count. */
 static void add_warning(json_t *warnings, const char *level, const char *text)
 {
-    json_t *message = text_json(text), *entry;
+    json_t *message = codec_text(text), *entry;
     size_t i;
     json_array_foreach (warnings, i, entry) {
         if (!json_equal(json_object_get(entry, "text"), message)) continue;
@@ -111,7 +99,7 @@ static enum status read_config(const char *run_dir, json_t *config, json_t *warn
     enum status st = flat_make(&arena, s, &flat, err);
     for (size_t i = 0; st == ST_OK && i < flat.n; i++)
         json_array_append_new(config,
-                              json_pack("[o, o]", text_json(flat.lines[i].key), text_json(flat.lines[i].value)));
+                              json_pack("[o, o]", codec_text(flat.lines[i].key), codec_text(flat.lines[i].value)));
     arena_close(&arena);
     settings_destroy(s);
     return st;
@@ -275,7 +263,7 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
     json_object_del(environment, "directory");
     json_t *model = read_object(run_dir, RUN_MODEL, warnings);
     json_t *hot_start = read_object(run_dir, RUN_HOT_START, warnings);
-    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", text_json(run_dir),
+    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", codec_text(run_dir),
                      "status", status, "result", result, "environment", environment, "lines", lines, "checkpoints",
                      checkpoints, "config", config, "warnings", warnings, "passes", passes, "findings", findings,
                      "model", model, "hot_start", hot_start);

@@ -5,7 +5,7 @@ mtps_library(net
     open_mpi_search.c progress_thread.c sleepers.c step_profile.c topology.c transport.c transport_shared.c wake.c
     wire.c wire_step.c ${callers_of_mpi}
   PUBLIC mtps::base
-  PRIVATE m ${CMAKE_DL_LIBS})
+  PRIVATE m PkgConfig::JANSSON ${CMAKE_DL_LIBS})
 if(MTPS_MPI)
   target_link_libraries(mtps_net PRIVATE MPI::MPI_C)
 else()

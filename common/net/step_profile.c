@@ -1,7 +1,9 @@
 #include "common/net/step_profile.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,23 +47,35 @@ struct step_profile *step_profile_open(const char *role, size_t index, struct th
     return p;
 }
 
+static json_int_t in_us(double seconds)
+{
+    return llround(1e6 * seconds);
+}
+
+/* Writes the record and releases it. */
+static void put_line(FILE *file, json_t *record)
+{
+    if (!json_dumpf(record, file, JSON_REAL_PRECISION(7))) fputc('\n', file);
+    json_decref(record);
+}
+
 void step_profile_write(struct step_profile *p, uint64_t step)
 {
     /* A benchmark that has taken over the threads' account keeps it. */
     if (!p || !p->account.n_phases) return;
     threads_measure(p->threads, NULL);
     const struct transport_costs c = p->net ? transport_take_costs(p->net) : (struct transport_costs){0};
-    fprintf(p->file,
-            "{\"step\": %llu, \"serial_us\": %.0f, \"polling_us\": %.0f, \"progress_us\": %.0f, "
-            "\"sending_us\": %.0f, \"sent_bytes\": %llu, \"phases\": [",
-            (unsigned long long)step, 1e6 * (p->account.serial_s - c.polling_s), 1e6 * c.polling_s, 1e6 * c.progress_s,
-            1e6 * c.sending_s, (unsigned long long)c.sent_bytes);
+    json_t *phases = json_array();
     for (size_t i = 0; i < p->account.n_phases; i++) {
         const struct threads_phase *phase = &p->account.phases[i];
-        fprintf(p->file, "%s{\"name\": \"%s\", \"total_us\": %.0f, \"busiest_us\": %.0f, \"barriers\": %zu}",
-                i ? ", " : "", phase->name, 1e6 * phase->total_s, 1e6 * phase->busiest_s, phase->barriers);
+        json_array_append_new(phases, json_pack("{s:s, s:I, s:I, s:I}", "name", phase->name, "total_us",
+                                                in_us(phase->total_s), "busiest_us", in_us(phase->busiest_s),
+                                                "barriers", (json_int_t)phase->barriers));
     }
-    fputs("]}\n", p->file);
+    put_line(p->file, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "step", (json_int_t)step, "serial_us",
+                                in_us(p->account.serial_s - c.polling_s), "polling_us", in_us(c.polling_s),
+                                "progress_us", in_us(c.progress_s), "sending_us", in_us(c.sending_s), "sent_bytes",
+                                (json_int_t)c.sent_bytes, "phases", phases));
     p->account = (struct threads_account){0};
     threads_measure(p->threads, &p->account);
 }
@@ -92,14 +106,11 @@ void step_profile_end_process(const char *command)
     FILE *file = fopen(path, "ae");
     if (!file) return;
     const struct cpu_account a = cpu_account_read();
-    fprintf(file,
-            "{\"command\": \"%s\", \"serial_s\": %.4f, \"pooled_s\": %.4f, "
-            "\"capped_s\": %.4f, \"waiting_s\": %.4f, \"longest_s\": %.4f, "
-            "\"local_serial_s\": %.4f, \"repeated_serial_s\": %.4f, "
-            "\"repeated_pooled_s\": %.4f, \"capped_pooled_s\": %.4f, "
-            "\"unbounded_s\": %.4f, \"bounded_s\": %.4f, \"peak_bytes\": %llu}\n",
-            command, a.serial_s, a.pooled_s, a.capped_s, a.waiting_s, a.longest_s, a.local_serial_s,
-            a.repeated_serial_s, a.repeated_pooled_s, a.capped_pooled_s, a.unbounded_s, a.bounded_s,
-            (unsigned long long)memory_use_peak());
+    put_line(file, json_pack("{s:s, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:I}", "command", command,
+                             "serial_s", a.serial_s, "pooled_s", a.pooled_s, "capped_s", a.capped_s, "waiting_s",
+                             a.waiting_s, "longest_s", a.longest_s, "local_serial_s", a.local_serial_s,
+                             "repeated_serial_s", a.repeated_serial_s, "repeated_pooled_s", a.repeated_pooled_s,
+                             "capped_pooled_s", a.capped_pooled_s, "unbounded_s", a.unbounded_s, "bounded_s",
+                             a.bounded_s, "peak_bytes", (json_int_t)memory_use_peak()));
     (void)fclose(file);
 }

@@ -46,7 +46,7 @@ static bool is_left_out(const struct codec_field *f, const char *base)
     }
 }
 
-static json_t *write_text(const char *text)
+json_t *codec_text(const char *text)
 {
     char *valid = mem_strdup(text ? text : "");
     if (!valid) return NULL;
@@ -92,7 +92,7 @@ static json_t *write_field(const struct codec_field *f, const char *base)
     case FIELD_TYPE_FLAG:
         return json_boolean(AT(bool, at, 0));
     case FIELD_TYPE_TEXT:
-        return write_text(AT(pointer, at, 0));
+        return codec_text(AT(pointer, at, 0));
     case FIELD_TYPE_HASH:
         return json_sprintf("%016" PRIx64, AT(uint64_t, at, 0));
     case FIELD_TYPE_OBJECT:

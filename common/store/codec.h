@@ -99,6 +99,9 @@ struct count_list {
 };
 extern const struct codec TEXT_CODEC, COUNT_CODEC;
 
+/* Gives a JSON string in which bytes that are not UTF-8 have become '?', or NULL when memory is short. */
+json_t *codec_text(const char *text);
+
 /* *out is a new reference. */
 enum status codec_to_json(const struct codec *c, const void *value, json_t **out, struct error *err) MUST_USE;
 /* Appends the value as JSON on one line. */

@@ -2,14 +2,15 @@
 
 #include <limits.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
-#include "common/base/text/json_quote.h"
 #include "common/base/text/text_table.h"
 #include "common/config/decisions.h"
+#include "common/store/codec.h"
 #include "common/store/run_dir.h"
 
 static const char *path_of(const struct settings *s, char out[PATH_MAX])
@@ -20,47 +21,66 @@ static const char *path_of(const struct settings *s, char out[PATH_MAX])
 
 /* ---- writing ---- */
 
-static void add_bytes(void *buffer, const char *bytes, size_t n)
+/* Gives a number with the digits that the file keeps. A whole one is an integer, as 20000 is easier to read than 2e4. */
+static json_t *number_json(double x)
+{
+    char text[32];
+    if (!isfinite(x)) return json_null();
+    if (x == floor(x) && fabs(x) < 1e17) return json_integer((json_int_t)x);
+    snprintf(text, sizeof text, "%.*g", DECISIONS_DIGITS, x);
+    return json_real(strtod(text, NULL));
+}
+
+static json_t *text_json(const char *text)
+{
+    return text ? codec_text(text) : json_null();
+}
+
+static json_t *value_json(const struct decision *d)
+{
+    if (d->type == DECISION_TEXT) return text_json(d->text);
+    if (d->type == DECISION_FLAG) return json_boolean(d->flag);
+    if (d->type == DECISION_COUNT && d->count <= INT64_MAX) return json_integer((json_int_t)d->count);
+    return d->type == DECISION_NUMBER ? number_json(d->number) : json_null();
+}
+
+json_t *decisions_file_json(const struct settings *s)
+{
+    json_t *all = json_object();
+    for (const struct decision *d = decisions_first(s); all && d; d = d->next) {
+        json_t *name = codec_text(d->name);
+        json_t *entry = json_pack("{s:o, s:o, s:o}", "value", value_json(d), "key", text_json(d->key), "reason",
+                                  text_json(d->reason));
+        const bool failed = json_object_set_new(all, json_string_value(name), entry);
+        json_decref(name);
+        if (!failed) continue;
+        json_decref(all);
+        all = NULL;
+    }
+    return all;
+}
+
+static int add_bytes(const char *bytes, size_t n, void *buffer)
 {
     buffer_add(buffer, bytes, n);
+    return 0;
 }
 
-static void put_text(struct buffer *b, const char *before, const char *text)
+/* Writes the file with a line for each decision, which no indentation of jansson gives. */
+static void put_lines(struct buffer *b, json_t *all)
 {
-    buffer_puts(b, before);
-    if (text)
-        json_quote((struct text){text, strlen(text)}, JSON_QUOTE_VALID, add_bytes, b);
-    else
-        buffer_puts(b, "null");
-}
-
-static void put_value(struct buffer *b, const struct decision *d, int digits)
-{
-    if (d->type == DECISION_TEXT)
-        put_text(b, "", d->text);
-    else if (d->type == DECISION_FLAG)
-        buffer_puts(b, d->flag ? "true" : "false");
-    else if (d->type == DECISION_COUNT && d->count <= INT64_MAX) /* as far as readers of JSON go */
-        buffer_printf(b, "%llu", (unsigned long long)d->count);
-    else if (d->type == DECISION_NUMBER && isfinite(d->number))
-        /* 20000 is easier to read than 2e+04. */
-        buffer_printf(b, "%.*g", d->number == floor(d->number) ? 17 : digits, d->number);
-    else
-        buffer_puts(b, "null");
-}
-
-static void put_all(struct buffer *b, const struct settings *s)
-{
-    buffer_puts(b, "{\n");
-    for (const struct decision *d = decisions_first(s); d; d = d->next) {
-        put_text(b, "  ", d->name);
-        buffer_puts(b, ": {\"value\": ");
-        put_value(b, d, DECISIONS_DIGITS);
-        put_text(b, ", \"key\": ", d->key);
-        put_text(b, ", \"reason\": ", d->reason);
-        buffer_puts(b, d->next ? "},\n" : "}\n");
+    const char *name, *before = "\n  ";
+    json_t *entry;
+    buffer_puts(b, "{\"format\": 1, \"decisions\": {");
+    json_object_foreach (all, name, entry) {
+        json_t *line = json_pack("{s:O}", name, entry);
+        buffer_puts(b, before);
+        if (json_dump_callback(line, add_bytes, b, JSON_EMBED | JSON_REAL_PRECISION(DECISIONS_DIGITS)))
+            b->failed = true;
+        json_decref(line);
+        before = ",\n  ";
     }
-    buffer_puts(b, "}");
+    buffer_puts(b, "\n}}\n");
 }
 
 void decisions_file_write(const struct settings *s)
@@ -68,22 +88,13 @@ void decisions_file_write(const struct settings *s)
     char path[PATH_MAX];
     struct buffer b = {0};
     struct error why;
-    buffer_puts(&b, "{\"format\": 1, \"decisions\": ");
-    put_all(&b, s);
-    buffer_puts(&b, "}\n");
-    enum status st = b.failed ? mem_error(&why, "decisions", b.n) : arena_status(s->arena, "decisions", &why);
+    json_t *all = decisions_file_json(s);
+    put_lines(&b, all);
+    enum status st = !all || b.failed ? mem_error(&why, "decisions", b.n) : arena_status(s->arena, "decisions", &why);
     if (st == ST_OK) st = file_write_atomic(path_of(s, path), b.text, b.n, &why);
     if (st != ST_OK) log_line(LOG_WARN, "report", RUN_DECISIONS " could not be written: %s", why.text);
     buffer_close(&b);
-}
-
-json_t *decisions_file_json(const struct settings *s)
-{
-    struct buffer b = {0};
-    put_all(&b, s);
-    json_t *all = b.failed ? NULL : json_loadb(b.text, b.n, 0, NULL);
-    buffer_close(&b);
-    return all;
+    json_decref(all);
 }
 
 /* ---- a resume ---- */
@@ -176,7 +187,6 @@ void decisions_file_print(const struct settings *s, const char *heading)
 {
     enum { SHOWN_DIGITS = 4, REASON_COLUMNS = 52, NEVER_SPLIT = 1000 };
     struct text_table t = {.width = NEVER_SPLIT, .left = UINT64_MAX};
-    struct buffer value = {0};
     text_table_row(&t);
     text_table_cell(&t, "%s", heading);
     text_table_cell(&t, "value");
@@ -184,13 +194,14 @@ void decisions_file_print(const struct settings *s, const char *heading)
     for (int group = 0; group < N_GROUPS; group++) {
         for (const struct decision *d = decisions_first(s); d; d = d->next) {
             if (group_of(d->name) != group) continue;
-            buffer_clear(&value);
-            put_value(&value, d, SHOWN_DIGITS);
-            if (!value.failed) add_rows(&t, d, d->type == DECISION_TEXT ? d->text : value.text, REASON_COLUMNS);
+            char text[32] = "";
+            json_t *value = value_json(d);
+            json_dumpb(value, text, sizeof text - 1, JSON_ENCODE_ANY | JSON_REAL_PRECISION(SHOWN_DIGITS));
+            add_rows(&t, d, d->type == DECISION_TEXT ? d->text : text, REASON_COLUMNS);
+            json_decref(value);
         }
     }
     putchar('\n');
     text_table_print(&t, stdout);
     text_table_free(&t);
-    buffer_close(&value);
 }
