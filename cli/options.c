@@ -277,9 +277,7 @@ static const struct {
       .help = "YAML configuration file; a *.yaml argument works without '-c'"}},
     {WITH_CONFIG,
      {"set", 0, "KEY=VALUE", AS_CUSTOM(read_set), .help = "override one configuration key; may be repeated"}},
-    {WITH_CONFIG,
-     {"run-dir", 0, "DIR", AS_KEY("run_dir"),
-      .help = "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}},
+    {WITH_CONFIG, RUN_DIR_OPTION(0)},
     {WITH_CONFIG, {"seed", 0, "N", AS_CUSTOM(read_seed), .help = "random seed"}},
     {WITH_LOG, {"quiet", 'q', AS_CUSTOM(read_quiet), .help = "log only warnings and errors"}},
     {WITH_LOG, {"verbose", 'v', AS_CUSTOM(read_verbose), .help = "log more details"}},
@@ -308,27 +306,31 @@ static struct argp_option add_row(struct parser *p, const struct cli_option *row
     return (struct argp_option){row->name, key_of(p, p->n_rows - 1), row->value, flags, row->help, group};
 }
 
-/* These abbreviate a command's own option, such as --version, rather than --verbose. */
-static const struct cli_option not_verbose[] = {{"v", AS_ALIAS}, {"ve", AS_ALIAS}, {"ver", AS_ALIAS}};
+/* Gives n_rows if no row has this name. */
+static size_t find_row(const struct parser *p, const char *name)
+{
+    size_t i = 0;
+    while (i < p->n_rows && strcmp(p->rows[i]->name, name) != 0) i++;
+    return i;
+}
 
+/* A command's own row replaces a common one of the same name. */
 static void make_table(struct parser *p)
 {
     struct argp_option *out = p->table;
-    for (const struct cli_option *row = p->syntax->options; row && row->type; row++) {
-        *out++ = add_row(p, row, 0);
-        if (strncmp(row->name, "ver", 3) != 0) continue;
-        for (size_t i = 0; i < sizeof not_verbose / sizeof *not_verbose; i++) *out++ = add_row(p, &not_verbose[i], 0);
-    }
+    for (const struct cli_option *row = p->syntax->options; row && row->type; row++) *out++ = add_row(p, row, 0);
     *out++ = (struct argp_option){.doc = "Common options:", .group = COMMON_GROUP};
-    for (size_t i = 0; i < sizeof common_rows / sizeof *common_rows; i++)
-        if (common_rows[i].level <= p->syntax->common) *out++ = add_row(p, &common_rows[i].row, COMMON_GROUP);
+    for (size_t i = 0; i < sizeof common_rows / sizeof *common_rows; i++) {
+        const struct cli_option *row = &common_rows[i].row;
+        if (common_rows[i].level <= p->syntax->common && find_row(p, row->name) == p->n_rows)
+            *out++ = add_row(p, row, COMMON_GROUP);
+    }
 }
 
 /* The name must be that of a row. */
 static size_t row_named(const struct parser *p, const char *name)
 {
-    size_t i = 0;
-    while (i < p->n_rows && strcmp(p->rows[i]->name, name) != 0) i++;
+    const size_t i = find_row(p, name);
     assert(i < p->n_rows);
     return i;
 }

@@ -108,7 +108,7 @@ struct cli_option {
 #define AS_KEY(path) .type = CLI_KEY, .what = (path)
 /* A function of the command checks and stores the value. */
 #define AS_CUSTOM(function) .type = CLI_CUSTOM, .read = (function)
-/* Another name for the row above. Give it the help "" to show it. */
+/* Another name for the row above, which the help does not show. */
 #define AS_ALIAS .type = CLI_ALIAS
 /* Among the words: one that ends with .yaml or .yml is the configuration. */
 #define CONFIG_WORD .type = CLI_CONFIG
@@ -117,6 +117,9 @@ struct cli_option {
 #define WORDS(...) ((const struct cli_option[]){__VA_ARGS__, {0}})
 
 /* Rows that several commands have. */
+#define RUN_DIR_OPTION(letter)                                                          \
+    {"run-dir", letter, "DIR", AS_KEY("run_dir"),                                       \
+     .help = "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}
 #define SERVERS_OPTION(field)                                                           \
     {"servers", 's', "S", AS_WHOLE(field, 1, 65536 /* as cluster.servers */),           \
      .help = "under mpirun: number of ranks that act as parameter servers"}

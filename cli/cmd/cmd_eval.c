@@ -71,14 +71,13 @@ static const struct cli_option options[] = {
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"), .address = true,
      .help =
          "files to evaluate on, or - for standard input; file arguments work without '--data'"},
-    {"input", AS_ALIAS, .help = ""},
     {"against", 0, "DIR", AS_TEXT(against), .address = true,
      .help =
          "compare the bundle with the newest version in DIR on the given files, and exit with 1 if it is clearly "
          "worse in any task"},
     {"by", 'b', "EXPR", AS_TEXT(by),
      .help = "also print the metrics for each value of this column or expression"},
-    {"on", 'o', "eval|valid|train", AS_CHOICE(split),
+    {"on", 0, "eval|valid|train", AS_CHOICE(split),
      .help =
          "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
          "is the training rows without the validation rows"},

@@ -30,7 +30,6 @@ struct args {
     size_t servers; /* SIZE_MAX: as configured */
     size_t workers; /* 0: start no ranks */
     bool is_rank;   /* --workers has started this process */
-    const char *servers_on;
     const char *named_run;        /* the folder of `mtps train RUN`, or NULL */
     struct next_run next;         /* its source is NULL without --from */
     const char *files[MAX_FILES]; /* those of `next` */
@@ -58,9 +57,9 @@ static void ignore_outputs_in_file(struct common_args *c)
     c->n_sets += 2;
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type of cli_option.read */
 static enum status read_servers_on(struct cli_parser *p, char *hosts)
 {
-    ((struct args *)p->args)->servers_on = hosts;
     cli_assign(p, "cluster.servers_on=[%s]", hosts);
     return ST_OK;
 }
@@ -101,12 +100,13 @@ static enum status check_options(struct cli_parser *p)
 }
 
 static const struct cli_option options[] = {
+    RUN_DIR_OPTION('o'),
     {"workers", 0, "N", AS_WHOLE(workers, 1, MAX_WORKERS),
      .help = "start N workers and the parameter servers as processes on this host"},
     {WORKERS_RANK_OPTION, AS_FLAG(is_rank)},
     {"servers", 's', "S", AS_WHOLE(servers, 1, 65536 /* as cluster.servers */),
      .help = "with --workers or under mpirun: number of parameter servers"},
-    {"servers-on", 'o', "HOSTS", AS_CUSTOM(read_servers_on),
+    {"servers-on", 0, "HOSTS", AS_CUSTOM(read_servers_on),
      .help = "comma-separated hosts that may run parameter servers"},
     {"from", 0, "RUN", AS_TEXT(next.source), .address = true,
      .help =
@@ -125,20 +125,16 @@ static const struct cli_option options[] = {
     {"dry-run", 'd', AS_FLAG(run.dry_run),
      .help =
          "prepare the data and print the job's resource needs and decisions, without training"},
-    {"d", AS_ALIAS},
     {"until", 'u', "STEP", AS_WHOLE(run.until, 1, UINT64_MAX),
      .help =
          "stop after this step: save a checkpoint, evaluate on data.valid and exit with code 75; run "
          "the command again without --until to resume"},
     {"follow", AS_FLAG(run.follow), .sets = "follow.enabled=true",
      .help = "train on the files of data.train as they arrive, until the job is stopped"},
-    {"f", AS_ALIAS},
     {"fresh", AS_FLAG(run.fresh),
      .help =
          "start a new run, and move the run that is in the run directory to RUN.1, RUN.2 and so on"},
-    {"fr", AS_ALIAS},
     {"launch-id", 0, "ID", AS_TEXT(run.fresh_id)}, /* for mtps launch */
-    {"l", AS_ALIAS},
     {"replay", 0, "RUN", AS_TEXT(run.replay), .sets = "follow.enabled=true",
      .help =
          "train on the passes in the journal of another run directory, and end there unless --follow is "
@@ -151,7 +147,6 @@ static const struct cli_option options[] = {
     {"restarted", AS_FLAG(run.is_restart)}, /* for mtps launch: see mirror_spec.yields */
     {"without-eval",
      AS_FLAG(run.skips_eval)}, /* for mtps init: see run_spec.skips_eval */
-    {"w", AS_ALIAS},
     {"pause-fd", 0, "FD",
      AS_WHOLE(run.pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(run.resume), .choices = "auto|require|never",
@@ -222,16 +217,6 @@ static enum status check_run_dir(const struct args *a, const struct settings *s,
 {
     if (a->next.source && !a->run.fresh) TRY(next_run_check_folder(&a->common, s, err));
     return stored_config_check(&a->config, &a->run, s, err);
-}
-
-/* In other commands, -o names the output. */
-static void warn_of_servers_on(const struct args *a, const struct job *j)
-{
-    if (!a->servers_on || j->net) return;
-    log_line(LOG_WARN, "job",
-             "-o is short for --servers-on, which one process ignores; the run is in %s, "
-             "and --run-dir %s would put it there",
-             j->settings->run_dir, a->servers_on);
 }
 
 /* `typed` is the command line, which lacks any launcher. */
@@ -313,7 +298,6 @@ int cmd_train(int argc, char **argv)
     if (st == ST_OK) st = cli_settings(&a.config, &settings, &err);
     if (st == ST_OK && launcher_rank() == 0) st = check_run_dir(&a, settings, &err);
     st = job_open_training(&job, settings, a.servers, st, &err);
-    if (st == ST_OK) warn_of_servers_on(&a, &job);
     a.run.json = a.common.json;
     if (st == ST_OK) st = train(&a, &typed, &job, &place, &err);
     buffer_close(&typed);

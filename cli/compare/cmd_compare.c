@@ -89,7 +89,6 @@ static const struct cli_option options[] = {
     {"jobs", 0, "N", AS_WHOLE(compare.jobs, 1, 1024),
      .help = "number of runs to train in parallel (default: as many as the cores and the memory allow)"},
     {"output", 'o', "DIR", AS_TEXT(compare.out), .help = "output folder (default: runs/NAME-compare)"},
-    {"out", AS_ALIAS, .help = ""},
     {"dry-run", AS_FLAG(compare.dry_run),
      .help = "print each combination with its parameter count and layer widths, without training"},
     {0}};
@@ -117,7 +116,7 @@ static enum status check_args(const struct args *a, struct error *err)
                       "compare: run_dir cannot be set, because each run of a comparison gets its "
                       "own folder");
             return error_hint(err, ST_USAGE,
-                              "name the comparison's folder with --out DIR");
+                              "name the comparison's folder with --output DIR");
         }
     if (launcher_size() == 1) return ST_OK;
     error_set(err, ST_USAGE,

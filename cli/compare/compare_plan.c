@@ -667,7 +667,7 @@ static enum status check_key(const struct compare *c, const char *key, size_t k,
         return error_hint(err, ST_USAGE,
                           *key == 's' ? "set the number of seeds with --seeds N, and the first "
                                         "seed with --seed"
-                                      : "set the comparison's directory with --out DIR");
+                                      : "set the comparison's directory with --output DIR");
     }
     for (size_t i = 0; i < k; i++)
         if (!strcmp(key, c->keys[i]))

@@ -39,9 +39,9 @@ struct train_again train_again_elsewhere(const char *typed, const char *out)
     while (length > 1 && out[length - 1] == '/') length--;
     do snprintf(folder, sizeof folder, "%.*s-%d", length, out, number++);
     while (file_exists(folder));
-    buffer_puts(&option, " --out");
+    buffer_puts(&option, " --output");
     shell_put_word(&option, folder);
-    const struct train_again a = advise("name another --out", typed, option.failed ? NULL : option.text);
+    const struct train_again a = advise("name another --output", typed, option.failed ? NULL : option.text);
     buffer_close(&option);
     return a;
 }

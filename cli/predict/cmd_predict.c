@@ -52,12 +52,12 @@ static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true,
      .help = "score with a bundle from 'mtps export' instead of a checkpoint"},
-    {"input", 'i', "FILE...", INPUT_FILES,
+    {"data", 'i', "FILE...", INPUT_FILES,
      .help = "files to score (default: data.eval), or - for standard input; labels are optional; file "
-             "arguments work without '--input'"},
-    {"data", AS_ALIAS, .help = ""},
-    {"where", 'w', "EXPR", AS_TEXT(where), .needs = "input",
-     .help = "score only the rows of --input for which this expression is true"},
+             "arguments work without '--data'"},
+    {"input", AS_ALIAS},
+    {"where", 'w', "EXPR", AS_TEXT(where), .needs = "data",
+     .help = "score only the rows of --data for which this expression is true"},
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns to copy to the output, before the scores; put a name that contains commas in "
              "double quotes; a column with the name of a task is written as NAME_input"},
@@ -87,7 +87,7 @@ static const struct cli_syntax command_line = {
 
 static struct source_cfg input_source(struct args *a, const struct settings *s)
 {
-    struct source_cfg source = scoring_files(s, a->input, a->n_input, "--input");
+    struct source_cfg source = scoring_files(s, a->input, a->n_input, "--data");
     source.as_listed = true;
     source.where.text = a->where;
     source.where.at = (struct origin){"--where", 1, 1};
@@ -126,7 +126,7 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
 
 static const char *name_of_rows(const struct args *a)
 {
-    return a->n_input ? "--input" : "data.eval";
+    return a->n_input ? "--data" : "data.eval";
 }
 
 /* metrics may be NULL. */
@@ -206,7 +206,7 @@ static enum status run_bundle(struct args *a, struct error *err)
     uint64_t rows;
     enum status st = idle_keys_warn_in_scoring(settings, &a->scoring.common, "data.eval", a->input, a->n_input, err);
     if (!spec.source->files.n)
-        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files to score with --input");
+        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files to score with --data");
     if (st == ST_OK) st = check_vectors(a, model->model, err);
     if (st == ST_OK) st = plan_file(a, settings, &input, model->bundle->path, true, &file, err);
     if (st == ST_OK) st = from_bundle_score(&spec, &rows, &metrics, err);

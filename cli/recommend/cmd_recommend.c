@@ -95,9 +95,10 @@ static const struct cli_option options[] = {
      .help = "checkpoint, or run directory (its best checkpoint, otherwise its newest); a "
              "PATH argument works without '--ckpt', and can also be a bundle"},
     {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true, .help = "bundle from 'mtps export'"},
-    {"input", 'i', "FILE...", INPUT_FILES,
+    {"data", 'i', "FILE...", INPUT_FILES,
      .help = "files with a row for each user and any columns of the context, or - for "
              "standard input"},
+    {"input", AS_ALIAS},
     {"top-k", 0, "N", AS_WHOLE(file.query.top_k, 1, MAX_TOP_K), .help = "number of items for each user (default: 20)"},
     {"by", 0, "SCORE", AS_TEXT(file.query.by),
      .help = "task or named score to rank by (default: the first named score, otherwise "
@@ -248,7 +249,7 @@ static void warn_of_partial_lists(const struct mtps_model *m)
 static enum status write_lists(struct args *a, const struct settings *s, const char *ckpt, struct error *err)
 {
     struct mtps_model *m = a->file.model;
-    struct source_cfg users = scoring_files(s, a->input, a->n_input, "--input");
+    struct source_cfg users = scoring_files(s, a->input, a->n_input, "--data");
     struct list_counts counts;
     users.as_listed = true;
     TRY(idle_keys_warn_in_scoring(s, &a->scoring.common, "data.eval", a->input, a->n_input, err));

@@ -219,7 +219,7 @@ static void warn_of_context(const struct listing *l)
     for (size_t i = 0; i < m->inputs.first_time; i++) {
         if (l->has_value[i] || m->catalogue.is_item_input[i]) continue;
         const char *name = m->inputs.v[i].name;
-        log_line(LOG_WARN, "data", "--input has no column '%s', so it is missing when the items are ranked; %s", name,
+        log_line(LOG_WARN, "data", "--data has no column '%s', so it is missing when the items are ranked; %s", name,
                  is_of_side_table(m, name) ? "export the bundle with --with-joins to include its side table"
                                            : "add it to the file, or to retrieve.columns if it belongs to the item");
     }
@@ -253,7 +253,7 @@ static enum status list_users(struct listing *l, struct error *err)
     const enum model_side side = spec->is_similar ? SIDE_ITEM : SIDE_USER;
     const struct score_rows_spec rows = {.settings = spec->settings,
                                          .source = spec->users,
-                                         .what = "--input",
+                                         .what = "--data",
                                          .labels_optional = true,
                                          .as_requests = true,
                                          .keep = spec->keep,

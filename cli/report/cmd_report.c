@@ -32,7 +32,6 @@ static enum status check_options(struct cli_parser *p)
 
 static const struct cli_option options[] = {
     {"output", 'o', "FILE", AS_TEXT(out), .help = "HTML file to write (default: report.html in the run directory)"},
-    {"out", AS_ALIAS, .help = ""},
     {"by", 'b', "EXPR", AS_LIST(by, n_by, "uses of --by"),
      .help = "also evaluate on data.eval and show the metrics for each value of this "
              "column or expression; may be repeated"},

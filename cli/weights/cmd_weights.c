@@ -64,7 +64,6 @@ static const struct cli_option options[] = {
     {"output", 'o', "DIR", AS_TEXT(out),
      .help = "folder for the stored scores and the picture (default: "
              "weights in the run directory)"},
-    {"out", AS_ALIAS, .help = ""},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -111,13 +110,13 @@ static const char *usual_folder(struct weights *w)
 static enum status make_folder(struct weights *w, struct error *err)
 {
     const char *dir = w->args->out ? w->args->out : usual_folder(w);
-    if (!dir) return mem_error(err, "--out", strlen(w->ckpt));
+    if (!dir) return mem_error(err, "--output", strlen(w->ckpt));
     const char *score = w->settings->ranking.scores.key[w->goal.score];
     w->picture = arena_printf(&w->arena, "%s/%s.svg", dir, score);
     for (size_t i = 0; i < N_SPLITS; i++) w->files[i] = arena_printf(&w->arena, "%s/%s.scores", dir, split_names[i]);
-    TRY(arena_status(&w->arena, "--out", err));
+    TRY(arena_status(&w->arena, "--output", err));
     enum status st = file_mkdirs(dir, err);
-    return st == ST_OK ? st : error_hint(err, st, "choose another folder with --out");
+    return st == ST_OK ? st : error_hint(err, st, "choose another folder with --output");
 }
 
 static struct dataset *data_of(const struct job *j, size_t split)

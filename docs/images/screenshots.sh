@@ -28,5 +28,5 @@ awk '/^```/ { inside = /file=video.yaml/; next } inside' "$top/docs/start/tutori
 echo '<style>body :not(:has(#calibration), #calibration, #calibration *) { display: none }</style>' >>runs/video/report.html
 shoot runs/video/report.html calibration 425 1000
 "$mtps" compare -q video.yaml --vary model.type=lr,share_bottom,mmoe,cgc,ple --equal-params --seeds 5 --on valid \
-    --out runs/types >/dev/null
+    --output runs/types >/dev/null
 shoot runs/types/compare.html compare 730

@@ -23,7 +23,7 @@ void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *
 /* Call it after scorer_run_chunk(). */
 void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer *scorer);
 
-/* `what` names the rows, such as "--input". */
+/* `what` names the rows, such as "--data". */
 void score_warnings_log(const struct score_warnings *w, const char *what);
 /* The same for one of the model's side tables, if the bundle contains it. */
 void score_warnings_log_join(const struct score_warnings *w, size_t join, const char *what);

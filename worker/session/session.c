@@ -106,7 +106,7 @@ static void warn_of_side_tables(const struct session *s, struct ckpt *ckpt)
         table_matches_warn(s, s->train, settings_train_key(s->spec.settings), s->hot);
     if (!ckpt && !session_has_eval(s)) table_matches_warn(s, s->valid, "data.valid", NULL);
     if (!ckpt || s->spec.carried) return;
-    table_matches_warn(s, s->eval, s->spec.uses & SESSION_INPUT ? "--input" : "data.eval", ckpt);
+    table_matches_warn(s, s->eval, s->spec.uses & SESSION_INPUT ? "--data" : "data.eval", ckpt);
     table_matches_warn(s, s->valid, "data.valid", ckpt);
 }
 

@@ -95,7 +95,7 @@ static bool on_stop(UNUSED void *arg)
 
 static const char *use_name(const struct session *s, enum use use)
 {
-    static const char *const names[] = {[USE_EVAL] = "data.eval", [USE_VALID] = "data.valid", [USE_INPUT] = "--input"};
+    static const char *const names[] = {[USE_EVAL] = "data.eval", [USE_VALID] = "data.valid", [USE_INPUT] = "--data"};
     return use == USE_TRAIN ? settings_train_key(s->spec.settings) : names[use];
 }
 

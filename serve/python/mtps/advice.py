@@ -27,7 +27,7 @@ def _as_set(found: re.Match[str]) -> str:
 # Patterns and their replacements, in the order in which they apply.
 _OF_TRAIN: _Phrases = (
     ("(to train again): `mtps .*", r"\1"),
-    ("name another --out", "pass another folder as out"),
+    ("name another --output", "pass another folder as out"),
     (
         r"--fresh --set hot_start\.from=(.*) --set hot_start\.resize=(pad|cut)",
         r'fresh=True, set={"hot_start.from": "\1", "hot_start.resize": "\2"}',

@@ -253,7 +253,7 @@ class Run:
         similar: the rows are items, and each gets its related items"""
         files = [absolute(path) for path in paths(users, [])]
         words = ["recommend", f"--ckpt={self._path}", f"--top-k={top_k}", *source("data.eval", files)]
-        words += [f"--input={path}" for path in files]
+        words += [f"--data={path}" for path in files]
         words += [f"--{name}={value}" for name, value in (("by", by), ("filter", filter)) if value is not None]
         words += [f"--max-per={column}={most}" for column, most in (max_per or {}).items()]
         words += [flag for flag, is_set in (("--keep-seen", keep_seen), ("--drop-seen", drop_seen), ("--similar", similar)) if is_set]
@@ -439,7 +439,7 @@ def scores_of(
     left_out: list[str] = []
     if data is not None:
         files = [absolute(path) for path in paths(data, left_out)]
-        words += source("data.eval", files) + [f"--input={path}" for path in files]
+        words += source("data.eval", files) + [f"--data={path}" for path in files]
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "scores.csv")
         try:

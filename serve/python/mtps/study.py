@@ -48,7 +48,7 @@ def compare(
         notices.expect("EMBEDDINGS", "OWN_LOGIT")  # the type lr has neither
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
     out = out or os.path.join("runs", f"{setup.name}-compare")
-    words = ["compare", "--json", *setup.words, f"--out={os.fspath(out)}", f"--seeds={seeds}"]
+    words = ["compare", "--json", *setup.words, f"--output={os.fspath(out)}", f"--seeds={seeds}"]
     words += splits.for_comparison(setup, os.fspath(out))
     for key, values in vary.items():
         listed = values if isinstance(values, str) else ",".join(map(_yaml, values))

@@ -62,7 +62,7 @@ check "have the same bytes" cmp alone.jsonl "$out"
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle input.csv --keep row -o bundle.csv.gz
 same_bytes "the same text" alone.csv <(gzip -dc bundle.csv.gz)
-check "and reports rows without a group" grep -q '^warning: --input: 100000 of 300000 labelled rows have no value in user' "$err"
+check "and reports rows without a group" grep -q '^warning: --data: 100000 of 300000 labelled rows have no value in user' "$err"
 head -n 4 input.csv >few.csv
 expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row --set cluster.threads=3
 same_bytes "gives the same bytes" <(head -n 4 alone.csv) "$out"

@@ -18,7 +18,7 @@ awk -F, -v OFS=, 'NR > 1 { $2 = "u-" $2 } { print }' eval.csv >renamed.csv
 expect_exit 0 "users written otherwise are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[renamed.csv]'
 warns 'data.eval: feature user: only 0 of [0-9]+ values were seen in training; if the ids are new.*formatted' "and are warned of"
 expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --input renamed.csv -o scores.csv
-warns '--input: feature user: only 0 of [0-9]+ values were seen in training' "are they warned of"
+warns '--data: feature user: only 0 of [0-9]+ values were seen in training' "are they warned of"
 
 expect_exit 0 "a table that admits nobody" "$MTPS" train -c small.yaml --run-dir runs/few --set tables.user.admit.min_count=1000
 warns 'feature user: only 0 of [0-9]+ values have a trained embedding; either admit.min_count' "is named as a cause"
@@ -66,7 +66,7 @@ warns 'data.train: only 0 of 4000 rows have a matching item in the joined file i
 # The side table is empty later, or has keys of another form.
 expect_exit 0 "a bundle that reads the side table's file" "$MTPS" export --ckpt runs/join -o join-bundle
 expect_exit 0 "scores rows that match nothing" "$MTPS" predict --bundle join-bundle train.csv -o joined.csv
-check "with a warning" grep -q -- '--input: only 0 of 4000 rows have a matching item' "$err"
+check "with a warning" grep -q -- '--data: only 0 of 4000 rows have a matching item' "$err"
 echo item,brand >items.csv
 head -n 4 train.csv >three.csv
 for model in --ckpt=runs/join --bundle=join-bundle; do
@@ -120,8 +120,8 @@ expect_exit 0 "and plain rows" "$MTPS" predict --bundle cents -i eval.csv -o sco
 check "without one about its inputs" bash -c "! grep -qE 'empty|embedding row' '$err'"
 awk -F, -v OFS=, 'NR > 1 { $9 = "" } { print }' renamed.csv >useless.csv
 expect_exit 0 "and rows that give it little" "$MTPS" predict --bundle cents -i useless.csv -o scores.csv
-warns '--input: column length is empty in all [0-9]+ rows' "with a warning of the empty column"
-warns '--input: feature user: only 0 of [0-9]+ values have an embedding row' "and of the unknown ids"
+warns '--data: column length is empty in all [0-9]+ rows' "with a warning of the empty column"
+warns '--data: feature user: only 0 of [0-9]+ values have an embedding row' "and of the unknown ids"
 awk -F, -v OFS=, 'NR == 70 { $9 = 999999999 } { print }' train.csv >sentinel.csv
 expect_exit 0 "one huge value among small ones" "$MTPS" train "${length[@]}" --run-dir runs/sentinel --set data.train=sentinel.csv
 warns 'feature length: a few values such as 1e\+09 dominate its standard deviation' "is named"
@@ -151,7 +151,7 @@ expect_exit 0 "a model with a side table" "$MTPS" train -c small.yaml --run-dir 
     --set 'data.joins=[{files: towns.csv, key: user}]' --set 'features=[{names: [town, item]}]'
 expect_exit 0 "is bundled with it" "$MTPS" export runs/towns -o towns --with-joins
 expect_exit 0 "keys written otherwise" "$MTPS" predict --bundle towns -i renamed.csv -o scores.csv
-warns '--input: only 0 of [0-9]+ rows have a matching user' "are warned of"
+warns '--data: only 0 of [0-9]+ rows have a matching user' "are warned of"
 echo user,town >towns.csv
 expect_exit 0 "an emptied side table" "$MTPS" export runs/towns -o no-towns --with-joins
 check "is warned of" grep -q 'the side table joined on user has no rows' "$err"

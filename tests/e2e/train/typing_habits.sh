@@ -8,6 +8,9 @@ cp "$out" asked
 expect_exit 0 "and as an option" "$MTPS" train --help
 check "is the same text" cmp asked "$out"
 expect_exit 0 "a configuration needs no -c" "$MTPS" train small.yaml
+expect_exit 0 "-o names the output of train too" "$MTPS" train small.yaml -o first
+same "  which is the run" "$(digest runs/small)" "$(digest first)"
+expect_error 64 "invalid option -- 'o'" "eval has no output, and so no -o" "$MTPS" eval first -o train
 expect_exit 0 "predict takes a run and a file" "$MTPS" predict runs/small eval.csv
 same "and prints a line for each row" "$(wc -l <eval.csv)" "$(wc -l <"$out")"
 expect_exit 0 "so does eval" "$MTPS" eval runs/small eval.csv
@@ -24,8 +27,6 @@ for command in $("$MTPS" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p') "data 
         grep -A1 -E '^  -.,  +--|^ {7,}--[a-z-]+(=[^ ]+)?$' | grep -B1 '^[a-z]')"
     expect_error 64 "unrecognized option '--zebra'" "'$command' takes -q and -v" "$MTPS" "${words[@]}" -q -v --zebra
 done
-expect_error 64 "version: 'x'" "--ver is no --verbose in export" "$MTPS" export --ver x
-expect_error 64 "versions: 'x'" "nor in serve" "$MTPS" serve --ver x
 expect_error 64 "^error: mtps passes: unknown subcommand" "a subcommand is checked" "$MTPS" passes lsit runs/small
 
 # A shell pattern can name more files than a list of arguments holds.
