@@ -232,7 +232,8 @@ static void open_resumed(struct planner *p)
 {
     struct error ignored;
     p->resumed = ckpt_newest_of_run(p->settings->run_dir);
-    if (!p->resumed || p->settings->follow.enabled || session_same_data(p->session, p->resumed, &ignored) == ST_OK) return;
+    if (!p->resumed || p->settings->follow.enabled || session_same_data(p->session, p->resumed, &ignored) == ST_OK)
+        return;
     ckpt_close(p->resumed);
     p->resumed = NULL;
 }

@@ -143,7 +143,8 @@ static enum status greet(const char *python, struct error *err)
         return no_library(python, "is not a working Python 3.9 or later", err);
     if (m.kind == MESSAGE_END) return ST_OK;
     size_t n = m.bytes < sizeof text ? m.bytes : sizeof text, at = strlen(why);
-    if (m.kind != MESSAGE_ERROR || !read_all(decoder.control, text, n)) return no_library(python, "does not have it", err);
+    if (m.kind != MESSAGE_ERROR || !read_all(decoder.control, text, n))
+        return no_library(python, "does not have it", err);
     raw_text_print((struct text){text, n}, 200, why + at, sizeof why - at);
     return no_library(python, why, err);
 }
