@@ -3,7 +3,6 @@
 # the conversion rate after a click, is evaluated on clicked rows.
 #
 #   mtps train -c configs/ali-ccp-esmm.yaml --set vars.dir=DIR
-version: 2
 name: ali-ccp-esmm
 include: ali-ccp.yaml
 

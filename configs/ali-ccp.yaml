@@ -4,7 +4,6 @@
 # ali-ccp-esmm.yaml.
 #
 #   mtps train -c configs/ali-ccp.yaml --set vars.dir=DIR
-version: 2
 name: ali-ccp
 seed: 42
 vars: {dir: samples/ali-ccp-sample}

@@ -3,7 +3,6 @@
 # sample of 100 rows and on the full data set.
 #
 #   mtps train -c configs/aliexpress.yaml --set vars.dir=DIR
-version: 2
 name: aliexpress
 seed: 42
 vars: {dir: samples/aliexpress-sample}

@@ -5,7 +5,6 @@
 #
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR --set vars.held_out=2    # to tune, on the validation events
-version: 2
 name: amazon-beauty
 seed: 42
 vars: {dir: samples/amazon-beauty, held_out: 1}

@@ -4,7 +4,6 @@
 # features. The sizes and the batches of 32 are the article's, except that PLE has two levels.
 #
 #   mtps compare -c configs/census-article.yaml --vary model.type=share_bottom,mmoe,ple --on eval,train --seeds 5
-version: 2
 name: census-article
 seed: 42
 vars: {dir: datasets/census-income}

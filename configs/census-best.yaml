@@ -6,7 +6,6 @@
 #
 # The settings were tuned on held-out training rows. This file trains on all rows, with a
 # decaying learning rate instead of early stopping.
-version: 2
 name: census-best
 include: census-mmoe.yaml
 

@@ -2,7 +2,6 @@
 # and PLE papers. The tasks are "income over 50,000 dollars" and "never married".
 #
 #   mtps train -c configs/census-mmoe.yaml
-version: 2
 name: census-mmoe
 seed: 42
 vars: {dir: datasets/census-income}

@@ -4,7 +4,6 @@
 # to predict; tests/bench/feeds.py makes it from the test cases.
 #
 #   mtps train -c configs/diginetica.yaml --set vars.dir=DIR
-version: 2
 name: diginetica
 seed: 42
 vars: {dir: samples/diginetica}

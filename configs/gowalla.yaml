@@ -2,7 +2,6 @@
 # LightGCN. To tune it, add --set data.eval=null --set data.valid.fraction=0.1.
 #
 #   mtps train -c configs/gowalla.yaml --set vars.dir=DIR
-version: 2
 name: gowalla
 seed: 42
 vars: {dir: samples/gowalla}

@@ -2,7 +2,6 @@
 # sample has 200). The file has twelve tab-separated columns and no header line.
 #
 #   mtps train -c configs/icme2019.yaml --set vars.dir=DIR
-version: 2
 name: icme2019
 seed: 42
 vars: {dir: samples/icme2019-sample}

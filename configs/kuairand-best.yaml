@@ -8,7 +8,6 @@
 #
 #   mtps compare -c configs/kuairand-mmoe.yaml configs/kuairand-best.yaml --seeds 5 --on valid --set 'data.valid={where: "date == 20220503"}'
 #   mtps compare -c configs/kuairand-mmoe.yaml configs/kuairand-best.yaml --seeds 5
-version: 2
 name: kuairand-best
 include: kuairand-mmoe.yaml
 

@@ -3,7 +3,6 @@
 #
 #   mtps train -c configs/kuairand-dcn.yaml
 #   mtps compare -c configs/kuairand-dcn.yaml --vary model.cross.layers=0,1,2,3 --seeds 5 --equal-params
-version: 2
 name: kuairand-dcn
 include: kuairand-w2.yaml
 

@@ -3,7 +3,6 @@
 # on the last four training days.
 #
 #   mtps train -c configs/kuairand-histories.yaml
-version: 2
 name: kuairand-histories
 include: kuairand-best.yaml
 

@@ -2,7 +2,6 @@
 # kuairand-hot.yaml hot-starts from it and adds a fourth task (docs/train/hot-start.md).
 #
 #   mtps train -c configs/kuairand-hot-base.yaml
-version: 2
 name: kuairand-hot-base
 include: kuairand-mmoe.yaml
 vars: {until: 20220430}

@@ -5,7 +5,6 @@
 #   mtps train -c configs/kuairand-mmoe.yaml
 #
 # `mtps config explain KEY` describes any key; docs/reference/configuration.md lists all.
-version: 2
 name: kuairand-mmoe               # the run directory is runs/kuairand-mmoe
 include: kuairand-w2.yaml         # data, tasks, tables, training; merged with this file
 

@@ -4,7 +4,6 @@
 #
 #   mtps train -c configs/kuairand-ranking.yaml
 #   mtps weights runs/kuairand-ranking --baseline click --maximize like --require 'click>=-0.005'
-version: 2
 name: kuairand-ranking
 include: kuairand-mmoe.yaml
 

@@ -5,7 +5,6 @@
 #
 #   mtps train -c configs/kuairand-rates.yaml
 #   mtps export runs/kuairand-rates -o bundles/rates --with-joins --with-counters
-version: 2
 name: kuairand-rates
 include: kuairand-best.yaml
 

@@ -5,7 +5,6 @@
 #
 # Features, tasks and training come from kuairand-mmoe.yaml. This file adds the keys that
 # only some types need; each type ignores the keys of the others.
-version: 2
 name: kuairand-road
 include: kuairand-mmoe.yaml
 

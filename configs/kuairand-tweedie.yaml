@@ -2,7 +2,6 @@
 # The data and most features come from kuairand-watch.yaml.
 #
 #   mtps train -c configs/kuairand-tweedie.yaml
-version: 2
 name: kuairand-tweedie
 include: kuairand-watch.yaml
 

@@ -3,7 +3,6 @@
 #
 #   mtps train -c configs/kuairand-two-tower.yaml
 #   mtps predict --ckpt runs/kuairand-two-tower --vectors item --keep video_id -o items.csv
-version: 2
 name: kuairand-two-tower
 include: kuairand-w2.yaml
 

@@ -5,7 +5,6 @@
 #   mtps train -c configs/kuairand-w2.yaml --set model.type=cgc --run-dir runs/cgc
 #
 # Paths are relative to the current directory: run this from the repository's root.
-version: 2
 name: kuairand-w2
 seed: 42
 vars: {last: 20220503, dir: datasets/kuairand-pure}    # ${last} and ${dir} below

@@ -7,7 +7,6 @@
 # Every task predicts seconds, whatever its loss, so XAUC, MAE and RMSE are comparable. XAUC
 # is the fraction of row pairs that the predictions put in the same order as the watch
 # times; gxauc is XAUC within each user.
-version: 2
 name: kuairand-watch
 include: kuairand-mmoe.yaml
 

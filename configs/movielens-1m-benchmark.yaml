@@ -2,7 +2,6 @@
 # of 8:1:1, seven features and embeddings of 16 dimensions. It was tuned on the validation rows alone.
 #
 #   mtps train -c configs/movielens-1m-benchmark.yaml --set vars.dir=DIR
-version: 2
 name: movielens-1m-benchmark
 seed: 42
 vars: {dir: samples/movielens-1m, tenth: "hash(user_id * 10000 + movie_id) % 10"}

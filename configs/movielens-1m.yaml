@@ -7,7 +7,6 @@
 # a held-out twentieth of the training rows; this file trains on all of them.
 #
 #   mtps train -c configs/movielens-1m.yaml --set vars.dir=DIR
-version: 2
 name: movielens-1m
 seed: 42
 vars: {dir: samples/movielens-1m}

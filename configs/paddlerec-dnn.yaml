@@ -1,7 +1,6 @@
 # PaddleRec's models/rank/dnn on its Criteo sample: 26 ids and a vector of 13 numbers,
 # written as "name:value" items. To read the data from another directory:
 #   mtps train -c configs/paddlerec-dnn.yaml --set vars.dir=DIR
-version: 2
 name: paddlerec-dnn
 vars: {dir: PaddleRec/models/rank/dnn/data/sample_data/train}
 data:

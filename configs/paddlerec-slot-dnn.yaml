@@ -1,7 +1,6 @@
 # PaddleRec's models/rank/slot_dnn on its sample: 300 slots of 64-bit feasigns, written as
 # "feasign:slot" items; slot 1 is the label. To read the data from another directory:
 #   mtps train -c configs/paddlerec-slot-dnn.yaml --set vars.dir=DIR
-version: 2
 name: paddlerec-slot-dnn
 vars: {dir: PaddleRec/models/rank/slot_dnn/data}
 data:

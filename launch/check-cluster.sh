@@ -21,7 +21,6 @@ usage() {
 write_job() {
     mtps data synth tasks -o log --rows 1048576 --eval-rows 131072 --id-features 16 --ids 100000 --interaction 0
     cat >job.yaml <<END
-version: 2
 data: {train: log/train.csv}
 features: [{names: [id0..15]}]
 tables: {default: {dim: 16}}

@@ -108,7 +108,6 @@ zstd -dc "$data/events.csv.zst" | awk '
     { print >file }'
 mv days/0[1-6].csv logs
 cat >live.yaml <<YAML
-version: 2
 name: live
 include: feed.yaml
 data:

@@ -21,6 +21,7 @@
 #include "common/math/optim_convert.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
+#include "common/upgrade/config.h"
 #include "model/assemble/tables.h"
 #include "worker/ckpt/saver.h"
 #include "worker/early_stop.h"
@@ -212,7 +213,7 @@ enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt, s
     const char *kept;
     TRY(auto_weight_keep_stored(now, meta->config, &kept, err));
     if (kept)
-        log_line(auto_weight_is_known_to(meta->build) ? LOG_WARN : LOG_INFO, "train",
+        log_line(upgrade_lacks_auto_weight(meta->build) ? LOG_INFO : LOG_WARN, "train",
                  "the run keeps the weights that it began with (%s), so auto has no effect; "
                  "write these keys, or start a new run (--fresh) for automatic weights",
                  kept);

@@ -14,7 +14,6 @@
 #include "common/config/decisions.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
-#include "common/config/load/version_warning.h"
 #include "common/kinds/loss.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
@@ -44,13 +43,11 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without it */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
-    if (s->holdout && start->in_place) holdout_keep_version(s, &start->hot);
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
     if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
     if (!resume && !start->run) {
         const char *config = start->hot.ckpt ? ckpt_meta(start->hot.ckpt)->config : NULL;
         open_keys_warn_of_kept(s);
-        version_warn(s, config);
         hot_stop_tell(s, config);
     }
     if (!resume) return ST_OK;

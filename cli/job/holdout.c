@@ -74,7 +74,7 @@ static struct settings *stored_settings(const struct settings *s)
     char path[PATH_MAX];
     struct settings *then;
     struct error why;
-    return settings_load(path_of(s, RUN_CONFIG, path), NULL, 0, &then, &why) == ST_OK ? then : NULL;
+    return settings_load_of_run(path_of(s, RUN_CONFIG, path), &then, &why) == ST_OK ? then : NULL;
 }
 
 /* Gives block `i` a copy of these options that outlives them. */
@@ -227,7 +227,7 @@ static enum status decide(const struct settings *s, const struct reached *run, b
     struct settings *then;
     *out = FIRST_STARTS;
     if (!holdout_has_begun(s)) return ST_OK;
-    enum status st = settings_load(path_of(s, RUN_CONFIG, path), NULL, 0, &then, err);
+    enum status st = settings_load_of_run(path_of(s, RUN_CONFIG, path), &then, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     st = compare_with(s, then, run, is_finished, out, err);
     settings_destroy(then);
@@ -322,18 +322,6 @@ static bool is_stale(const struct settings *s, const struct hot_start *hot)
     mem_free(counterpart);
     json_decref(plan);
     return differs;
-}
-
-void holdout_keep_version(struct settings *s, const struct hot_start *hot)
-{
-    if (!hot->path || !open_keys_has_version(s) || is_stale(s, hot)) return;
-    struct settings *then = stored_settings(s);
-    struct reached first;
-    struct error ignored; /* the first training reports it */
-    if (then && then->hot_start.from && then->version == 1 && s->version == 1 &&
-        find_first_reached(s, &first, &ignored) == ST_OK && first.step)
-        open_keys_keep_version(s);
-    settings_destroy(then);
 }
 
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot, char **path,

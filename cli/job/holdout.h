@@ -21,9 +21,6 @@ bool holdout_has_other_rows(const struct settings *s);
 void holdout_warn_of_shape(const struct settings *s);
 /* The same for the learning rates. */
 void holdout_warn_of_rates(const struct settings *s);
-/* For a run without a checkpoint, before it inherits from `hot`. Up to release 0.10.0, a file that includes one of
- * version 2 did not take the version of `hot`. If its first training has begun that way, the run keeps version 1. */
-void holdout_keep_version(struct settings *s, const struct hot_start *hot);
 /* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first
  * training will resume (mem_free), or NULL. It changes nothing. */
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot, char **path,

@@ -6,11 +6,9 @@
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
-#include "common/config/item_rule.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
-#include "common/config/load/version_warning.h"
 #include "common/store/history.h"
 #include "common/store/run_dir.h"
 #include "worker/follow/stage.h"
@@ -20,10 +18,11 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
 {
     if (s->hot_start.mode == HOT_COLD) return ST_OK;
     const char *config = ckpt_meta(ckpt)->config;
-    TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
-    /* Imported rows serve no old task, so all tasks may shape them. */
-    return hot_is_imported(ckpt) ? ST_OK : own_dim_for_hot_start(s, config, err);
+    /* Imported rows are no model. They have no defaults to keep and serve no old task, so all tasks may shape them. */
+    if (hot_is_imported(ckpt)) return settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err);
+    TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));
+    return own_dim_for_hot_start(s, config, err);
 }
 
 /* A followed job hot-starts from its own model when it gains a task. */
@@ -44,18 +43,15 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
 }
 
 /* A run without a checkpoint may have stopped in its pretraining, or in the first training of data.holdout. It takes
- * the rules for missing items from there, so that all its trainings read the lists alike. */
+ * the defaults that have changed from there, so that all its trainings read the rows alike. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
-    if (!item_rule_matters_to_any(s)) return ST_OK;
     /* Prefer the checkpoint of the holdout's training, because a pretraining may lack some of the list features. */
     struct ckpt *ckpt = s->holdout ? ckpt_newest_of_run(s->holdout->run_dir) : NULL;
     if (!ckpt && s->pretrain.settings) ckpt = ckpt_newest_of_run(s->pretrain.settings->run_dir);
-    struct settings *then = NULL;
     if (!ckpt) return ST_OK;
-    const enum status st = settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err);
-    if (st == ST_OK) item_rule_inherit(s, then);
-    settings_destroy(then);
+    const enum status st =
+        settings_inherit_apart(s, (struct inherited){NULL, ckpt_meta(ckpt)->config}, INHERIT_RUN, err);
     ckpt_close(ckpt);
     return st == ST_NOMEM ? st : ST_OK; /* that training reports an invalid configuration itself */
 }
@@ -120,7 +116,6 @@ enum status inherit_from_journal(struct settings *s, const char *replay, struct 
         TRY(inherit_from_checkpoint(s, NULL, hot, err));
         open_keys_warn_of_kept(s);
     }
-    version_warn(s, hot->ckpt ? ckpt_meta(hot->ckpt)->config : NULL);
     return job_shape_begin_followed(s, err);
 }
 

@@ -10,6 +10,7 @@
 #include "common/config/print/diff.h"
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
+#include "common/upgrade/config.h"
 #include "worker/hot/plan/hot_source.h"
 
 /* The run that --hot has started it from, or NULL. */
@@ -60,7 +61,7 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = settings_diff_part(then, now, DIFF_OUTCOME, &text, &out->in_outcome, err);
     if (st == ST_OK) st = count_other_paths(then, now, out, err);
     if (st == ST_OK) st = auto_weight_keep(now, then, &kept, err);
-    out->in_outcome += kept && auto_weight_is_known_to(meta->build);
+    out->in_outcome += kept && !upgrade_lacks_auto_weight(meta->build);
     mem_free(text);
     settings_destroy(now);
     settings_destroy(then);

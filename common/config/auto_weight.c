@@ -28,8 +28,3 @@ bool auto_weight_depends_on_standardize(const struct task_cfg *t)
 {
     return loss_outputs_label(t->loss) && t->weight != 1;
 }
-
-bool auto_weight_is_known_to(const char *build)
-{
-    return strverscmp(build, "0.10.0") >= 0;
-}

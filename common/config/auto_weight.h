@@ -10,9 +10,6 @@ bool auto_weight_is_set(const struct settings *s, size_t task);
 /* Whether it is set, in a model of several ranking tasks. Elsewhere it is the same as a written 1. */
 bool auto_weight_applies(const struct settings *s, size_t task);
 
-/* Whether that build knew `weight: auto`. Earlier ones stored `weight: 1` for a file without the key. */
-bool auto_weight_is_known_to(const char *build);
-
 /* A begun run keeps its weights, which are a part of its statistics. So where `run` has `weight: 1` or
  * `standardize: true`, and `s` has auto, `s` gets the run's value. *kept names those keys for which auto
  * could give another model, or is NULL. It belongs to `s`, and `kept` may be NULL. */

@@ -36,15 +36,11 @@ bool counter_adds_candidates(const struct settings *s, const char *name);
 /* Whether the counter is a list of the user's items. The settings have a retrieval task. */
 bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c);
 
-/* ---- models of release 0.4.0 ----
- *
- * That release took the longest list of the user's items for the seen items. Only if there was none
- * did it add the counter, with this `last`. */
-enum { SEEN_ITEMS_RELEASED_LAST = 1000 };
+/* ---- models without states of the seen items (common/upgrade/config.h) ---- */
 
-/* That list, or NULL. It is also NULL if the settings have no seen items. */
+/* The longest list of the user's items, or NULL. It is also NULL if the settings have no seen items. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether that release would not have had this counter. The hashes that a run must keep in order to
+/* Whether such a model would not have had this counter. The hashes that a run must keep in order to
  * resume leave it out. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
 /* For a model that has no states of the seen items: the longest list takes their place. */

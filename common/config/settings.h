@@ -76,6 +76,9 @@ enum status settings_load(const char *file, const char *const *sets, size_t n_se
 enum status settings_load_to_measure(const char *file, const char *const *sets, size_t n_sets,
                                      struct settings **out, struct error *err) MUST_USE;
 
+/* Loads the config.yaml of a run with the meaning that it had when the run stored it. */
+enum status settings_load_of_run(const char *file, struct settings **out, struct error *err) MUST_USE;
+
 /* The same from text in memory (the config kept in a checkpoint); name is used
  * in messages instead of a file name. Relative includes are not allowed. */
 enum status settings_parse(const char *text, const char *name, const char *const *sets,

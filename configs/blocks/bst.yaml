@@ -9,7 +9,6 @@
 # - Dropout also applies to the input items, as in SASRec. The paper has it only inside the layer.
 # - The activation is relu, not leaky relu.
 # - The paper has one task, and here each task has its own last layer.
-version: 2
 name: kuairand-bst
 include: ../kuairand-mmoe.yaml
 

@@ -5,7 +5,6 @@
 #
 # It has the form of EasyRec and TorchEasyRec, which add optional experts to the paper's shared layers.
 # The comments give their fields. Without experts, `tower` reads `bottom`. There is no batch norm.
-version: 2
 name: kuairand-dbmtl
 include: ../kuairand-mmoe.yaml
 

@@ -6,7 +6,6 @@
 #
 # It differs from the paper in two ways. Lists are averaged, not summed. The paper has one task, and here
 # each task has its own last layer.
-version: 2
 name: kuairand-dlrm
 include: ../kuairand-mmoe.yaml
 

@@ -6,7 +6,6 @@
 #
 # It follows the authors' code in FuxiCTR, but for two things. Batch norm is an option of the streams there,
 # and mtps lacks it. That code has one task, and here each task fuses the streams with its own weights.
-version: 2
 name: kuairand-finalmlp
 include: ../kuairand-mmoe.yaml
 

@@ -7,7 +7,6 @@
 #
 # It is simpler than the paper. The experts have layer norm instead of batch norm, and the gates are linear.
 # Only the first level has feature gates, each a single low-rank one, and only the second has self-gates.
-version: 2
 name: kuairand-home
 include: ../kuairand-mmoe.yaml
 

@@ -7,7 +7,6 @@
 # It differs from the paper in four ways. The hidden layer of the first mask is narrower than the mask, not
 # wider. The normalised layers have a bias. Numbers are inputs as they are, without embeddings. The paper
 # has one task, and here each task has its own last layer.
-version: 2
 name: kuairand-masknet
 include: ../kuairand-mmoe.yaml
 

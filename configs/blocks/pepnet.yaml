@@ -6,7 +6,6 @@
 #
 # It differs from the paper in two ways. The scenario is described by its id alone, without statistics.
 # The features that steer the gates are also ordinary inputs, with the same embeddings.
-version: 2
 name: kuairand-pepnet
 include: ../kuairand-mmoe.yaml
 

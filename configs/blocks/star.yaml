@@ -9,7 +9,6 @@
 #   because mtps has no batch norm. That code also has a batch norm after each layer.
 # - Only the five most frequent tabs have their own weights, which start as the shared ones.
 # - They have one task, and here each task has its own last layers.
-version: 2
 name: kuairand-star
 include: ../kuairand-mmoe.yaml
 

@@ -174,14 +174,14 @@ static const char *describe_kept_items(struct schema *s)
     enum { MOST_SHOWN = 5 };
     for (size_t f = 0; f < s->n_features; f++) {
         const bool would_skip = plans[f].skipped && plans[plans[f].leader].skipped;
-        if (!would_skip || !item_rule_is_cell_rule(s->features[f].cfg) || n++ >= MOST_SHOWN) continue;
+        if (!would_skip || !s->features[f].cfg->keeps_missing_items || n++ >= MOST_SHOWN) continue;
         names = arena_printf(s->arena, "%s%s%s", names ? names : "", names ? ", " : "", s->features[f].name);
     }
     if (names)
         return arena_printf(s->arena,
                             "feature %s%s: the items that `missing` names are read as ids, "
-                            "because the model stems from release 0.13.0 or earlier; "
-                            "to skip them, train a new model from scratch",
+                            "because the model has keep_missing_items; "
+                            "to skip them, train a new model without that key",
                             names, n > MOST_SHOWN ? " and others" : "");
     for (size_t f = 0; !s->plan->labels_optional && f < s->n_features; f++)
         if (plans[f].skipped && !plans[plans[f].leader].skipped)
@@ -210,7 +210,7 @@ enum status missing_items_plan(struct schema *s, struct error *err)
     TRY(find_leaders(s, err));
     s->plan->lists_warning = describe_kept_items(s);
     for (size_t f = 0; f < s->n_features; f++)
-        if (item_rule_is_cell_rule(s->features[f].cfg)) plans[f].skipped = NULL;
+        if (s->features[f].cfg->keeps_missing_items) plans[f].skipped = NULL;
     for (size_t f = 0; f < s->n_features; f++) {
         if (plans[f].leader == f) continue;
         plans[f].follows = plans[plans[f].leader].skipped != NULL;

@@ -1,5 +1,5 @@
 /* Skips the items of a list that the feature's own `missing` names, such as padding. This happens before `max_len` cuts
- * the list. Stored models may have an older rule (common/config/item_rule.h).
+ * the list. `keep_missing_items` turns this off.
  *
  * The lists of a `sequence` block must stay aligned. So the first list of ids is their *leader*, and the others *follow*
  * it: they lose the positions that the leader skips. At any other position, an item that a follower's `missing` names

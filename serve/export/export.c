@@ -1,6 +1,7 @@
 /* Describes a model, writes its bundle or ONNX file into a temporary folder, and commits that folder
  * as a version. A running job uses the same description and the same writer (serve/publish). */
 #include "common/config/seen.h"
+#include "common/upgrade/misread_counters.h"
 #include "data/raw/listing/present_paths.h"
 #include "serve/export/export_impl.h"
 
@@ -12,7 +13,6 @@
 
 #include "common/math/tiny.h"
 #include "data/feature/fit.h"
-#include "data/feature/misread_counters.h"
 #include "data/feature/schema_index.h"
 #include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt_erasure.h"
@@ -289,19 +289,6 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
     buffer_puts(b, ", ");
 }
 
-/* Numbers the entries of `features` that skip their missing items. */
-static void put_skipping_entries(const struct export *e, struct buffer *b)
-{
-    const struct feature_cfg *last = NULL;
-    for (size_t f = 0; f < e->schema->n_features; f++) {
-        const struct feature_cfg *entry = e->schema->features[f].cfg;
-        if (!e->schema->plan->features[f].skipped || entry == last) continue;
-        buffer_printf(b, "%s%td", last ? ", " : "\"" BUNDLE_SKIPPED_ITEMS "\": [", entry - e->settings->features);
-        last = entry;
-    }
-    if (last) buffer_puts(b, "], ");
-}
-
 /* Events and times are read by the names of the training rows' columns. */
 static void put_log_columns(const struct export *e, struct buffer *b)
 {
@@ -389,7 +376,6 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
         buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
     if (!e->ckpt) put_published(e, projected, &b);
-    put_skipping_entries(e, &b);
     put_shared(e, &b);
     put_log_columns(e, &b);
     export_put_counters(e, &b);

@@ -26,8 +26,6 @@
 #define BUNDLE_FILE "model.mtps"
 /* In a folder of versions: rows that a version must be able to score before it is served. */
 #define BUNDLE_WARM_UP "warm_up.jsonl"
-/* The member of the header that numbers the entries of `features` which skip their missing items. */
-#define BUNDLE_SKIPPED_ITEMS "skipped_items"
 /* Names of sections begin with these: the checksums of another section's pieces, and the copy of a
  * table's most frequent rows. */
 #define BUNDLE_CHECKS "checks/"

@@ -13,10 +13,10 @@
 #include "common/base/os/address.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/text/raw_text.h"
-#include "common/config/item_rule.h"
 #include "common/math/tiny.h"
+#include "common/upgrade/bundle.h"
+#include "common/upgrade/misread_counters.h"
 #include "data/feature/feature.h"
-#include "data/feature/misread_counters.h"
 #include "data/feature/values/values.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
@@ -104,23 +104,6 @@ enum status loaded_columns(const struct mtps_model *m, const char *member, struc
     return ST_OK;
 }
 
-/* The entries that the header does not number keep the rule of earlier releases. */
-static enum status read_item_rules(struct mtps_model *m, struct error *err)
-{
-    const struct node *skipping = node_get(m->bundle->header, BUNDLE_SKIPPED_ITEMS);
-    for (size_t i = 0; i < m->settings->n_features; i++) item_rule_set(m->settings, i, true);
-    bool is_valid = !skipping || skipping->kind == NODE_LIST;
-    for (size_t i = 0; is_valid && skipping && i < skipping->n; i++) {
-        const struct node *number = skipping->items[i];
-        int64_t entry = 0;
-        is_valid = number->kind == NODE_SCALAR && values_digits(raw_text_of(number->text), &entry) &&
-                   (uint64_t)entry < m->settings->n_features;
-        if (is_valid) item_rule_set(m->settings, (size_t)entry, false);
-    }
-    if (is_valid) return ST_OK;
-    return loaded_fault(m, err, "header: " BUNDLE_SKIPPED_ITEMS ": expected a list of indexes into `features`");
-}
-
 static enum status make_schema(struct mtps_model *m, struct error *err)
 {
     const char *text = m->bundle->settings;
@@ -133,8 +116,8 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
     if (st == ST_USAGE && bundle_text(m->bundle, "created_by", &by, NULL) == ST_OK)
         error_hint(err, st, "the bundle was written by mtps %s; open it with that version or a newer one", by);
     TRY(as_fault(m, st, err));
-    TRY(read_item_rules(m, err));
-    loaded_catalogue_choose_seen(m);
+    TRY(bundle_text(m->bundle, "created_by", &m->info.created_by, err));
+    TRY(upgrade_bundle(m, err));
     struct raw_columns columns;
     TRY(loaded_columns(m, "columns", &columns, err));
     return as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err);
@@ -366,7 +349,6 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(bundle_open_on_threads(path, options->flags, options->threads, &m->bundle, err));
     TRY(version_parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
     TRY(make_schema(m, err));
-    TRY(bundle_text(m->bundle, "created_by", &m->info.created_by, err));
     TRY(make_model(m, err));
     TRY(make_infer(m, err));
     TRY(open_base(m, options, err));

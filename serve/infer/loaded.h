@@ -56,6 +56,7 @@ struct mtps_model {
     struct mtps_feature *features; /* [n_features] as callers see them */
     double learnt_until; /* the time of the last row that the model has learnt, or NaN */
     bool has_durations; /* some score is a share of a duration */
+    bool reads_requests_as_csv; /* even if it was trained on JSON Lines */
     /* Its parts, each of which is filled by one step of opening. */
     struct loaded_inputs inputs;
     struct loaded_tables tables;

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/containers/sets.h"
-#include "common/base/release.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/kinds/loss.h"
@@ -49,14 +48,13 @@ static const struct source_cfg *source_of(const struct mtps_model *m, int owner)
 }
 
 /* Gives a column the keys of its source that decide whether a text is a value. `own` is a feature's `missing`, or NULL.
- * JSON Lines are not trimmed, and have arrays. A bundle of release 0.13.0 or earlier reads its requests as csv all the
- * same, because its clients may rely on that. */
+ * JSON Lines are not trimmed, and have arrays. */
 static void read_as(const struct mtps_model *m, struct loaded_column *l, int owner, const struct list_cfg *own)
 {
     const struct source_cfg *source = source_of(m, owner);
     const bool is_stored = m->inputs.joins && owner >= 0 && m->inputs.joins[owner].table.n_cells;
     const bool is_json = source->format == SOURCE_JSONL;
-    const bool has_json_requests = is_json && !release_is_before(m->info.created_by, 14);
+    const bool has_json_requests = is_json && !m->reads_requests_as_csv;
     l->values = source->values;
     l->alone = own != NULL;
     l->missing = own ? own : &source->missing;
@@ -187,8 +185,8 @@ static enum status find_typed(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
-/* False if the training files had a column of that name, or if the bundle does not say. A bundle of release 0.13.0 or
- * earlier never says so, and a later one only where it matters. */
+/* False if the training files had a column of that name, or if the bundle does not say.
+ * It says so only where it matters. */
 static bool was_computed(const struct mtps_model *m, const char *counter)
 {
     const struct node *names = node_get(m->bundle->header, COUNTERS_COMPUTED_MEMBER);

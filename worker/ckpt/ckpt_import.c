@@ -259,7 +259,7 @@ static enum status own_config(const struct ckpt_import *spec, char **out, struct
     }
     name[n] = '\0';
     snprintf(text, sizeof text,
-             "version: 1\nname: import\ndata: {train: {files: [import.csv]}}\n"
+             "version: 2\nname: import\ndata: {train: {files: [import.csv]}}\n"
              "features: [{name: number, kind: dense}%s%s%s]\n"
              "tables: {'%s': {dim: %zu, optimizer: sgd}}\n"
              "tasks: {none: {label: none}}\nmodel: {type: dnn, bottom: {layers: []}}\n",

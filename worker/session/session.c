@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/auto_epochs.h"
-#include "data/feature/misread_counters.h"
+#include "common/upgrade/misread_counters.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/learnt/record.h"

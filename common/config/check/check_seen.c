@@ -4,6 +4,7 @@
 
 #include "common/config/config.h"
 #include "common/config/seen.h"
+#include "common/upgrade/config.h"
 
 /* Evaluation's own search does not restart the list of retrieve.seen, so a `gap` there may only let go
  * of users who have left. */
@@ -136,20 +137,6 @@ static enum status add_list(struct settings *s, struct retrieve_cfg *r, size_t l
     return ST_OK;
 }
 
-/* A feature may read the list that release 0.4.0 has added. It must not get the held-out rows that
- * the seen items have, so it keeps a list of its own. */
-static bool reads_released_list(const struct settings *s, const struct retrieve_cfg *r)
-{
-    if (counter_named(&s->data, SEEN_ITEMS_NAME) || longest_list(&s->data, r->item_column)) return false;
-    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
-        if (f->column && !strcmp(f->column, SEEN_ITEMS_NAME)) return true;
-        if (!f->column)
-            for (size_t i = 0; i < f->names.n; i++)
-                if (!strcmp(f->names.v[i], SEEN_ITEMS_NAME)) return true;
-    }
-    return false;
-}
-
 enum status check_seen(struct settings *s, struct error *err)
 {
     if (!s->retrieve) return ST_OK;
@@ -160,6 +147,7 @@ enum status check_seen(struct settings *s, struct error *err)
     }
     if (r->seen.text) return check_named(s, r, err);
     if (!s->data.user.text) return ST_OK;
-    if (reads_released_list(s, r)) TRY(add_list(s, r, SEEN_ITEMS_RELEASED_LAST, err));
+    const bool has_list = counter_named(&s->data, SEEN_ITEMS_NAME) || longest_list(&s->data, r->item_column);
+    if (!has_list && upgrade_reads_seen_items(s)) TRY(add_list(s, r, UPGRADE_SEEN_ITEMS_LAST, err));
     return add_list(s, r, SEEN_ITEMS_LAST, err);
 }

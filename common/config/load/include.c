@@ -5,7 +5,6 @@
 
 #include "common/base/os/address.h"
 #include "common/config/config.h"
-#include "common/config/load/open_keys.h"
 #include "common/config/load/yaml.h"
 #include "common/config/tree/read.h"
 
@@ -14,7 +13,6 @@ enum { MAX_INCLUDE_DEPTH = 8, MAX_INCLUDED_FILES = 64, MAX_PATH = 4096 };
 struct include {
     struct arena *arena;
     size_t n_files;
-    bool has_newer_version; /* an included file has a version above 1 */
     struct error *err;
 };
 
@@ -38,9 +36,7 @@ static enum status drop_version(struct include *inc, struct node *root)
     node_remove(root, at);
     bool unknown = node_is_null(value) || (value->kind == NODE_SCALAR && strstr(value->text, "${"));
     if (unknown) return ST_OK;
-    TRY(read_value(inc->arena, option_find(&option_root, "version"), "version", value, &version, NULL, inc->err));
-    inc->has_newer_version |= version > 1;
-    return ST_OK;
+    return read_value(inc->arena, option_find(&option_root, "version"), "version", value, &version, NULL, inc->err);
 }
 
 static enum status include_one(struct include *inc, const char *file, const struct node *what, struct included *out,
@@ -94,8 +90,7 @@ enum status include_read(struct arena *a, const char *file, struct node *root, s
     if (what && !file) return config_fail(err, what->at, "include: only a configuration file may include others");
     *out = (struct included){.root = root};
     struct include inc = {.arena = a, .err = err};
-    TRY(read_bases(&inc, file, out, 0));
-    return inc.has_newer_version ? open_keys_assume_version(a, root, "1", err) : ST_OK;
+    return read_bases(&inc, file, out, 0);
 }
 
 enum status include_merge(struct arena *a, const struct included *file, include_part_fn part, void *context,

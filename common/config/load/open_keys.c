@@ -77,29 +77,6 @@ bool open_keys_exist(const struct settings *s)
     return open_keys_among(child(root, "features")) || open_keys_among(child(root, "tasks")) || find_share(root);
 }
 
-bool open_keys_has_version(const struct settings *s)
-{
-    const struct node *version = child(s->tree->written, "version");
-    return version && version->is_open;
-}
-
-void open_keys_keep_version(struct settings *s)
-{
-    struct node *version = child(s->tree->written, "version");
-    if (version) version->is_open = false;
-}
-
-enum status open_keys_assume_version(struct arena *a, struct node *root, const char *number, struct error *err)
-{
-    static const struct origin by_default = {"default", 0, 0};
-    struct node *version = node_get(root, "version");
-    if (version && !version->is_open) return ST_OK;
-    version = node_scalar(a, number, strlen(number), true, by_default);
-    if (!version || !node_put(a, root, "version", by_default, version)) return config_no_memory(err);
-    version->is_open = true;
-    return ST_OK;
-}
-
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f)
 {
     const struct node *features = child(s->tree->written, "features");
@@ -436,22 +413,9 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
-/* A file without `version` must not change the ids of its checkpoint. */
-static enum status fill_version(const struct filling *f, struct node *root)
-{
-    const struct node *version = node_get(root, "version");
-    if (!f->earlier || !version || !version->is_open) return ST_OK;
-    /* A checkpoint of version 2 may read its values as version 1 does. */
-    const char *reading = text_of(child(child(f->earlier, "data"), "values"));
-    if (!strcmp(version->text, "1") && reading && !strcmp(reading, "as_written")) return ST_OK;
-    node_take(root, "version");
-    return copy_missing(f, f->earlier, (const char *const[]){"version", NULL}, root);
-}
-
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier, struct error *err)
 {
     const struct filling f = {s, s->arena, earlier, s->tree->found, err};
-    TRY(fill_version(&f, root));
     TRY(fill_features(&f, root));
     TRY(fill_losses(&f, node_get(root, "tasks")));
     return fill_share(&f, root);

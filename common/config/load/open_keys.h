@@ -16,11 +16,6 @@
 
 /* Whether the file of these settings has such keys, filled in or not. */
 bool open_keys_exist(const struct settings *s);
-/* Whether the file has no `version`, and takes that of its checkpoint. This holds for a file with plain
- * columns, and for one that includes a file of version 2. */
-bool open_keys_has_version(const struct settings *s);
-/* From now on, no checkpoint changes the version that the settings have assumed. */
-void open_keys_keep_version(struct settings *s);
 /* These two hold until the keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
@@ -59,9 +54,6 @@ struct node;
 bool open_keys_among(const struct node *entries);
 /* The number if it is between 0 and 1, and otherwise 0. `value` may be NULL. */
 double open_keys_share_of(const struct node *value);
-/* Gives a tree without a written `version` the one that it has unless a checkpoint has another. */
-enum status open_keys_assume_version(struct arena *a, struct node *root, const char *number,
-                                     struct error *err) MUST_USE;
 /* Fills in a copy of the written tree. `earlier` is the tree of a stored configuration, or NULL. */
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier,
                            struct error *err) MUST_USE;

@@ -18,15 +18,21 @@ enum inheritance {
 };
 
 /* Makes the settings anew, with the values of the stored configuration `config` for the keys of
- * retrieval_defaults[] that the file leaves out, and for its open keys (open_keys.h).
- * A NULL `config` gives the defaults back.
+ * retrieval_defaults[] that the file leaves out, for its open keys (open_keys.h), and where a default
+ * has changed (common/upgrade/config.h). A NULL `config` gives the defaults back.
  *
  * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
  * settings stay valid. Nothing happens after a failure, without such keys, or to settings
  * that were not loaded from a file. INHERIT_RUN includes own_dim_keep(), for any settings. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
-/* Whether there may be such keys, so that opening a checkpoint is worth it. */
-bool settings_can_inherit(const struct settings *s);
+
+/* The stored configurations that give each kind of keys. Each may be NULL. */
+struct inherited {
+    const char *open_keys; /* with the defaults of retrieval */
+    const char *former_defaults;
+};
+enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how,
+                                   struct error *err) MUST_USE;
 
 /* ---- inside common/config ---- */
 

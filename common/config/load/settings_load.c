@@ -1,9 +1,9 @@
 /* Settings from YAML text: files and what --set says. */
 #include <string.h>
 
+#include "common/base/os/file.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
-#include "common/config/item_rule.h"
 #include "common/config/load/bare_tasks.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
@@ -14,6 +14,7 @@
 #include "common/config/load/vector_features.h"
 #include "common/config/load/yaml.h"
 #include "common/config/problems.h"
+#include "common/upgrade/config.h"
 
 /* configs/kuairand-w2.yaml -> name: kuairand-w2 */
 static enum status default_name(struct arena *a, struct node *root, const char *file,
@@ -156,10 +157,14 @@ static enum status settle(struct settings *s, const struct node *root, struct er
     return s->tree->problems ? ST_OK : pretrain_derive(s, root, err);
 }
 
+/* A stored text is complete: it includes no files, has no short forms, and gets no defaults of retrieval. */
+enum loading { LOAD_FILE, LOAD_FILE_TO_MEASURE, LOAD_RUN_FILE, LOAD_STORED };
+
 /* *tree becomes the merged tree. */
-static enum status fill(struct settings *s, struct node **tree, const char *file, bool is_file,
+static enum status fill(struct settings *s, struct node **tree, const char *file, enum loading how,
                         const char *const *sets, size_t n_sets, struct error *err)
 {
+    const bool is_file = how != LOAD_STORED;
     struct layers l = {.settings = s, .arena = s->arena, .n_sets = n_sets, .err = err};
     if (is_file && !(l.tasks = node_map(s->arena, (*tree)->at))) return config_no_memory(err);
     TRY(include_read(s->arena, is_file ? file : NULL, *tree, &l.file, err));
@@ -172,11 +177,13 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     TRY(constants_check(s, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
+    if (how == LOAD_STORED || how == LOAD_RUN_FILE) TRY(upgrade_stored(s->arena, root, err));
     if (is_file) {
+        TRY(upgrade_version(s->arena, root, err));
         TRY(let_eval_replace_holdout(s->arena, root, err));
         TRY(short_forms_complete(s->arena, root, err));
         TRY(vector_features_adapt(s, root, err));
-        TRY(model_sizes_add(s, root, err));
+        TRY(model_sizes_add(s->arena, root, err));
         s->tree->written = node_copy(s->arena, root);
         if (!s->tree->written) return config_no_memory(err);
         TRY(open_keys_fill(s, root, NULL, err));
@@ -200,9 +207,6 @@ static enum status settle_without_bare_tasks(struct settings *s, struct node **r
     return st == ST_NOMEM ? config_no_memory(err) : st;
 }
 
-/* A stored text is complete: it includes no files, has no short forms, and gets no defaults of retrieval. */
-enum loading { LOAD_FILE, LOAD_FILE_TO_MEASURE, LOAD_STORED };
-
 static enum status load(const char *file, const char *text, const char *const *sets,
                         size_t n_sets, enum loading how, struct settings **out,
                         struct error *err)
@@ -215,7 +219,7 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && !text) st = yaml_read(s->arena, name, &root, err);
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
-    if (st == ST_OK) st = fill(s, &root, name, how != LOAD_STORED, sets, n_sets, err);
+    if (st == ST_OK) st = fill(s, &root, name, how, sets, n_sets, err);
     /* A hot start must not gain a bare task that its early stopping has kept out of the old run. */
     if (st == ST_OK && bare_tasks_are_in_doubt(s) && hot_stop_fails_by_bare_tasks(s))
         st = error_set(err, ST_USAGE, "train.early_stop does not suit it");
@@ -224,11 +228,11 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK)
         st = how == LOAD_FILE_TO_MEASURE ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
     s->tree->written = written;
+    if (st == ST_OK && (how == LOAD_STORED || how == LOAD_RUN_FILE)) st = upgrade_read_cell_rules(s, text, err);
     if (st != ST_OK) {
         settings_destroy(s);
         return st;
     }
-    if (how == LOAD_STORED) item_rule_read(s, text);
     *out = s;
     return ST_OK;
 }
@@ -243,6 +247,16 @@ enum status settings_load_to_measure(const char *file, const char *const *sets, 
                                      struct settings **out, struct error *err)
 {
     return load(file, NULL, sets, n_sets, LOAD_FILE_TO_MEASURE, out, err);
+}
+
+enum status settings_load_of_run(const char *file, struct settings **out, struct error *err)
+{
+    char *text;
+    size_t n;
+    TRY(file_read_all(file, &text, &n, YAML_MAX_BYTES, err));
+    const enum status st = load(file, text, NULL, 0, LOAD_RUN_FILE, out, err);
+    mem_free(text);
+    return st;
 }
 
 enum status settings_parse(const char *text, const char *name, const char *const *sets,
@@ -265,7 +279,7 @@ enum status settings_load_with_problems(const char *file, const char *const *set
     TRY(config_create(&s, err));
     s->tree->problems = p;
     enum status st = yaml_read(s->arena, file, &root, err);
-    if (st == ST_OK) st = fill(s, &root, file, true, sets, n_sets, err);
+    if (st == ST_OK) st = fill(s, &root, file, LOAD_FILE, sets, n_sets, err);
     if (st == ST_OK)
         *out = s;
     else
@@ -296,20 +310,25 @@ static enum status settle_to_measure(struct settings *s, struct node *root, stru
     return ST_OK;
 }
 
-bool settings_can_inherit(const struct settings *s)
+/* *out stays NULL if the text is NULL. */
+static enum status parse_stored(struct arena *a, const char *text, struct node **out, struct error *err)
 {
-    return s->retrieve || open_keys_exist(s) || open_keys_has_version(s) || vector_features_are_open(s);
+    if (!text) return ST_OK;
+    TRY(yaml_parse(a, text, strlen(text), "the checkpoint's configuration", true, out, err));
+    return upgrade_stored(a, *out, err);
 }
 
-static enum status inherit_keys(struct settings *s, const char *config, enum inheritance how,
-                                struct error *err)
+static enum status inherit_keys(struct settings *s, struct inherited from, enum inheritance how, struct error *err)
 {
     const struct settings before = *s;
-    struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
+    struct node *earlier = NULL, *kept = NULL, *root = node_copy(s->arena, s->tree->written);
     if (!root) return config_no_memory(err);
-    if (config)
-        TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
-                       &earlier, err));
+    TRY(parse_stored(s->arena, from.open_keys, &earlier, err));
+    if (from.former_defaults == from.open_keys)
+        kept = earlier;
+    else
+        TRY(parse_stored(s->arena, from.former_defaults, &kept, err));
+    if (kept) TRY(upgrade_keep(s->arena, root, kept, how == INHERIT_RUN, err));
     bare_tasks_remove(root, how == INHERIT_RUN ? earlier : NULL);
     TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
@@ -335,20 +354,24 @@ enum status settings_copy(const struct settings *s, struct settings **out, struc
     tree->decisions = NULL;
     copy->tree = tree;
     *out = copy;
-    return inherit_keys(copy, NULL, INHERIT_RUN, err);
+    return inherit_keys(copy, (struct inherited){0}, INHERIT_RUN, err);
 }
 
-enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
-                             struct error *err)
+enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how, struct error *err)
 {
     struct settings *then = NULL;
-    struct error unused; /* the other readers of `config` report that it is invalid */
-    if (settings_can_inherit(s) && s->tree->written) TRY(inherit_keys(s, config, how, err));
-    TRY(hot_stop_inherit(s, config, how, err));
-    if (config && settings_parse(config, "checkpoint", NULL, 0, &then, &unused) == ST_NOMEM)
+    struct error unused; /* the other readers of the text report that it is invalid */
+    if (s->tree->written) TRY(inherit_keys(s, from, how, err));
+    TRY(hot_stop_inherit(s, from.open_keys, how, err));
+    if (from.former_defaults && settings_parse(from.former_defaults, "checkpoint", NULL, 0, &then, &unused) == ST_NOMEM)
         return config_no_memory(err);
-    item_rule_inherit(s, then);
-    const enum status st = how == INHERIT_RUN ? own_dim_keep(s, then, err) : ST_OK;
+    enum status st = upgrade_keep_cell_rules(s, then, err);
+    if (st == ST_OK && how == INHERIT_RUN) st = own_dim_keep(s, from.open_keys ? then : NULL, err);
     settings_destroy(then);
     return st;
+}
+
+enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err)
+{
+    return settings_inherit_apart(s, (struct inherited){config, config}, how, err);
 }

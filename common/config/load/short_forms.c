@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/base/text/number.h"
-#include "common/config/load/open_keys.h"
 
 static const struct origin by_default = {"default", 0, 0};
 
@@ -180,26 +179,25 @@ static bool says_format(const struct node *map)
     return node_get(map, "format") || node_get(map, "delimiter") || node_get(map, "command");
 }
 
-static enum status add_format(struct arena *a, struct node **source, bool with_tsv, struct error *err)
+static enum status add_format(struct arena *a, struct node **source, struct error *err)
 {
     const struct node *file = (*source)->kind == NODE_MAP ? node_get(*source, "files") : *source;
     if (file && file->kind == NODE_LIST && file->n) file = file->items[0];
     if (!file || !is_word(file) || says_format(*source)) return ST_OK;
-    bool is_tsv = with_tsv && has_extension(file->text, ".tsv");
+    bool is_tsv = has_extension(file->text, ".tsv");
     if (!is_tsv && !has_extension(file->text, ".jsonl")) return ST_OK;
-    if (!with_tsv && (has_extension(file->text, ".csv") || has_extension(file->text, ".tsv"))) return ST_OK;
     if ((*source)->kind != NODE_MAP) TRY(wrap(a, source, "files", err));
     return derived_put_text(a, *source, "format", is_tsv ? "tsv" : "jsonl", by_default, err);
 }
 
-static enum status add_formats(struct arena *a, struct node *data, bool with_tsv, struct error *err)
+static enum status add_formats(struct arena *a, struct node *data, struct error *err)
 {
     if (!data || data->kind != NODE_MAP || says_format(data)) return ST_OK;
     for (size_t i = 0; i < data->n; i++) {
         const struct option *o = option_find(&option_data, data->keys[i]->text);
-        if (o && o->flags & OPTION_SOURCE) TRY(add_format(a, &data->items[i], with_tsv, err));
+        if (o && o->flags & OPTION_SOURCE) TRY(add_format(a, &data->items[i], err));
         for (size_t k = 0; o && o->flags & OPTION_JOIN && k < data->items[i]->n; k++)
-            TRY(add_format(a, &data->items[i]->items[k], with_tsv, err));
+            TRY(add_format(a, &data->items[i]->items[k], err));
     }
     return ST_OK;
 }
@@ -207,9 +205,5 @@ static enum status add_formats(struct arena *a, struct node *data, bool with_tsv
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err)
 {
     TRY(add_labels(a, node_get(root, "tasks"), err));
-    /* Files of older releases have no plain columns, so these defaults cannot change their models.
-     * They may read a file named .tsv with commas, but could never read JSON Lines as CSV. */
-    if (!open_keys_among(node_get(root, "features"))) return add_formats(a, node_get(root, "data"), false, err);
-    TRY(open_keys_assume_version(a, root, "2", err));
-    return add_formats(a, node_get(root, "data"), true, err);
+    return add_formats(a, node_get(root, "data"), err);
 }

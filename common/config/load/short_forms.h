@@ -18,7 +18,7 @@ enum status short_forms_keep_bare_tasks(struct settings *s, struct node *layer, 
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
 /* presets/model_sizes.c: adds the sizes that the model's type needs and the file leaves out. */
-enum status model_sizes_add(struct settings *s, struct node *root, struct error *err) MUST_USE;
+enum status model_sizes_add(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
 /* constants.c: refuses constants that are valid in an expression but cannot be meant. Nodes from
  * the file `stored`, which may be NULL, are exempt. */

@@ -5,6 +5,7 @@
 #include "common/config/needs/need.h"
 #include "common/config/tree/flow.h"
 #include "common/config/tree/read.h"
+#include "common/upgrade/config.h"
 
 static bool comes_from(const struct node *node, const char *file)
 {
@@ -46,7 +47,7 @@ static bool is_same_number(struct arena *a, const struct option *o, const struct
 
 static bool is_default(const struct writers *w, const struct option *o, const struct node *value)
 {
-    const char *text = o->def_v2 && w->version >= 2 ? o->def_v2 : o->def;
+    const char *text = upgrade_default_of(o, w->version);
     if (!text) text = o->def_text;
     if (!text) return false;
     if (value->kind == NODE_SCALAR && !strcmp(value->text, text)) return true;

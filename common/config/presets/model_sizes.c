@@ -29,8 +29,8 @@ static const struct model_size sizes[] = {
     {WITH_TOWERS, "towers", "layers", "[32]", "tower"},
     {FOR(MODEL_TWO_TOWER), "user", "layers", "[64, 32]", NULL},
     {FOR(MODEL_TWO_TOWER), "item", "layers", "[64, 32]", NULL},
+    {FOR(MODEL_PLE), "experts", "levels", "2", NULL},
 };
-static const struct model_size levels = {FOR(MODEL_PLE), "experts", "levels", "2", NULL};
 
 /* FOR(its type), or 0. */
 static unsigned type_of(const struct node *model)
@@ -67,21 +67,11 @@ static enum status add_size(struct arena *a, const struct model_size *size, stru
     return ST_OK;
 }
 
-enum status model_sizes_add(struct settings *s, struct node *root, struct error *err)
+enum status model_sizes_add(struct arena *a, struct node *root, struct error *err)
 {
     struct node *model = node_get(root, "model");
     const struct node *tasks = node_get(root, "tasks");
-    bool has_all_sizes = true;
-    if (!model || !tasks) return ST_OK;
-    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-        if (!is_needed(&sizes[i], model, tasks)) continue;
-        TRY(add_size(s->arena, &sizes[i], model, err));
-        has_all_sizes = false;
-    }
-    if (!is_needed(&levels, model, tasks)) return ST_OK;
-    if (!has_all_sizes) return add_size(s->arena, &levels, model, err);
-    /* Older releases accept such a file, and it must keep its model. */
-    return config_warn(s, err, node_get(model, "type")->at,
-                       "model type ple has one level here, which makes it the same model as cgc; "
-                       "set model.experts.levels to 2, or to 1 to keep this model");
+    for (size_t i = 0; model && tasks && i < sizeof sizes / sizeof *sizes; i++)
+        if (is_needed(&sizes[i], model, tasks)) TRY(add_size(a, &sizes[i], model, err));
+    return ST_OK;
 }

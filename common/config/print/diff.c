@@ -270,20 +270,6 @@ static enum status make_side(struct arena *a, const struct settings *s,
     return ST_OK;
 }
 
-/* Does a key differ only because the two versions have different defaults for it? */
-static bool differs_by_version(const struct settings *checkpoint,
-                               const struct settings *now, const struct diff_side *old,
-                               const struct diff_side *new)
-{
-    for (size_t i = 0; checkpoint->version != now->version && i < new->lines.n; i++) {
-        const struct flat_line *line = &new->lines.lines[i];
-        if (!line->option->def_v2 || config_given(now, line->key)) continue;
-        const char *value = look_up(&old->sorted, line->key);
-        if (value && strcmp(value, line->value) != 0) return true;
-    }
-    return false;
-}
-
 static enum status diff(const struct settings *checkpoint, const struct settings *now,
                         compared_fn compared, struct arena *a, struct buffer *out,
                         size_t *n_diff, struct error *err)
@@ -295,12 +281,6 @@ static enum status diff(const struct settings *checkpoint, const struct settings
     *n_diff = compare(&old, &new, false, compared, &features_differ, out);
     *n_diff += compare(&new, &old, true, compared, &features_differ, out);
     if (!features_differ) *n_diff += compare_order(&old, &new, compared, out);
-    if (*n_diff && differs_by_version(checkpoint, now, &old, &new))
-        buffer_printf(
-            out,
-            "; the checkpoint has the defaults of configuration version %zu: add "
-            "--set version=%zu to keep them",
-            checkpoint->version, checkpoint->version);
     return ST_OK;
 }
 

@@ -63,8 +63,6 @@ static const char *default_text(const struct option *o, bool inherits, char *out
         snprintf(out, size, "required");
     else if (inherits && !(o->flags & OPTION_INHERITS))
         snprintf(out, size, "the value of the general key that this one overrides");
-    else if (o->def_v2)
-        snprintf(out, size, "%s; in version 1: %s", o->def_v2, o->def);
     else if (o->def && !o->def_text)
         snprintf(out, size, "%s", o->def);
     else
@@ -403,7 +401,7 @@ static void put_row(struct page *p, const struct option_place *place)
     const struct option *o = place->o;
     struct buffer *out = &p->out;
     char text[MAX_TEXT];
-    bool code = o->def && !o->def_v2 && !o->def_text && !(o->flags & OPTION_REQUIRED) && !place->inherits;
+    bool code = o->def && !o->def_text && !(o->flags & OPTION_REQUIRED) && !place->inherits;
     buffer_printf(out, "| `%s` | ", place->path);
     put_value(out, o);
     buffer_puts(out, " | ");

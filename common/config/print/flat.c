@@ -349,7 +349,7 @@ static enum status add_leaf(struct flattening *f, const struct option *o, const 
         bool flag;
     } leaf;
     memset(&leaf, 0, sizeof leaf);
-    const struct option row = {.key = o->key, .type = o->type, .def = o->def_v2 ? o->def_v2 : o->def,
+    const struct option row = {.key = o->key, .type = o->type, .def = o->def,
                                .names = o->names, .word = o->word,
                                .flag = o->flag ? 1 + offsetof(struct leaf, flag) : 0};
     const struct option_group group = {.options = &row, .n = 1};

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
-#include "common/config/item_rule.h"
 #include "common/config/load/yaml.h"
 #include "common/config/presets/presets.h"
 #include "common/config/tree/yaml_quote.h"
@@ -145,7 +144,6 @@ enum status settings_print(const struct settings *s, bool origins, char **out,
         .origins = origins, .model = &s->model, .type_name = settings_model_name(s),
         .written = s->tree->written};
     put_map(&p, &option_root, s->tree->root, 0, false);
-    if (!origins) item_rule_print(s, &p.out);
     if (origins || p.out.n <= YAML_MAX_BYTES) return buffer_take(&p.out, out, err);
     error_set(err, ST_USAGE, "with all defaults, the configuration has %zu bytes, but a run can store only 64 MiB", p.out.n);
     buffer_close(&p.out);

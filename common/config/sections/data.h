@@ -106,10 +106,11 @@ enum { JOIN_MAX_KEYS = 8 };
 
 struct join_cfg {
     struct source_cfg source;
-    struct list_cfg keys;  /* columns present in the main rows and in the side table */
-    struct text_cfg key;   /* filled in: their names with ", " between them */
-    struct text_cfg as_of; /* the time from which a row of the side table holds */
-    bool replaces;         /* of several files with one key, the last gives the row */
+    struct list_cfg keys;           /* columns present in the main rows and in the side table */
+    struct text_cfg key;            /* filled in: their names with ", " between them */
+    struct text_cfg as_of;          /* the time from which a row of the side table holds */
+    bool replaces;                  /* of several files with one key, the last gives the row */
+    bool never_hides, always_hides; /* a stored model's fixed rule for that (data/raw/join/replace_rule.h) */
     struct events_cfg events;
     const char *kept; /* [n_kept] the table that a model brings, which is read in place */
     size_t n_kept;    /* of the files (data/raw/join/stored_stats.h); NULL: none */

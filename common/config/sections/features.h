@@ -53,6 +53,7 @@ struct feature_cfg {
     bool default_mean;
     size_t max_levels; /* one_hot */
     bool has_missing;
+    bool keeps_missing_items;
     bool training_only; /* read by the bias tower alone, and absent when scoring */
     bool is_item_bias;  /* added for retrieve.bias; no pattern and no model type reads it */
     struct list_cfg missing;

@@ -330,18 +330,18 @@ static const struct option data_rows[] = {
              "is data.group. Without one, mtps looks at the counters with `last` or "
              "`gap`: if their `of` all begin with the same column, that is the "
              "default, and otherwise data.group."},
-    {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized", .names = readings,
-     AT(data_cfg, values.reading), .shapes = SHAPES_DATA | SHAPES_MODEL,
+    {"values", OPTION_ENUM, .def = "normalized", .names = readings, AT(data_cfg, values.reading),
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "How values are interpreted in files, side tables, requests and expressions "
              "(docs/reference/values.md). normalized: different spellings of a value are equal, so 1005, "
              "1005.0 and 1.005e3 are one id, True equals 1, and NaN and NULL are missing. "
              "as_written: values are compared byte for byte. Changing this key requires retraining."},
-    {"hex_ids", OPTION_BOOL, .def = "false", .def_v2 = "true", AT(data_cfg, values.hex_ids),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
+    {"hex_ids", OPTION_BOOL, .def = "true", AT(data_cfg, values.hex_ids), .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .needs = {NEED_NORMALIZED_IDS},
      .help = "Keeps hexadecimal ids that look like numbers, such as 12e4, unchanged with "
              "values: normalized. With false, 12e4 and 120000 are one id. Changing this "
              "key requires retraining."},
-    {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true", .word = "unwrapped", AT(data_cfg, values.typed),
+    {"typed_values", OPTION_BOOL, .def = "true", .word = "unwrapped", AT(data_cfg, values.typed),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
      .help = "With values: normalized, reads typed values by their meaning instead of "
              "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "

@@ -108,6 +108,9 @@ static const struct option feature_rows[] = {
      .help = "Strings that count as a missing value of this feature. "
              "They replace the source's `missing`. A list of ids also skips these items, "
              "before `max_len` cuts it."},
+    {"keep_missing_items", OPTION_BOOL, .def = "false", AT(feature_cfg, keeps_missing_items), .kinds = ID,
+     .help = "Compares `missing` only with the whole cell, so a list reads such items as ids. "
+             "A run that leaves this key out takes it from its checkpoint."},
 };
 const struct option_group option_feature = {ROWS(feature_rows), ELEMENT(feature_cfg), .max_elements = 65536};
 

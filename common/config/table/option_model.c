@@ -127,8 +127,8 @@ static const struct option expert_rows[] = {
      .help = "Task-specific experts for each task, per level."},
     {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", .def_text = "2", AT(model_cfg, expert_shared),
      FLAG(model_cfg, has_expert_shared), .models = OWN_EXPERTS, .help = "Shared experts per level."},
-    {"levels", OPTION_COUNT, .def = "1", .def_text = "2; 1 if the file sets own, shared, layers and towers", .min = 1,
-     .max = 64, .unit = "levels", AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
+    {"levels", OPTION_COUNT, .def = "1", .def_text = "2, or that of the checkpoint", .min = 1, .max = 64,
+     .unit = "levels", AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
      .help = "Stacked extraction levels. With 1, ple is cgc."},
 };
 static const struct option_group experts = {ROWS(expert_rows), .shared = &expert_mlp,

@@ -314,13 +314,11 @@ static const struct option metrics_rows[] = {
 static const struct option_group metrics = {ROWS(metrics_rows)};
 
 static const struct option root_rows[] = {
-    {"version", OPTION_VERSION, .def = "1", .def_text = "1; 2 if `features` has a plain column",
+    {"version", OPTION_VERSION, .def = "2",
      .min = 1, .max = SETTINGS_VERSION,
      AT(settings, version),
-     .help = "Write 2 in new files. Versions differ only in the defaults of data.values, "
-             "data.hex_ids and data.typed_values. Only the outermost file's version "
-             "counts. Without one, a file that has a plain column or includes a file of "
-             "version 2 takes the version of its checkpoint."},
+     .help = "With 1, the defaults are data.values: as_written, data.hex_ids: false and data.typed_values: false. "
+             "Only the outermost file's version counts. Without one, a checkpoint gives these three keys."},
     {"name", OPTION_STRING, .def_text = "the file name without its extension",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .shapes = SHAPES_NOTHING,

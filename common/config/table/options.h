@@ -77,7 +77,6 @@ struct option {
     const char *key;
     enum option_type type;
     const char *def;         /* YAML; NULL = none, then def_text says what happens */
-    const char *def_v2;      /* replaces def in `version: 2`; NULL = def applies there too */
     const char *def_text;    /* for the manual, also if loading gives a file another default */
     double min, max;         /* a range when min < max */
     const char *unit;

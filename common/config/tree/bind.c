@@ -91,8 +91,7 @@ static enum status keep(struct bind *b, struct node *effective, const char *key,
 
 static enum status default_node(struct bind *b, const struct option *o, struct node **out)
 {
-    /* `version` is the first row of the table, so it is bound before any other key. */
-    const char *def = o->def_v2 && b->s->version >= 2 ? o->def_v2 : o->def;
+    const char *def = o->def;
     if (strpbrk(def, "[{\"")) return flow_parse(b->arena, def, strlen(def), "default", out, b->err);
     *out = node_scalar(b->arena, def, strlen(def), true, (struct origin){"default", 0, 0});
     return *out ? ST_OK : config_no_memory(b->err);
@@ -610,7 +609,7 @@ enum status bind_options(struct arena *a, const struct option_group *group,
                          struct node **effective, struct error *err)
 {
     assert(written->kind == NODE_MAP);
-    struct bind b = {.s = &(struct settings){.version = SETTINGS_VERSION}, .arena = a, .err = err};
+    struct bind b = {.s = &(struct settings){0}, .arena = a, .err = err};
     snprintf(b.path, sizeof b.path, "%s", path);
     TRY(child_map(&b, written, effective));
     return bind_group(&b, &(struct target){group, written, out, false, *effective});

@@ -3,6 +3,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/config/config.h"
 #include "common/config/tree/flow.h"
+#include "common/upgrade/config.h"
 
 enum status settings_print_flow(const struct settings *s, char **out, struct error *err)
 {
@@ -17,6 +18,7 @@ static enum status read_flow(struct settings *s, const char *text, size_t n, con
     const char *file = arena_strdup(s->arena, name);
     if (!file) return config_no_memory(err);
     TRY(flow_parse(s->arena, text, n, file, &root, err));
+    TRY(upgrade_stored(s->arena, root, err));
     TRY(bind_settings(s, root, err));
     return check_settings(s, err);
 }

@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/seen.h"
+#include "common/upgrade/config.h"
 #include "data/feature/values/values.h"
 
 enum { NUMBER_TEXT = 48 };
@@ -23,7 +24,7 @@ uint64_t counter_definition(const struct counter_cfg *cfg)
     for (size_t k = 0; k < cfg->of.n; k++) h = hash_text(cfg->of.v[k], h);
     if (counter_is_plain(cfg)) return h;
     const char *const texts[] = {cfg->where.text, cfg->sum.text, cfg->mean.text, cfg->value.text};
-    size_t last = counter_is_seen_items(cfg) ? SEEN_ITEMS_RELEASED_LAST : cfg->last;
+    size_t last = counter_is_seen_items(cfg) ? UPGRADE_SEEN_ITEMS_LAST : cfg->last;
     const double numbers[] = {(double)last, cfg->smooth,    cfg->prior, cfg->prior_from_log,
                               cfg->window,  cfg->half_life, cfg->delay};
     for (size_t k = 0; k < sizeof texts / sizeof *texts; k++) h = hash_text(texts[k], h);

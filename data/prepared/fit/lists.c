@@ -10,7 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
-#include "data/raw/join/replace_rule.h"
+#include "common/upgrade/config.h"
 #include "data/raw/join/stored_stats.h"
 
 enum { CACHE_VERSION = 2, CHECKSUM = sizeof(uint64_t) };
@@ -119,7 +119,7 @@ enum status lists_attach(const struct settings *trained, struct lists_source fro
 {
     for (size_t j = 0; j < now->data.n_joins; j++) {
         struct join_cfg *join = &now->data.joins[j];
-        replace_rule_keep(join, from.build);
+        upgrade_join(join, from.build);
         if (!join->source.items.given) continue;
         size_t place = trained_as(&trained->data, join);
         if (place != SIZE_MAX)

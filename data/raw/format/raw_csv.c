@@ -630,7 +630,7 @@ static bool refuse_header(const struct raw_csv *c, struct text record, struct ra
     }
     read_warn((struct read_warning){.path = c->path},
               WARNED_PATH ": a line repeats the header and is read like any other row; remove it, or "
-              "set version: 2 to make it a bad row");
+              "set data.values: normalized and data.typed_values: true to make it a bad row");
     return false;
 }
 

@@ -10,33 +10,15 @@
 #include "data/feature/values/side_table.h"
 #include "data/raw/raw_reader.h"
 
-/* ---- stored models ---- */
-
-/* A condition's origin names the release that has stored it, so every copy of the join keeps the rule. */
-static const struct {
-    const char *build, *origin;
-} releases[] = {[REPLACE_NEVER_HIDES] = {"0.8.", "the configuration of a model of release 0.8.0"},
-                [REPLACE_ALWAYS_HIDES] = {"0.9.", "the configuration of a model of release 0.9.0"}};
-
 static bool has_both_keys(const struct join_cfg *join)
 {
     return join->replaces && join->source.where.text && !join->source.items.given;
 }
 
-void replace_rule_keep(struct join_cfg *join, const char *build)
-{
-    if (!build || !has_both_keys(join)) return;
-    for (size_t i = 0; i < sizeof releases / sizeof *releases; i++)
-        if (!strncmp(build, releases[i].build, strlen(releases[i].build)))
-            join->source.where.at.file = releases[i].origin;
-}
-
 enum replace_rule replace_rule_of(const struct join_cfg *join)
 {
-    if (!has_both_keys(join)) return REPLACE_NEVER_HIDES;
-    for (size_t i = 0; i < sizeof releases / sizeof *releases; i++)
-        if (join->source.where.at.file == releases[i].origin) return (enum replace_rule)i;
-    return REPLACE_SKIPS_SNAPSHOTS;
+    if (!has_both_keys(join) || join->never_hides) return REPLACE_NEVER_HIDES;
+    return join->always_hides ? REPLACE_ALWAYS_HIDES : REPLACE_SKIPS_SNAPSHOTS;
 }
 
 /* ---- finding later snapshots ---- */
@@ -199,7 +181,7 @@ void replace_rule_warn(const struct join_cfg *join)
         outcome = "they are taken for later snapshots, and are left out; "
                   "to remove that many keys, delete their rows";
     else if (rule == REPLACE_NEVER_HIDES)
-        outcome = "a model of release 0.8.0 keeps the earlier rows; "
+        outcome = "this model of an earlier release keeps the earlier rows; "
                   "to remove these keys, delete their rows, or train again";
     else if (2 * t.n_hidden > t.n_kept)
         outcome = "with `replace`, they hide those rows; "

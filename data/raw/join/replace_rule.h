@@ -2,20 +2,18 @@
  *
  * Usually the last file gives a key's row, and `where` judges that row, so an upload can hide an item. But in a
  * folder of daily snapshots, `day <= 2` is meant to leave the later files out, and these must hide nothing.
- * A model of release 0.8.0 or 0.9.0 keeps the one meaning that its release had. */
+ * A stored model may have only one of these meanings. */
 #ifndef MTPS_DATA_RAW_JOIN_REPLACE_RULE_H
 #define MTPS_DATA_RAW_JOIN_REPLACE_RULE_H
 
 #include "data/raw/raw.h"
 
 enum replace_rule {
-    REPLACE_NEVER_HIDES,  /* release 0.8.0, and any table that lacks one of the two keys */
-    REPLACE_ALWAYS_HIDES, /* release 0.9.0 */
+    REPLACE_NEVER_HIDES, /* also for any table that lacks one of the two keys */
+    REPLACE_ALWAYS_HIDES,
     REPLACE_SKIPS_SNAPSHOTS
 };
 
-/* Ties the join to the build that has trained a stored model. `build` may be NULL. */
-void replace_rule_keep(struct join_cfg *join, const char *build);
 enum replace_rule replace_rule_of(const struct join_cfg *join);
 
 /* Gives the number of rows that hide nothing, among the rows that have a key and fail `where`. They are the

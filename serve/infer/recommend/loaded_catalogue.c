@@ -91,19 +91,6 @@ static enum status find_tables(struct mtps_model *m, struct error *err)
 
 /* ---- the user's items ---- */
 
-void loaded_catalogue_choose_seen(struct mtps_model *m)
-{
-    const struct counter_cfg *seen = seen_items(&m->settings->data);
-    const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
-    if (!seen) return;
-    if (names && names->kind == NODE_LIST)
-        for (size_t i = 0; i < names->n; i++) {
-            const struct node *name = names->items[i];
-            if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
-        }
-    seen_use_longest_list(m->settings);
-}
-
 static bool is_named_seen(const struct settings *s, const struct counter_cfg *cfg)
 {
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
@@ -172,12 +159,6 @@ bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t colum
 
 /* ---- the whole ---- */
 
-static bool is_created_by(const struct mtps_model *m, const char *release)
-{
-    const struct node *build = node_get(m->bundle->header, "created_by");
-    return build && build->kind == NODE_SCALAR && !strncmp(build->text, release, strlen(release));
-}
-
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
@@ -186,7 +167,6 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
     if (!m->settings->retrieve) return loaded_fault(m, err, "header: catalogue: the model has no retrieval task");
     pthread_mutex_init(&c->lock, NULL);
     c->is_there = true;
-    c->has_released_draws = is_created_by(m, "0.4.") || is_created_by(m, "0.5.");
     TRY(open_cells(m, err));
     TRY(find_tables(m, err));
     return find_lists(m, err);

@@ -73,9 +73,7 @@ struct loaded_catalogue {
     struct user_list *lists; /* [n_lists] */
     size_t n_lists;
     bool adds_candidates; /* retrieve.candidates is set, and the bundle has counters */
-    /* Release 0.5.0 drew an explored list by the user's vector, without the id. Bundles up to it keep those
-     * draws for the users whom they know. */
-    bool has_released_draws;
+    bool draws_ignore_id; /* a known user's explored list is drawn by the vector alone */
 
     /* The first scorer that recommends makes the items (items.h) under this lock. */
     pthread_mutex_t lock;
@@ -83,9 +81,6 @@ struct loaded_catalogue {
 };
 
 struct mtps_model;
-/* Comes before the schema is made. A bundle without states of the seen items takes the longest list
- * of the user's items for them. */
-void loaded_catalogue_choose_seen(struct mtps_model *m);
 /* The first step comes after loaded_open_sources(). It may add a column to m->schema. */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
 /* The second comes once the model's inputs have their places. */

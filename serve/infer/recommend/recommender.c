@@ -481,7 +481,7 @@ static enum status score_new(struct job *j)
 static uint64_t seed_of_user(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
-    bool ignores_id = m->catalogue.has_released_draws && !j->is_popular;
+    bool ignores_id = m->catalogue.draws_ignore_id && !j->is_popular;
     uint64_t seed = ignores_id ? hash_mix(j->explore->seed) : hash_pair(j->explore->seed, j->r->user.identity);
     return hash_bytes(j->sought, mtps_vector_width(m) * sizeof *j->sought, seed);
 }

@@ -222,7 +222,7 @@ def file_of(config: ConfigLike) -> str:
 
 def _absolute(config: Mapping[str, Any]) -> dict[str, Any]:
     """Makes includes absolute: those of a dict are relative to the current folder, not to its saved copy."""
-    out: dict[str, Any] = {"version": 1, **config}
+    out = dict(config)
     if "include" in out:
         out["include"] = [absolute(path) for path in texts(out["include"])]
     return out

@@ -30,6 +30,7 @@
 #   retrieval tasks with their own temperatures; two nights; and a pickle.
 # released/14.tar.zst, by 0.14.0: a run of two workers; a paused `train --from` that adds a task; a list that skips its
 #   padding; a model of JSON Lines; two nights; and a pickle.
+# released/defaults.tar.zst, by 0.8.0, 0.9.0 and 0.14.0: models whose defaults have changed, for released_defaults.sh.
 # released/padded_lists.tar.zst, by 0.13.0: models whose list has `missing`, for released_lists.sh.
 # released/readings.tar.zst, by 0.13.0: models with a decimal comma or JSON Lines, for released_readings.py.
 # released/stateless.tar.zst, by 0.7.0: a checkpoint without the states of its counters, for hot_counter_changes.sh.

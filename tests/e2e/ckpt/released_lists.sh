@@ -23,7 +23,6 @@ scores "so does the run with its file" scores.csv -c job.yaml --ckpt whole -i te
 expect_exit 0 "an export" "$MTPS" export whole -o again
 warns "  warns"
 scores "  and keeps the scores" scores.csv again test.csv
-same "  and needs nothing new" 0 "$(cat again/*/model.mtps | grep -ac skipped_items)"
 run env PYTHONPATH="$TOP/serve/python" MTPS_INFER_LIBRARY="$BUILD/serve/libmtps_infer.so" "$python" -Bc 'import mtps_infer; mtps_infer.Model("bundle")'
 warns "Python warns"
 

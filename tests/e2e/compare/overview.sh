@@ -37,6 +37,5 @@ expect_exit 0 "PLE with one level" "$MTPS" compare small.yaml "${pair[@]}" --set
 check "is called CGC before the training" grep -q 'same model as cgc; add --set model.experts.levels=2' "$err"
 check "and in the verdict" grep -q "^verdict  'cgc' and 'ple' agree in every metric" "$err"
 expect_exit 0 "PLE from a file without levels" "$MTPS" compare open.yaml "${pair[@]}" -o open
-check "gets the same warning" grep -q 'same model as cgc; add --set' "$err"
-check "and has one level, as in mtps train" grep -q 'levels: 1' open/cells/ple-*/seed-7/config.yaml
+check "has two levels, as in mtps train" grep -q 'levels: 2' open/cells/ple-*/seed-7/config.yaml
 finish

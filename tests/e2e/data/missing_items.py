@@ -94,11 +94,6 @@ def expect_scores(got, want):
     np.testing.assert_allclose(got, want, rtol=0, atol=1e-6)
 
 
-def read_header(folder):
-    with open(mtps_infer.Model(folder).info["path"], "rb") as file:
-        return json.loads(file.read(int.from_bytes(file.read(64)[16:24], "little")))
-
-
 draw = random.Random(1)
 users = [draw_user(draw) for _ in range(N_USERS)]
 padded_users = [pad(lists, draw) for lists in users]
@@ -146,12 +141,6 @@ user = {"item": 3, "authors": [1, 2, 3], "ages": [0, 20, 50], "tags": ["1:1"]}
 candidates = [{"seen": seen} for seen in ([4, 5, 0], [0, 4, 5], [4, 0, 0])]
 ranked = sorted(model.rank(user, candidates), key=lambda entry: entry["index"])
 expect_scores([entry["scores"]["click"] for entry in ranked], [model.score([{**user, **c}])[0]["click"] for c in candidates])
-
-# The header names the lists that depend on the rule, and nothing else.
-assert "skipped_items" in read_header("bundle")
-train("usual", {"train": "bare.csv"}, {"missing": ["", "NULL"]})
-mtps("export", "-q", "runs/usual", "-o", "usual")
-assert "skipped_items" not in read_header("usual")
 
 
 def hot_warnings(run, *blocks):

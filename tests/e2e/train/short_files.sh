@@ -84,7 +84,7 @@ same "other rows would give other losses" "bce bce" "$(value_of loss short.yaml 
 expect_exit 0 "a hot start on them" "$MTPS" train short.yaml --run-dir next --set data.train=next.csv \
     --set 'hot_start={from: runs/short, mode: all}'
 same "  keeps the losses and the buckets" "bce log_mse 32" "$(value_of loss next/config.yaml) $(value_of bucketize next/config.yaml)"
-expect_exit 0 "a file without a version trains" "$MTPS" train long.yaml --set version= --run-dir old
+expect_exit 0 "a file of version 1 trains" "$MTPS" train long.yaml --set version=1 --run-dir old
 expect_exit 0 "a hot start adds plain columns to it" "$MTPS" train short.yaml --run-dir new --set hot_start.from=old
 same "  and reads values as before" as_written "$(value_of values new/config.yaml)"
 
@@ -122,8 +122,7 @@ for model in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc '{type: '{esm
     '{type: two_tower, user: {features: user}, item: {features: [item, tags, price]}}'; do
     expect_exit 0 "$model needs no sizes" "$MTPS" config check short.yaml --set "model=$model" --set 'tasks=[click, like]'
 done
-same "a file with all sizes keeps one level" 1 "$(value_of levels long.yaml --set model.experts.levels=)"
-check "  with a warning" grep -q 'same model as cgc' "$err"
+same "a file with all sizes has two levels too" 2 "$(value_of levels long.yaml --set model.experts.levels=)"
 check "no shipped file has one level" test -z "$(grep -rlw 'levels: 1' "$TOP/configs")"
 expect_exit 0 "a short file is compared" "$MTPS" compare short.yaml --vary model.type=cgc,ple --seeds 1 --jobs 1
 same "  which names the numbers once" 1 "$(grep -c 'hold numbers' "$err")"

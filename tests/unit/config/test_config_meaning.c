@@ -51,7 +51,7 @@ static void check_version(struct settings *s, bool second)
 static void the_outermost_file_decides_the_version(void **state)
 {
     (void)state;
-    check_version(load_two("", "version: 2\n"), false);
+    check_version(load_two("", "version: 1\n"), true);
     check_version(load_two("version: 1\n", "version: 2\n"), false);
     check_version(load_two("version: 2\n", "version: 1\n"), true);
     check_version(load_two("version: 2\n", ""), true);
@@ -65,18 +65,22 @@ static void an_open_version_is_the_checkpoints(void **state)
         bool second;
     } rows[] = {
         {"", "version: 2\n", "version: 2\n", true},
-        {"", "version: 2\n", "version: 1\n", false},
-        {"", "version: 2\n", "version: 2\ndata: {values: as_written}\n", false},
+        {"", "version: 2\n", "version: 1\ndata: {}\n", false},
         {"version: 1\n", "version: 2\n", "version: 2\n", false},
         {"version: 2\n", "version: 2\n", "version: 1\n", true},
-        {"", "version: 1\n", "version: 2\n", false},
-        {"", "", "version: 2\n", false},
+        {"", "version: 1\n", "version: 2\n", true},
+        {"", "", "version: 2\n", true},
+        {"", "", "version: 1\ndata: {}\n", false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct settings *s = load_two(rows[i].outer, rows[i].inner);
         assert_int_equal(settings_inherit(s, rows[i].checkpoint, INHERIT_WEIGHTS, NULL), ST_OK);
         check_version(s, rows[i].second);
     }
+    struct settings *s = load_two("", "");
+    assert_int_equal(settings_inherit(s, "version: 2\ndata: {values: as_written}\n", INHERIT_WEIGHTS, NULL), ST_OK);
+    assert_int_equal(s->data.values.reading, READ_AS_WRITTEN);
+    settings_destroy(s);
 }
 
 static void the_stored_text_has_the_resolved_keys(void **state)
@@ -105,12 +109,10 @@ static void check_resume(const char *const *then, const char *const *now, const 
     settings_destroy(b);
 }
 
-static void resuming_across_versions_names_the_remedy(void **state)
+static void resuming_across_versions_names_the_key(void **state)
 {
     (void)state;
-    check_resume(NULL, SETS("version=2"),
-                 "data.values: as_written (checkpoint) != normalized (config); the checkpoint has "
-                 "the defaults of configuration version 1: add --set version=1 to keep them");
+    check_resume(NULL, SETS("version=2"), "data.values: as_written (checkpoint) != normalized (config)");
     check_resume(NULL, SETS("version=2", "data.values=as_written"), "");
     const char *const *named = SETS("features=[{name: default, dim: 3}]");
     check_resume(named, named, "");
@@ -162,7 +164,7 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_outermost_file_decides_the_version),
                                        cmocka_unit_test(an_open_version_is_the_checkpoints),
                                        cmocka_unit_test(the_stored_text_has_the_resolved_keys),
-                                       cmocka_unit_test(resuming_across_versions_names_the_remedy),
+                                       cmocka_unit_test(resuming_across_versions_names_the_key),
                                        cmocka_unit_test(ranges_list_columns_everywhere),
                                        cmocka_unit_test(a_stored_name_is_no_range)};
     return cmocka_run_group_tests(tests, NULL, NULL);

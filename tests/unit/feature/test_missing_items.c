@@ -3,6 +3,7 @@
 #include "common/base/mem.h"
 #include "common/config/item_rule.h"
 #include "common/config/load/retrieval_defaults.h"
+#include "common/upgrade/config.h"
 #include "data/feature/number_lists.h"
 #include "tests/unit/prepared/data_sample.h"
 
@@ -34,7 +35,8 @@ static void build(struct data_sample *s, const struct list_case *c)
     const char *const sets[] = {c->blocks ? model : NULL, NULL};
     data_sample_file(s, "a.csv", "a,b,y\n");
     if (data_sample_config(s, body, sets) != ST_OK) fail_msg("%s", s->err.text);
-    item_rule_inherit(s->settings, NULL); /* the sample is parsed as a stored text */
+    /* The sample is parsed as a stored text. */
+    assert_int_equal(upgrade_keep_cell_rules(s->settings, NULL, NULL), ST_OK);
     if (data_sample_schema(s, USE_TRAIN) != ST_OK) fail_msg("%s", s->err.text);
 }
 
@@ -155,7 +157,7 @@ static void expect_rules(const struct settings *s, const char *want)
 {
     assert_int_equal(s->n_features, strlen(want));
     for (size_t i = 0; i < s->n_features; i++)
-        assert_int_equal(item_rule_is_cell_rule(&s->features[i]) ? 'c' : 's', want[i]);
+        assert_int_equal(s->features[i].keeps_missing_items ? 'c' : 's', want[i]);
 }
 
 /* Only a list that the old model had, with the same `missing`, keeps the cell rule. The stored text remembers that. */
@@ -174,7 +176,7 @@ static void test_rules_are_inherited_and_stored(UNUSED void **state)
         struct settings *then = parse(c->then, NULL), *now = parse(c->now, c->set), *stored;
         struct error err;
         char *text;
-        item_rule_inherit(now, then);
+        assert_int_equal(upgrade_keep_cell_rules(now, then, &err), ST_OK);
         expect_rules(now, c->want);
         assert_int_equal(settings_print(now, false, &text, &err), ST_OK);
         assert_int_equal(settings_parse(text, "t", NULL, 0, &stored, &err), ST_OK);

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/upgrade/config.h"
 #include "data/feature/values/side_table.h"
-#include "data/raw/join/replace_rule.h"
 #include "data/raw/join/side_reader.h"
 #include "tests/unit/raw/raw_sample.h"
 
@@ -171,7 +171,7 @@ static void test_replace_with_where(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         raw_sample_file(s, "u3.csv", cases[i].last_file);
         join->source.where = (struct text_cfg){.text = cases[i].where};
-        replace_rule_keep(join, cases[i].build);
+        upgrade_join(join, cases[i].build);
         assert_string_equal(raw_sample_read(s, "day"), cases[i].days);
     }
 }

@@ -1,9 +1,9 @@
 /* The conditions here describe the training of releases up to 0.13.0, so they do not follow later changes. */
-#include "data/feature/misread_counters.h"
+#include "common/upgrade/misread_counters.h"
 
 #include <string.h>
 
-#include "common/base/release.h"
+#include "common/upgrade/release.h"
 #include "data/feature/feature_uses.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_plan.h"

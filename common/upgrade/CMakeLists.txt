@@ -1,0 +1,4 @@
+# The readers of what earlier releases have stored. Each is a part of the library that opens such data.
+target_sources(mtps_config_core PRIVATE cell_rule.c config.c)
+target_sources(mtps_feature PRIVATE misread_counters.c)
+target_sources(mtps_infer_core PRIVATE bundle.c)

@@ -1,0 +1,11 @@
+/* The reader of bundles: it gives an open bundle of an earlier release the values that keep its scores. It is a part
+ * of libmtps_infer, so it uses neither YAML nor HDF5. */
+#ifndef MTPS_UPGRADE_BUNDLE_H
+#define MTPS_UPGRADE_BUNDLE_H
+
+#include "serve/infer/loaded.h"
+
+/* Call it once the model has its settings, and before its schema is built. */
+enum status upgrade_bundle(struct mtps_model *m, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,171 @@
+#include "common/upgrade/config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/text/number.h"
+#include "common/config/config.h"
+#include "common/config/seen.h"
+#include "common/config/tree/flow.h"
+#include "common/upgrade/release.h"
+
+/* ---- defaults that have changed ---- */
+
+struct former_default {
+    const char *key;   /* a path, in which * is each task, table or feature */
+    const char *value; /* flow text */
+    bool is_of_model;  /* a hot start keeps it too, and not only the same run */
+};
+
+/* A stored configuration that lacks the key gets the value, and so does a file that leaves the key out and opens a
+ * checkpoint with that value. Today's program stores every key that has a default, so only earlier releases lack one. */
+static const struct former_default former_defaults[] = {
+    {"version", "1", .is_of_model = true},
+};
+
+static const struct former_default version_1[] = {
+    {"data.values", "as_written", true},
+    {"data.hex_ids", "false", true},
+    {"data.typed_values", "false", true},
+};
+
+enum {
+    N_FORMER_DEFAULTS = sizeof former_defaults / sizeof *former_defaults,
+    N_VERSION_1 = sizeof version_1 / sizeof *version_1
+};
+
+static const struct origin by_default = {"default", 0, 0};
+
+static struct node *child(const struct node *map, const char *key)
+{
+    return map && map->kind == NODE_MAP ? node_get(map, key) : NULL;
+}
+
+static bool is_left_out(const struct node *value)
+{
+    return !value || (value->at.file && !strcmp(value->at.file, by_default.file));
+}
+
+/* The element of `stored` that has the name of element `i` of `elements`, or NULL. */
+static const struct node *namesake(const struct node *elements, size_t i, const struct node *stored)
+{
+    if (elements->kind == NODE_MAP) return child(stored, elements->keys[i]->text);
+    const char *key = child(elements->items[i], "name") ? "name" : "names";
+    const struct node *name = child(elements->items[i], key);
+    for (size_t k = 0; name && stored && k < stored->n; k++)
+        if (node_equal(name, child(stored->items[k], key))) return stored->items[k];
+    return NULL;
+}
+
+struct filling {
+    struct arena *arena;
+    const struct node *value; /* NULL: whatever value is stored */
+    bool is_conditional;      /* the key is set only where the stored tree has the value */
+};
+
+static bool fill_value(const struct filling *f, struct node *map, const char *key, const struct node *stored)
+{
+    if (!is_left_out(node_get(map, key))) return true;
+    if (f->is_conditional && f->value && !node_equal(f->value, stored)) return true;
+    struct node *value = node_copy(f->arena, f->value ? f->value : stored);
+    if (value) value->at = by_default;
+    return value && node_put(f->arena, map, key, by_default, value);
+}
+
+/* Sets the key at `path` below `map`, where it is left out. False if memory is short. */
+static bool fill_path(const struct filling *f, const struct option_group *group, struct node *map,
+                      const struct node *stored, const char *path)
+{
+    char key[64];
+    const size_t n = strcspn(path, ".");
+    snprintf(key, sizeof key, "%.*s", (int)n, path);
+    stored = child(stored, key);
+    if (map->kind != NODE_MAP || (f->is_conditional && !stored)) return true;
+    if (!path[n]) return fill_value(f, map, key, stored);
+    const struct option *o = option_find(group, key);
+    const char *rest = path + n + 1;
+    struct node *inner = node_get(map, key);
+    if (*rest == '*') {
+        for (size_t i = 0; inner && i < inner->n; i++)
+            if (!fill_path(f, o->group, inner->items[i], namesake(inner, i, stored), rest + 2)) return false;
+        return true;
+    }
+    if (inner) return fill_path(f, o->group, inner, stored, rest);
+    /* A mapping with a flag would turn something on. */
+    if (o->flag || o->flags & OPTION_REQUIRED) return true;
+    inner = node_map(f->arena, by_default);
+    if (!inner || !fill_path(f, o->group, inner, stored, rest)) return false;
+    return !inner->n || node_put(f->arena, map, key, by_default, inner);
+}
+
+/* With a `stored` tree, the key is set only where that has `value`, or any value if that is NULL. */
+static enum status fill(struct arena *a, struct node *root, const struct node *stored, const char *key,
+                        const char *value, struct error *err)
+{
+    struct node *parsed = NULL;
+    if (value) TRY(flow_parse(a, value, strlen(value), by_default.file, &parsed, err));
+    const struct filling f = {a, parsed, .is_conditional = stored != NULL};
+    return fill_path(&f, &option_root, root, stored, key) ? ST_OK : config_no_memory(err);
+}
+
+enum status upgrade_version(struct arena *a, struct node *root, struct error *err)
+{
+    const struct node *version = child(root, "version");
+    uint64_t number;
+    if (!version || version->kind != NODE_SCALAR || !number_count(version->text, &number) || number != 1) return ST_OK;
+    for (size_t i = 0; i < N_VERSION_1; i++) TRY(fill(a, root, NULL, version_1[i].key, version_1[i].value, err));
+    return ST_OK;
+}
+
+enum status upgrade_stored(struct arena *a, struct node *root, struct error *err)
+{
+    for (const struct former_default *d = former_defaults; d < former_defaults + N_FORMER_DEFAULTS; d++)
+        TRY(fill(a, root, NULL, d->key, d->value, err));
+    return upgrade_version(a, root, err);
+}
+
+enum status upgrade_keep(struct arena *a, struct node *root, const struct node *stored, bool is_same_run,
+                         struct error *err)
+{
+    if (is_left_out(child(root, "version")))
+        for (size_t i = 0; i < N_VERSION_1; i++) TRY(fill(a, root, stored, version_1[i].key, NULL, err));
+    /* Up to release 0.14.0, ple had one level if its file gave all sizes. The other types store a 1 that they ignore. */
+    const struct node *type = child(child(root, "model"), "type");
+    if (type && node_equal(type, child(child(stored, "model"), "type")))
+        TRY(fill(a, root, stored, "model.experts.levels", NULL, err));
+    for (const struct former_default *d = former_defaults; d < former_defaults + N_FORMER_DEFAULTS; d++)
+        if (is_same_run || d->is_of_model) TRY(fill(a, root, stored, d->key, d->value, err));
+    return ST_OK;
+}
+
+const char *upgrade_default_of(const struct option *o, size_t version)
+{
+    for (size_t i = 0; version == 1 && i < N_VERSION_1; i++)
+        if (o == option_find(&option_data, version_1[i].key + strlen("data."))) return version_1[i].value;
+    return o->def;
+}
+
+/* ---- by the build ---- */
+
+void upgrade_join(struct join_cfg *join, const char *build)
+{
+    join->never_hides = release_is(build, 8);
+    join->always_hides = release_is(build, 9);
+}
+
+bool upgrade_lacks_auto_weight(const char *build)
+{
+    return release_is_before(build, 10);
+}
+
+/* ---- seen items ---- */
+
+bool upgrade_reads_seen_items(const struct settings *s)
+{
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
+        if (f->column && !strcmp(f->column, SEEN_ITEMS_NAME)) return true;
+        for (size_t i = 0; !f->column && i < f->names.n; i++)
+            if (!strcmp(f->names.v[i], SEEN_ITEMS_NAME)) return true;
+    }
+    return false;
+}
