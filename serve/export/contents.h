@@ -32,7 +32,7 @@ struct catalogue_contents {
     uint64_t *erased;    /* [n_erased] */
     size_t n_erased;
     struct buffer bytes;
-    struct buffer member; /* of the header */
+    struct json_t *member; /* of the header */
     struct arena arena;
 };
 

@@ -14,8 +14,8 @@
 #include "common/math/tiny.h"
 #include "data/feature/fit.h"
 #include "data/feature/schema_index.h"
-#include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt_erasure.h"
+#include "common/store/codec.h"
 #include "common/store/sha256.h"
 #include "data/feature/vector_tables.h"
 #include "data/prepared/fit/lists.h"
@@ -49,7 +49,7 @@ void export_close(struct export *e)
     export_close_catalogue(e);
     raw_columns_close(&e->columns);
     loaded_release(e->base);
-    buffer_close(&e->published.retired);
+    json_decref(e->published.retired);
     mem_free(e->used);
     mem_free(e->kept);
     mem_free(e->frequent);
@@ -258,134 +258,100 @@ bool export_scoring_reads(const struct export *e, const char *column)
 }
 
 /* Every column that scoring reads, once, with its owner: -1 or a join. */
-static void put_columns(const struct export *e, struct buffer *b)
+static void put_columns(const struct export *e, struct members *h)
 {
     const struct schema_plan *p = e->schema->plan;
-    bool any = false;
-    buffer_puts(b, "\"columns\": [");
-    for (size_t k = 0; k < p->n_known; k++) {
-        if (used_column(e, p->known[k]) == SIZE_MAX && !vector_tables_use_column(e->settings, p->known[k])) continue;
-        buffer_puts(b, any ? ", [" : "[");
-        flow_put_string(b, p->known[k]);
-        buffer_printf(b, ", %d]", p->known_owner[k] < 0 ? -1 : p->known_owner[k]);
-        any = true;
-    }
+    json_t *list = members_list(h, "columns");
+    for (size_t k = 0; k < p->n_known; k++)
+        if (used_column(e, p->known[k]) != SIZE_MAX || vector_tables_use_column(e->settings, p->known[k]))
+            members_append(h, list, members_column(p->known[k], p->known_owner[k]));
     /* Slot text has names beyond those seen at the start of the file. */
     for (size_t c = 0; c < p->n_columns; c++) {
         const char *name = p->columns[c].name;
-        if (name_index_find(&p->index->known, name) != SIZE_MAX || used_column(e, name) != c) continue;
-        buffer_puts(b, any ? ", [" : "[");
-        flow_put_string(b, p->columns[c].name);
-        buffer_puts(b, ", -1]");
-        any = true;
+        if (name_index_find(&p->index->known, name) == SIZE_MAX && used_column(e, name) == c)
+            members_append(h, list, members_column(name, -1));
     }
-    buffer_puts(b, "]");
 }
 
-void export_put_member(struct buffer *b, const char *key, const char *text)
-{
-    buffer_printf(b, "\"%s\": ", key);
-    flow_put_string(b, text);
-    buffer_puts(b, ", ");
-}
-
-/* Events and times are read by the names of the training rows' columns. */
-static void put_log_columns(const struct export *e, struct buffer *b)
+/* Events and times are read by the names of the training rows' columns. No key can name one that is not UTF-8. */
+static void put_log_columns(const struct export *e, struct members *h)
 {
     if (!e->counters.n && !export_has_dated_join(e)) return;
-    buffer_puts(b, "\"" HISTORY_COLUMNS_MEMBER "\": [");
+    json_t *list = members_list(h, HISTORY_COLUMNS_MEMBER);
     for (size_t i = 0; i < e->columns.n && i < LOADED_MAX_FEATURES; i++) {
-        buffer_puts(b, i ? ", [" : "[");
-        flow_put_string(b, e->columns.names[i]);
-        buffer_printf(b, ", %d]", e->columns.owner[i] < 0 ? -1 : e->columns.owner[i]);
+        json_t *name = codec_text(e->columns.names[i]);
+        members_append(h, list, members_column(json_string_value(name), e->columns.owner[i]));
+        json_decref(name);
     }
-    buffer_puts(b, "],\n");
 }
 
 /* Features of --shared, in order. */
-static void put_shared(const struct export *e, struct buffer *b)
+static void put_shared(const struct export *e, struct members *h)
 {
-    const char *before = "\"shared\": [";
-    for (size_t i = 0; i < e->schema->n_features; i++) {
-        if (!settings_names_fit(&e->spec->shared, e->schema->features[i].name)) continue;
-        buffer_puts(b, before);
-        flow_put_string(b, e->schema->features[i].name);
-        before = ", ";
-    }
-    if (e->spec->shared.n) buffer_puts(b, "], ");
-}
-
-static void put_ids(struct buffer *b, const char *key, const char *const *ids, size_t n)
-{
-    buffer_printf(b, "\"%s\": [", key);
-    for (size_t i = 0; i < n; i++) buffer_printf(b, "%s\"%s\"", i ? ", " : "", ids[i]);
-    buffer_puts(b, "],\n");
+    for (size_t i = 0; i < e->schema->n_features; i++)
+        if (settings_names_fit(&e->spec->shared, e->schema->features[i].name))
+            members_add(h, "shared", json_string(e->schema->features[i].name));
 }
 
 /* A version is known as a published one by its list of parts. So a projected one, which has taken in all that its
  * parts hold, still has an empty list. */
-static void put_published(const struct export *e, bool projected, struct buffer *b)
+static void put_published(const struct export *e, bool projected, struct members *h)
 {
-    static const struct part_ids none;
     const struct export_published *p = &e->published;
-    const struct part_ids *ids = projected ? &none : &p->parts;
-    if (*p->job) export_put_member(b, "job", p->job);
-    if (*p->extends) export_put_member(b, PARTS_EXTENDS, p->extends);
-    if (p->erasures != ERASURES_UNNAMED)
-        buffer_printf(b, "\"" EXPORT_ERASURES "\": %llu, ", (unsigned long long)p->erasures);
-    if (p->retired.n) buffer_puts(b, p->retired.text);
-    put_ids(b, PARTS_OF_ROWS, ids->v, ids->n_of_rows);
-    put_ids(b, PARTS_OF_SIDE_TABLES, ids->v + ids->n_of_rows, ids->n - ids->n_of_rows);
-    const char *before = "";
-    buffer_puts(b, "\"withheld\": [");
-    for (size_t k = 0; p->withheld && k < e->settings->n_tasks; k++) {
-        if (!p->withheld[k]) continue;
-        buffer_puts(b, before);
-        flow_put_string(b, e->settings->tasks[k].name);
-        before = ", ";
-    }
-    buffer_puts(b, "],\n");
+    if (*p->job) members_set(h, "job", json_string(p->job));
+    if (*p->extends) members_set(h, PARTS_EXTENDS, json_string(p->extends));
+    if (p->erasures != ERASURES_UNNAMED) members_set(h, EXPORT_ERASURES, members_count(p->erasures));
+    if (p->retired) members_set(h, "retired", json_deep_copy(p->retired));
+    json_t *of_rows = members_list(h, PARTS_OF_ROWS), *of_sides = members_list(h, PARTS_OF_SIDE_TABLES);
+    for (size_t i = 0; !projected && i < p->parts.n; i++)
+        members_append(h, i < p->parts.n_of_rows ? of_rows : of_sides, json_string(p->parts.v[i]));
+    json_t *withheld = members_list(h, "withheld");
+    for (size_t k = 0; p->withheld && k < e->settings->n_tasks; k++)
+        if (p->withheld[k]) members_append(h, withheld, json_string(e->settings->tasks[k].name));
+}
+
+static void put_checkpoint(const struct export *e, const struct digest *digest, struct members *h)
+{
+    char hex[33];
+    digest_hex(digest, hex);
+    members_set(h, "checkpoint", json_string(hex));
+    members_set(h, "manifest", json_string(ckpt_sha256(e->ckpt)));
+    export_put_test_rows(e, h);
+    const uint64_t erasure = ckpt_last_erasure(e->ckpt).mark;
+    if (erasure) members_set(h, "erasure", members_count(erasure));
 }
 
 enum status export_head(const struct export *e, bool projected, char **out, struct error *err)
 {
     struct digest digest;
-    char hex[33], *settings;
-    struct buffer b = {0};
+    char *settings;
     if (e->ckpt) TRY(ckpt_digest(e->ckpt, &digest, err));
     TRY(settings_print_flow(e->settings, &settings, err));
-    export_put_member(&b, "name", e->settings->name);
-    buffer_printf(&b, "\"model_version\": %llu, \"step\": %llu, ", (unsigned long long)e->version,
-                  (unsigned long long)e->step);
-    export_put_member(&b, "created_by", e->spec->build);
-    export_put_member(&b, "trained_by", e->trained_by);
-    if (e->ckpt) {
-        digest_hex(&digest, hex);
-        export_put_member(&b, "checkpoint", hex);
-        export_put_member(&b, "manifest", ckpt_sha256(e->ckpt));
-        export_put_test_rows(e, &b);
-        uint64_t erasure = ckpt_last_erasure(e->ckpt).mark;
-        if (erasure) buffer_printf(&b, "\"erasure\": %llu, ", (unsigned long long)erasure);
-    }
-    export_put_member(&b, "rows", section_type_name(e->spec->rows));
-    buffer_printf(&b, "\"projected\": %d, ", projected);
-    buffer_printf(&b, "\"min_count\": %llu, \"max_age\": %llu,\n", (unsigned long long)e->spec->min_count,
-                  (unsigned long long)e->spec->max_age);
+    struct members h = {json_object(), false};
+    members_set(&h, "name", json_string(e->settings->name));
+    members_set(&h, "model_version", members_count(e->version));
+    members_set(&h, "step", members_count(e->step));
+    members_set(&h, "created_by", json_string(e->spec->build));
+    members_set(&h, "trained_by", json_string(e->trained_by));
+    if (e->ckpt) put_checkpoint(e, &digest, &h);
+    members_set(&h, "rows", json_string(section_type_name(e->spec->rows)));
+    members_set(&h, "projected", json_integer(projected));
+    members_set(&h, "min_count", members_count(e->spec->min_count));
+    members_set(&h, "max_age", members_count(e->spec->max_age));
     if (e->base) {
-        export_put_member(&b, "base", e->base->info.id);
-        buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
+        members_set(&h, "base", json_string(e->base->info.id));
+        members_set(&h, "base_version", members_count(e->base->info.version));
     }
-    if (!e->ckpt) put_published(e, projected, &b);
-    put_shared(e, &b);
-    put_log_columns(e, &b);
-    export_put_counters(e, &b);
-    export_put_joins(e, &b);
-    if (e->catalogue.n_columns) buffer_puts(&b, e->catalogue.member.text);
-    export_put_member(&b, "settings", settings);
-    buffer_puts(&b, "\n");
-    put_columns(e, &b);
+    if (!e->ckpt) put_published(e, projected, &h);
+    put_shared(e, &h);
+    put_log_columns(e, &h);
+    export_put_counters(e, &h);
+    export_put_joins(e, &h);
+    if (e->catalogue.n_columns) members_set(&h, CATALOGUE_MEMBER, json_deep_copy(e->catalogue.member));
+    members_set(&h, "settings", json_string(settings));
+    put_columns(e, &h);
     mem_free(settings);
-    return buffer_take(&b, out, err);
+    return members_print(&h, out, err);
 }
 
 /* A projected bundle is made from a plain one, which is written first and removed again. */

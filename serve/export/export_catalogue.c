@@ -6,7 +6,6 @@
 
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "common/config/tree/flow.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/popularity.h"
 #include "serve/export/export_impl.h"
@@ -66,7 +65,7 @@ static bool is_copied(const struct export *e, const char *const *names, size_t c
 
 void export_close_catalogue(struct export *e)
 {
-    buffer_close(&e->catalogue.member);
+    json_decref(e->catalogue.member);
     buffer_close(&e->catalogue.bytes);
     arena_close(&e->catalogue.arena);
     e->catalogue = (struct catalogue_contents){0};
@@ -75,18 +74,14 @@ void export_close_catalogue(struct export *e)
 /* Fills which[*n] with the columns that are copied, and names them for the header. */
 static void choose_columns(struct export *e, const struct catalogue *from, size_t *which, size_t *n)
 {
-    struct buffer *member = &e->catalogue.member;
     size_t n_all;
     const char *const *names = catalogue_columns(from, &n_all);
-    buffer_puts(member, "\"" CATALOGUE_MEMBER "\": [");
+    e->catalogue.member = json_array();
     for (size_t k = 0; k < n_all; k++) {
         if (!is_copied(e, names, k)) continue;
-        buffer_puts(member, *n ? ", [" : "[");
-        flow_put_string(member, names[k]);
-        buffer_puts(member, ", -1]");
+        json_array_append_new(e->catalogue.member, members_column(names[k], -1));
         which[(*n)++] = k;
     }
-    buffer_puts(member, "],\n");
 }
 
 /* The bundle takes its items from the side table, which may still list these. */
@@ -124,7 +119,7 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
             *offset++ = c->bytes.n;
         }
     }
-    if (!c->bytes.failed && !c->member.failed) return ST_OK;
+    if (!c->bytes.failed && json_array_size(c->member) == c->n_columns) return ST_OK;
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 

@@ -9,7 +9,6 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "common/config/tree/flow.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/arithmetic/reader.h"
@@ -167,37 +166,26 @@ static bool differs_from_column(const struct export *e, const char *counter)
 }
 
 /* Of those counters, names the ones that training has computed. For the others, the files had a column. */
-static void put_computed(const struct export *e, struct buffer *b)
+static void put_computed(const struct export *e, struct members *h)
 {
     const struct data_cfg *data = &e->settings->data;
-    size_t n = 0;
     for (size_t i = 0; i < data->n_counters; i++) {
         const char *name = data->counters[i].name;
-        if (!schema_computes(e->schema, name) || !differs_from_column(e, name)) continue;
-        buffer_puts(b, n++ ? ", " : "\"" COUNTERS_COMPUTED_MEMBER "\": [");
-        flow_put_string(b, name);
+        if (schema_computes(e->schema, name) && differs_from_column(e, name))
+            members_add(h, COUNTERS_COMPUTED_MEMBER, json_string(name));
     }
-    if (n) buffer_puts(b, "], ");
 }
 
-void export_put_counters(const struct export *e, struct buffer *b)
+void export_put_counters(const struct export *e, struct members *h)
 {
     const struct export_counters *c = &e->counters;
-    put_computed(e, b);
+    put_computed(e, h);
     if (!c->n) return;
-    if (e->spec->counters_before) export_put_member(b, COUNTERS_BEFORE_MEMBER, e->spec->counters_before);
-    buffer_puts(b, "\"" COUNTERS_MEMBER "\": [");
-    for (size_t i = 0; i < c->n; i++) {
-        buffer_puts(b, i ? ", " : "");
-        flow_put_string(b, c->v[i]->name);
-    }
-    buffer_puts(b, "], \"" COUNTERS_COLUMNS_MEMBER "\": [");
-    for (size_t i = 0; i < c->n_columns; i++) {
-        buffer_puts(b, i ? ", [" : "[");
-        flow_put_string(b, c->columns[i]);
-        buffer_printf(b, ", %d]", export_owner(e, c->columns[i]));
-    }
-    buffer_puts(b, "],\n");
+    if (e->spec->counters_before) members_set(h, COUNTERS_BEFORE_MEMBER, json_string(e->spec->counters_before));
+    for (size_t i = 0; i < c->n; i++) members_add(h, COUNTERS_MEMBER, json_string(c->v[i]->name));
+    json_t *columns = members_list(h, COUNTERS_COLUMNS_MEMBER);
+    for (size_t i = 0; i < c->n_columns; i++)
+        members_append(h, columns, members_column(c->columns[i], export_owner(e, c->columns[i])));
 }
 
 /* ---- their states ---- */

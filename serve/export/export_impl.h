@@ -9,6 +9,7 @@
 #include "model/assemble/tables.h"
 #include "serve/export/contents.h"
 #include "serve/export/export.h"
+#include "serve/export/members.h"
 #include "serve/export/state_lists.h"
 #include "serve/infer/loaded.h"
 #include "serve/versions/destination.h"
@@ -35,7 +36,7 @@ struct export_counters {
 struct export_published {
     const char *job;       /* or "" */
     const char *run;       /* the id of the run, for the model card */
-    struct buffer retired; /* that member, if it has any names */
+    json_t *retired; /* that member; NULL if it has no names */
     struct part_ids parts;
     char extends[BUNDLE_ID]; /* PARTS_EXTENDS, or "" */
     uint64_t erasures;    /* names the ids that its parts are free of, or ERASURES_UNNAMED */
@@ -93,7 +94,6 @@ bool export_scoring_reads(const struct export *e, const char *column);
 /* The same without the seen items: a feature or a named score reads it. */
 bool export_model_reads(const struct export *e, const char *column);
 /* Appends "KEY": "TEXT", to a header. */
-void export_put_member(struct buffer *b, const char *key, const char *text);
 
 /* Counts the rows that are written. */
 enum status export_count_rows(struct export *e, struct error *err) MUST_USE;
@@ -115,14 +115,14 @@ enum status export_read_join(struct export *e, const struct data_cfg *data, size
                              uint64_t *used, struct error *err) MUST_USE;
 void export_drop_join(struct export *e, size_t join);
 bool export_has_dated_join(const struct export *e); /* inside the bundle */
-void export_put_joins(const struct export *e, struct buffer *b); /* members of the header */
+void export_put_joins(const struct export *e, struct members *h); /* members of the header */
 int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
 int export_side_table_of(const struct export *e, const char *column); /* the same, but no event log */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */
 /* Counters: which have their states stored (none without spec.with_counters). It comes before export_make_joins(). */
 enum status export_make_counters(struct export *e, struct error *err) MUST_USE;
 void export_close_counters(struct export *e);
-void export_put_counters(const struct export *e, struct buffer *b); /* members of the header */
+void export_put_counters(const struct export *e, struct members *h); /* members of the header */
 /* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
 struct followed_counts;
 enum status export_states_of_counts(const struct export *e, const struct followed_counts *counts, bool only_changed,
@@ -188,7 +188,7 @@ void export_card_counters(const struct export *e, const struct mtps_model *m, st
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);
 /* The header's "test_rows", if the run has data.holdout. */
-void export_put_test_rows(const struct export *e, struct buffer *b);
+void export_put_test_rows(const struct export *e, struct members *h);
 /* Users' text in a card, also in a cell of a table: it stays text, whatever it holds. */
 void export_put_cell(struct buffer *b, const char *text);
 void export_put_code(struct buffer *b, const char *text); /* in the letters of code */

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
-#include "common/config/tree/flow.h"
 #include "data/feature/vector_tables.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/join/raw_join.h"
@@ -307,48 +306,36 @@ enum status export_read_joins(struct export *e, struct error *err)
 }
 
 /* The columns of side tables that named scores read. */
-static void put_score_columns(const struct export *e, struct buffer *b)
+static void put_score_columns(const struct export *e, struct members *h)
 {
-    bool any = false;
     for (size_t c = 0; c < e->ranking->n_columns; c++) {
         int owner = export_owner(e, e->ranking->columns[c]);
-        if (owner < 0) continue;
-        buffer_puts(b, any ? ", [" : "\"score_columns\": [[");
-        flow_put_string(b, e->ranking->columns[c]);
-        buffer_printf(b, ", %d]", owner);
-        any = true;
+        if (owner >= 0) members_add(h, "score_columns", members_column(e->ranking->columns[c], owner));
     }
-    if (any) buffer_puts(b, "],\n");
 }
 
-static void put_key_owners(const struct export *e, const struct list_cfg *keys, struct buffer *b)
+static json_t *key_owners(const struct export *e, const struct list_cfg *keys, struct members *h)
 {
-    buffer_puts(b, keys->n > 1 ? "[" : "");
-    for (size_t k = 0; k < keys->n; k++) buffer_printf(b, "%s%d", k ? ", " : "", export_owner(e, keys->v[k]));
-    buffer_puts(b, keys->n > 1 ? "]" : "");
+    if (keys->n == 1) return json_integer(export_owner(e, keys->v[0]));
+    json_t *owners = json_array();
+    for (size_t k = 0; k < keys->n; k++) members_append(h, owners, json_integer(export_owner(e, keys->v[k])));
+    return owners;
 }
 
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
-void export_put_joins(const struct export *e, struct buffer *b)
+void export_put_joins(const struct export *e, struct members *h)
 {
     bool has_joins = e->spec->with_joins;
     for (size_t j = 0; j < e->settings->data.n_joins; j++)
         has_joins |= export_has_join(e, j);
-    put_score_columns(e, b);
+    put_score_columns(e, h);
     if (!has_joins) return;
-    buffer_puts(b, "\"joins\": [");
+    json_t *joins = members_list(h, "joins");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
-        const struct export_join *x = &e->joins[j];
-        buffer_puts(b, j ? ", [" : "[");
-        put_key_owners(e, &e->settings->data.joins[j].keys, b);
-        buffer_puts(b, ", [");
-        for (size_t c = 0; c < x->n; c++) {
-            buffer_puts(b, c ? ", " : "");
-            flow_put_string(b, x->names[c]);
-        }
-        buffer_puts(b, "]]");
+        json_t *names = json_array();
+        for (size_t c = 0; c < e->joins[j].n; c++) members_append(h, names, json_string(e->joins[j].names[c]));
+        members_append(h, joins, json_pack("[o, o]", key_owners(e, &e->settings->data.joins[j].keys, h), names));
     }
-    buffer_puts(b, "],\n");
 }
 
 bool export_has_dated_join(const struct export *e)

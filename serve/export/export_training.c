@@ -134,12 +134,12 @@ static struct settings *read_first_training(const struct export *e)
 }
 
 /* Only the first training knows the time at which newest() has split the rows. */
-void export_put_test_rows(const struct export *e, struct buffer *b)
+void export_put_test_rows(const struct export *e, struct members *h)
 {
     const struct settings *first = e->settings->holdout;
     struct settings *stored = NULL;
     if (first && strstr(first->data.eval.where.text, "newest")) first = stored = read_first_training(e);
-    if (first && first->data.eval.where.text) export_put_member(b, "test_rows", first->data.eval.where.text);
+    if (first && first->data.eval.where.text) members_set(h, "test_rows", json_string(first->data.eval.where.text));
     settings_destroy(stored);
 }
 

@@ -16,7 +16,6 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/same_meaning.h"
-#include "common/config/tree/flow.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "serve/infer/rank/choice.h"
@@ -94,23 +93,23 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
     return has_new;
 }
 
-static void retire(struct buffer *names, const char *name)
+/* Gives false if memory is short. */
+static bool retire(json_t **names, const char *name)
 {
-    buffer_puts(names, names->n ? ", " : "");
-    flow_put_string(names, name);
+    if (!*names) *names = json_array();
+    return !json_array_append_new(*names, json_string(name));
 }
 
 /* The server goes on accepting an input that is only removed. Beside a new input it may have
  * been renamed, and refusing its clients is then better than scoring them without it. */
-static void retire_inputs(const struct mtps_model *served, const struct mtps_model *next, bool has_new,
-                          struct buffer *head)
+static bool retire_inputs(const struct mtps_model *served, const struct mtps_model *next, bool has_new, json_t **names)
 {
-    struct buffer names = {0};
+    bool ok = true;
     const struct node *earlier = node_get(served->bundle->header, "retired");
     if (earlier && earlier->kind == NODE_LIST)
         for (size_t i = 0; i < earlier->n; i++) {
             const struct node *name = earlier->items[i];
-            if (name->kind == NODE_SCALAR && mtps_find_input(next, name->text) < 0) retire(&names, name->text);
+            if (name->kind == NODE_SCALAR && mtps_find_input(next, name->text) < 0) ok &= retire(names, name->text);
         }
     for (size_t i = 0; i < served->inputs.n; i++) {
         const char *name = served->inputs.v[i].name;
@@ -118,11 +117,9 @@ static void retire_inputs(const struct mtps_model *served, const struct mtps_mod
         warn("input", name,
              has_new ? "is gone, and requests that have it will be refused"
                      : "is gone; mtps serve will ignore it, but the libraries refuse it");
-        if (!has_new) retire(&names, name);
+        if (!has_new) ok &= retire(names, name);
     }
-    if (names.n) buffer_printf(head, "\"retired\": [%s],\n", names.text);
-    head->failed |= names.failed;
-    buffer_close(&names);
+    return ok;
 }
 
 /* The score by which requests are ranked if they name none; "" if they must. */
@@ -156,15 +153,16 @@ static void check_item_columns(const struct mtps_model *served, const struct mtp
                  "is gone, and filters and limits that read it will be refused");
 }
 
-void served_check_clients(const char *dir, const struct mtps_model *candidate, struct buffer *head)
+bool served_check_clients(const char *dir, const struct mtps_model *candidate, json_t **retired)
 {
     struct mtps_model *served;
     /* A version that cannot be loaded has no clients. */
-    if (loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, &served, NULL) != ST_OK) return;
-    retire_inputs(served, candidate, check_inputs(served, candidate), head);
+    if (loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, &served, NULL) != ST_OK) return true;
+    const bool ok = retire_inputs(served, candidate, check_inputs(served, candidate), retired);
     check_outputs(served, candidate);
     check_item_columns(served, candidate);
     loaded_release(served);
+    return ok;
 }
 
 /* ---- scores ---- */

@@ -5,6 +5,8 @@
 #define MTPS_SERVE_PUBLISH_SERVED_H
 
 #include "common/base/containers/buffer.h"
+#include <jansson.h>
+
 #include "serve/infer/loaded.h"
 
 enum { SERVED_JOB = 40, SERVED_MOST_ROWS = 8192 };
@@ -21,9 +23,9 @@ struct served_version {
 void served_read(const char *dir, uint64_t number, struct served_version *out);
 
 /* Gives a notice for each way in which the candidate would fail a request that the folder
- * answers today. Appends the header's member "retired" to `head` if the server is to accept
- * and ignore some inputs of earlier versions. */
-void served_check_clients(const char *dir, const struct mtps_model *candidate, struct buffer *head);
+ * answers today. If the server is to accept and ignore some inputs of earlier versions, *retired, which
+ * is NULL at first, becomes a list of their names. Gives false if memory is short. */
+bool served_check_clients(const char *dir, const struct mtps_model *candidate, json_t **retired) MUST_USE;
 
 /* The scores that both models give to the rows that have a label for one task. For a retrieval task
  * a score is 1 if the row's item is in the list that mtps_recommend() gives its user by default, and

@@ -406,15 +406,17 @@ static enum status write_bundle(const struct version_writer *w, const struct ver
 static enum status describe_interface(struct version_writer *w, const char *bundle, struct error *err)
 {
     struct mtps_model *m;
-    struct buffer *retired = &w->model.published.retired;
+    json_t **retired = &w->model.published.retired;
     TRY(loaded_open(bundle, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
-    buffer_close(retired);
-    served_check_clients(w->folder->dir, m, retired);
+    json_decref(*retired);
+    *retired = NULL;
+    const bool is_checked = served_check_clients(w->folder->dir, m, retired);
     export_card_interface(&w->model, m, &w->interface);
     loaded_release(m);
-    if (!w->interface.failed && !retired->failed) return ST_OK;
+    if (!w->interface.failed && is_checked) return ST_OK;
     buffer_close(&w->interface);
-    buffer_close(retired);
+    json_decref(*retired);
+    *retired = NULL;
     return mem_error(err, "model card", sizeof *m);
 }
 
@@ -488,8 +490,8 @@ static enum status write_version(struct version_writer *w, const struct version_
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
         /* The header lists the retired inputs, which only the opened model can tell. */
-        if (published->retired.n) version_folder_discard(path);
-        if (published->retired.n) TRY(write_bundle(w, v, path, &file, err));
+        if (published->retired) version_folder_discard(path);
+        if (published->retired) TRY(write_bundle(w, v, path, &file, err));
     }
     TRY(export_card(&w->model, w->interface.text, &file, temp, err));
     *bytes = file.bytes + card_bytes(temp) + new_part_bytes(w);

@@ -1,0 +1,30 @@
+/* The members of a bundle's header, while the parts of an export add them. Each function takes over the references
+ * that it is given. A value is NULL if memory was short or its text is not UTF-8, which members_print() then reports. */
+#ifndef MTPS_SERVE_EXPORT_MEMBERS_H
+#define MTPS_SERVE_EXPORT_MEMBERS_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+struct members {
+    json_t *object;
+    bool failed;
+};
+
+void members_set(struct members *h, const char *key, json_t *value);
+/* Gives a list without a reference to it. It is added if it is absent. */
+json_t *members_list(struct members *h, const char *key);
+void members_append(struct members *h, json_t *list, json_t *item);
+/* Appends to a list that is left out unless it has items. */
+void members_add(struct members *h, const char *key, json_t *item);
+
+json_t *members_count(uint64_t n);
+/* Gives [name, owner]. The owner is a side table, or negative for the main rows. */
+json_t *members_column(const char *name, int owner);
+
+/* Gives the members without braces (mem_free), and releases them. */
+enum status members_print(struct members *h, char **out, struct error *err) MUST_USE;
+
+#endif
