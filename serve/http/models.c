@@ -283,10 +283,7 @@ static struct served *open_one(const struct models_item *item, uint64_t version)
 /* Whether a failure to load may end although the folder looks the same, as after a chmod of a part. */
 static bool may_pass(enum status st, const struct error *why)
 {
-    static const int codes[] = {EACCES, EIO, ESTALE};
-    for (size_t i = 0; st == ST_NOINPUT && i < sizeof codes / sizeof *codes; i++)
-        if (strstr(why->text, strerror(codes[i]))) return true;
-    return st == ST_NOMEM;
+    return st == ST_NOMEM || st == ST_IO || why->cause == CAUSE_NO_PERMISSION;
 }
 
 /* *st: of what was opened now. A version may fail because of another file, such as its base or the warm-up,

@@ -110,11 +110,19 @@ uint64_t bundle_newest_version(const char *dir)
     return find_newest(dir, &best) ? 0 : best;
 }
 
+/* A fault of the disk or the file server is ST_IO, like one in reading. */
+static enum status open_error(const char *path, int code, struct error *err)
+{
+    const enum status st = code == EIO || code == ESTALE ? ST_IO : ST_NOINPUT;
+    error_set(err, st, "%s: cannot open it: %s", path, strerror(code));
+    return code == EACCES ? error_because(err, st, CAUSE_NO_PERMISSION, "") : st;
+}
+
 static enum status cannot_open(const char *path, int code, struct error *err)
 {
-    error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path, strerror(code));
+    const enum status st = open_error(path, code, err);
     if (code == EACCES) return error_hint(err, ST_NOINPUT, "ask its owner to make it readable");
-    if (!presence_is_absent(code)) return ST_NOINPUT;
+    if (!presence_is_absent(code)) return st;
     return error_hint(err, ST_NOINPUT, "give the folder that 'mtps export -o' wrote, one of its version folders, "
                                        "or a %s file", BUNDLE_FILE);
 }
@@ -519,7 +527,7 @@ enum status bundle_open_file(const char *file, int *fd, struct error *err)
 {
     /* Neither a link nor a pipe that would wait. */
     *fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    return *fd >= 0 ? ST_OK : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file, strerror(errno));
+    return *fd >= 0 ? ST_OK : open_error(file, errno, err);
 }
 
 enum status bundle_read(const char *file, int fd, unsigned flags, struct lent_threads threads, struct bundle **out,
