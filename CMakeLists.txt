@@ -17,9 +17,6 @@ option(MTPS_WERROR "Warnings are errors" OFF)
 option(MTPS_FUZZ "Build the fuzz targets as libFuzzer programs (clang)" OFF)
 set(MTPS_SANITIZE "" CACHE STRING "address,undefined or thread: build with these sanitizers")
 option(MTPS_SANITIZE_QUICK "Check only the addresses in vector code, which saves many minutes of compiling" OFF)
-if(DEFINED MTPS_SANITIZE_KERNELS AND NOT MTPS_SANITIZE_KERNELS) # as build scripts for 0.11.0 ask for it
-  set(MTPS_SANITIZE_QUICK ON)
-endif()
 
 include(GNUInstallDirs)
 include(Dependencies) # with the options MTPS_TESTS, MTPS_MPI, MTPS_BLAS and MTPS_SERVER

@@ -24,7 +24,7 @@ install(FILES cli/install/completion.bash RENAME mtps
 install(FILES cli/install/completion.zsh RENAME _mtps
   DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/${zsh_functions} COMPONENT mtps)
 install(DIRECTORY configs datasets DESTINATION ${CMAKE_INSTALL_DATADIR}/mtps COMPONENT mtps)
-install(PROGRAMS launch/check-cluster.sh launch/daily.sh launch/days.sh launch/retrain.sh launch/slurm.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/mtps/launch COMPONENT mtps)
+install(PROGRAMS launch/check-cluster.sh launch/daily.sh launch/retrain.sh launch/slurm.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/mtps/launch COMPONENT mtps)
 install(FILES launch/alerts.yaml launch/cronjob.yaml launch/indexed-job.yaml launch/mpijob.yaml launch/mpijob-policy.yaml launch/serve.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/mtps/launch COMPONENT mtps)
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT mtps)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT mtps)

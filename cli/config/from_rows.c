@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/config/bare_columns.h"
 #include "cli/config/computed_label.h"
 #include "cli/config/plain_columns.h"
 #include "cli/config/varied_columns.h"
@@ -361,7 +360,6 @@ enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
     if (vector_features_are_open(s) && !s->retrieve) TRY(settle_vectors(s, err));
     if (!open_keys_exist(s)) return ST_OK;
-    TRY(bare_columns_settle(s, err));
     struct settling x = {.s = s, .tells = tells};
     enum status st = look_at_rows(&x, err);
     for (size_t as = 0; as < N_PLAIN_KINDS; as++) buffer_close(&x.names[as]);

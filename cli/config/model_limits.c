@@ -17,7 +17,7 @@ enum {
     LONGEST_NAME = H5_NAME_LIMIT - sizeof "tensor/",
     /* The optimiser's state and a hot start's rates store the name behind longer prefixes. */
     LONGEST_SAFE_NAME = H5_NAME_LIMIT - 32,
-    SECTIONS_OF_0_11 = 65536,
+    MANY_TENSORS = 65536,
     /* These are generous, since a bundle's exact contents depend on the data and on the export's options. */
     SECTIONS_OF_TABLE = 16,
     SECTIONS_OF_FEATURE = 4,
@@ -77,15 +77,15 @@ static void warn_of_many_tensors(const struct model_tensor *tensors, size_t n, s
     size_t bytes = OTHER_HEADER_BYTES + SECTION_BYTES * (n + n_other_sections);
     for (size_t i = 0; i < n; i++) bytes += strlen(tensors[i].name);
     const bool fits = n + n_other_sections <= BUNDLE_MAX_SECTIONS && bytes <= BUNDLE_MAX_HEADER;
-    if (fits && n <= SECTIONS_OF_0_11) return;
+    if (fits && n <= MANY_TENSORS) return;
     log_line(LOG_WARN, "config",
-             "the model has %zu tensors, so its checkpoints are slow, and %s; "
+             "the model has %zu tensors, so its checkpoints are slow%s; "
              "a cross layer has a tensor for each pair of features unless you give it a rank, "
              "and each expert has one for each feature",
              n,
-             fits                      ? "its bundles need a server of release 0.12.0 or later"
-             : n > BUNDLE_MAX_SECTIONS ? "it is too large to be exported or published"
-                                       : "it may be too large to be exported or published");
+             fits                      ? ""
+             : n > BUNDLE_MAX_SECTIONS ? ", and it is too large to be exported or published"
+                                       : ", and it may be too large to be exported or published");
 }
 
 enum status model_limits_check(const struct model *model, const struct schema *schema,

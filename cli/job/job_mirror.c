@@ -21,11 +21,10 @@ struct claimant {
     enum resume_mode resume;
 };
 
-/* Whether two run directories are one folder, or have the same last name. Any two that end with a slash
- * pass too, as they do in earlier releases. */
+/* Whether two run directories are one folder, or have the same last name. */
 static bool is_same_folder(const char *a, const char *b)
 {
-    return same_place(a, b) || same_place_name(a, b) || (!*basename(a) && !*basename(b));
+    return same_place(a, b) || same_place_name(a, b);
 }
 
 /* Lists the differences between the mirrored configuration and this job's. Other paths or learning rates count too,

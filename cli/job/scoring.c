@@ -16,7 +16,6 @@
 #include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
-#include "common/config/load/bare_tasks.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/shape.h"
 #include "common/store/output.h"
@@ -86,7 +85,6 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
     else if (st == ST_OK)
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : present_paths_parse(text, what, c->sets, c->n_sets, &now, err);
-    if (st == ST_OK) bare_tasks_limit_to(now, then);
     if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
     if (st == ST_OK && a->stands_in && now->holdout) now = now->holdout; /* both have one arena */
     /* `mtps calibrate` stores these settings with the checkpoint's state. */

@@ -47,12 +47,6 @@ static const char *path_of_run(char out[PATH_MAX], const struct run_series *r, u
     return out;
 }
 
-/* Callers of retrain.sh know this failure by the exit code of ST_IO. */
-static enum status make_folder(const char *path, struct error *err)
-{
-    return file_mkdirs(path, err) == ST_OK ? ST_OK : ST_IO;
-}
-
 /* Gives the numbers of a note, which may be NULL, one by one, and then 0. */
 static uint64_t next_number(char **at)
 {
@@ -387,9 +381,8 @@ static enum status check_link(const struct run_series *r, const char *name, stru
  * releases lock, so that they are kept out too. */
 static enum status take_lock(struct run_series *r, struct error *err)
 {
-    TRY(make_folder(r->options->runs, err));
+    TRY(file_mkdirs(r->options->runs, err));
     const enum status st = lock_take_named(r->options->runs, "lock", 0, &r->lock, err);
-    if (st == ST_CANTCREATE) return ST_IO; /* as in make_folder() */
     if (st != ST_BUSY) return st;
     /* Only the refusal of an owner that lives has a hint. */
     if (!*err->hint) return st;
@@ -458,7 +451,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     TRY(take_lock(r, err));
     TRY(check_link(r, RUNS_CURRENT, err));
     TRY(check_link(r, "served", err));
-    if (!address_is(o->publish)) TRY(make_folder(o->publish, err));
+    if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
     TRY(settle_announcement(r, err));
     follow_link(r, "served", r->served);
     TRY(settings_print(c->written, false, &config, err));
@@ -573,7 +566,7 @@ enum status runs_begin_another(struct run_series *r, struct error *err)
     r->is_new = true;
     if (would_remove_stand_in(r)) TRY(verify_source(r, err));
     TRY(remove_old(r, err));
-    TRY(make_folder(path_of_run(r->current, r, ++r->number), err));
+    TRY(file_mkdirs(path_of_run(r->current, r, ++r->number), err));
     if (r->options->hot) warn_of_source(r);
     TRY(run_note_write(r->current, "train_bytes", r->train_bytes, err));
     TRY(run_note_write(r->current, "test_name", r->test_name, err));

@@ -94,35 +94,12 @@ static void pause_briefly(void)
 
 /* ---- judging the owner ---- */
 
-/* Earlier releases gave no sign of life, so without locks only a process of this program on
- * this host can be recognised. */
-static bool old_owner_lives(const char *record)
-{
-    char own[128] = "", name[2][32] = {"", ""}, path[64];
-    gethostname(own, sizeof own - 1);
-    const char *host = text_after(record, "host=");
-    uint64_t pids[2] = {(uint64_t)getpid(), number_after(record, " pid=")};
-    bool is_here = !strncmp(host, own, strlen(own)) && host[strlen(own)] == ' ';
-    if (!is_here || pids[0] == pids[1]) return false;
-    for (int i = 0; i < 2; i++) {
-        snprintf(path, sizeof path, "/proc/%" PRIu64 "/comm", pids[i]);
-        FILE *f = fopen(path, "re");
-        if (!f || !fgets(name[i], sizeof name[i], f)) *name[i] = '\0';
-        if (f) fclose(f);
-    }
-    return *name[1] && !strcmp(name[0], name[1]);
-}
-
 static enum holder_state owner_state(const struct sighting *s,
                                      enum file_lock_result kernel)
 {
     const char *holder = text_after(s->record, "\nholder=");
     if (kernel == FILE_LOCK_HELD) return HOLDER_LIVES;
-    if (!*holder) {
-        bool lives = kernel == FILE_LOCK_UNSUPPORTED && old_owner_lives(s->record);
-        return lives ? HOLDER_LIVES : HOLDER_GONE;
-    }
-    if (strstr(holder, RELEASED)) return HOLDER_GONE;
+    if (!*holder || strstr(holder, RELEASED)) return HOLDER_GONE;
     enum holder_state state = holder_state(holder, kernel);
     /* The copy of a running job's folder names that job, too. Inodes are only compared on
      * the owner's host, since some file systems number them anew on each. */

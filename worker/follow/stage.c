@@ -517,20 +517,6 @@ static enum status take_config(struct stage *s, struct error *err)
     return s->config ? ST_OK : no_memory(err);
 }
 
-/* Visits the journal. The last `start` record before the stage's first pass names the release that wrote that pass. */
-static enum status note_release(void *stage, const struct journal_record *r, struct error *err)
-{
-    struct stage *s = stage;
-    if (r->n > s->history.events[s->start.first].n) return ST_OK;
-    if (r->kind == RECORD_START) {
-        s->has_old_rules = strverscmp(r->start.build, "0.13.0") < 0;
-        s->pads_with_zeros = strverscmp(r->start.build, "0.14.0") < 0;
-    }
-    for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
-        TRY(note_release(s, &r->snapshot.last.v[i].record, err));
-    return ST_OK;
-}
-
 enum status stage_plan(const struct follow_request *r, struct stage *out, struct error *err)
 {
     const char *run_dir = r->settings->run_dir;
@@ -556,7 +542,6 @@ enum status stage_plan(const struct follow_request *r, struct stage *out, struct
     out->next = out->start.first;
     out->changes = p.differences.text && p.facts.hot_start;
     if (st == ST_OK) st = check_refusal(&p, err);
-    if (st == ST_OK && out->start.state == START_REBUILD) st = journal_read(run_dir, note_release, out, err);
     if (st == ST_OK) announce_change(&p);
     mem_free(p.differences.text);
     return st == ST_OK ? take_config(out, err) : st;

@@ -35,10 +35,6 @@ struct stage {
     bool borrowed;    /* it is that of the replayed run */
     char *config;     /* as text; NULL: the user's */
     bool changes;     /* the user's configuration is to become the run's */
-    /* It builds a model again that release 0.12.0 or an earlier one has built. */
-    bool has_old_rules;
-    /* It builds a model again that release 0.13.0 or an earlier one has built. */
-    bool pads_with_zeros;
     struct history history;
     struct journal_position at; /* of the model as it is now */
     size_t next;                /* the first event of the history that it has not had */

@@ -160,7 +160,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:o}", "from", p->path, "mode", mode_name(h),
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
-    if (doc && h->ckpt) hot_source_describe(p->settings, h->ckpt, doc);
+    if (doc && h->ckpt) hot_source_describe(h->ckpt, doc);
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
     if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));

@@ -16,7 +16,6 @@
 #include "data/prepared/learnt/record.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/hot_names.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/ckpt/saver.h"
 #include "worker/state/part_functions.h"
@@ -123,10 +122,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .n_tensors = n_tensors,
                           .graph = model_graph(s->model),
                           .changes = s->changes,
-                          .pads_with_zeros = h->pads_with_zeros,
-                          .grows = s->learnt && s->learnt->change == CHANGE_GROWS,
                           .repeats_rows = s->repeats_rows};
-    m.has_old_rules = h->has_old_rules || (h->ckpt && hot_source_has_old_plan(s->spec.settings, h->ckpt));
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
@@ -139,8 +135,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
 {
     struct hot_start damaged = *h;
-    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir, .has_old_rules = damaged.has_old_rules,
-                            .pads_with_zeros = damaged.pads_with_zeros};
+    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
     if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);

@@ -25,8 +25,6 @@ struct hot_start {
      * fetched to there, where all ranks can read it, and otherwise to a temporary folder. */
     bool in_run_dir;
     bool precedes_move; /* --fresh has yet to move the old run (earlier_run.h) */
-    bool has_old_rules; /* a journal says that release 0.12.0 or an earlier one has begun it */
-    bool pads_with_zeros; /* a journal says that release 0.13.0 or an earlier one has begun it */
 };
 
 /* ST_NOINPUT when there is no checkpoint, or a damaged or foreign one. Without `hashes` damage in

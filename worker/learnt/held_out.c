@@ -12,7 +12,6 @@
 #include "data/prepared/learnt/passes.h"
 #include "worker/erase/old_rows.h"
 #include "worker/hot/plan/hot_plan.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/learnt/new_rows.h"
 #include "worker/state/part_functions.h"
 
@@ -392,13 +391,12 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
 static void describe_renamed_tasks(const struct session *s, const struct settings *then, struct state_notes *out)
 {
     const struct settings *now = s->spec.settings;
-    if (!hot_source_follows_renames(now, s->hot)) return;
     for (const struct task_cfg *t = now->tasks; t < now->tasks + now->n_tasks; t++) {
         const struct task_cfg *old = rename_old_task(now, t, then);
         if (!old) continue;
         const char *reason = arena_printf(out->arena, "it continues the checkpoint's task %s", old->name);
         state_note(out, arena_printf(out->arena, "task/%s", t->name),
-                   (struct hot_note){.action = HOT_SOURCE_RENAMED, .reason = reason});
+                   (struct hot_note){.action = "renamed", .reason = reason});
     }
 }
 

@@ -20,7 +20,6 @@
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
 #include "worker/hot/plan/hot_changes.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/learnt/frozen_tasks.h"
 #include "worker/state/train_state.h"
 
@@ -34,9 +33,9 @@ static bool are_same(const struct text_cfg *a, const struct text_cfg *b)
 /* The checkpoint's task that a task of `now` continues, or NULL. Under the same name, a task with another label is
  * another task. */
 static const struct task_cfg *find_task(const struct settings *now, const struct task_cfg *like,
-                                        const struct settings *then, bool follows_renames)
+                                        const struct settings *then)
 {
-    const struct task_cfg *old = follows_renames ? rename_old_task(now, like, then) : NULL;
+    const struct task_cfg *old = rename_old_task(now, like, then);
     if (old) return old;
     for (const struct task_cfg *t = then->tasks; t < then->tasks + then->n_tasks; t++)
         if (!strcmp(t->name, like->name) && are_same(&t->label, &like->label)) return t;
@@ -60,18 +59,18 @@ static bool has_finished(const struct learnt *l, const struct settings *then, co
 }
 
 static void hand_on(struct session *s, const struct settings *then, bool is_finished, bool keeps_periods,
-                    bool follows_renames, uint64_t were_frozen)
+                    uint64_t were_frozen)
 {
     const struct settings *now = s->spec.settings;
     struct learnt *l = s->learnt;
     const bool needs_files = is_finished && keeps_periods && !l->after.tasks.n;
     label_counts_raise(&l->label_counts, &l->before, then, true);
     if (is_finished) label_counts_raise(&l->label_counts, &l->after, then, true);
-    if (follows_renames) label_counts_rename(&l->label_counts, now, then);
+    label_counts_rename(&l->label_counts, now, then);
     learnt_hand_on_periods(l, is_finished, keeps_periods);
     l->plan = (struct learnt_plan){.skips = keeps_periods && l->change != CHANGE_OTHER && !now->follow.enabled};
     for (size_t k = 0; k < now->n_tasks; k++) {
-        const struct task_cfg *old = find_task(now, &now->tasks[k], then, follows_renames);
+        const struct task_cfg *old = find_task(now, &now->tasks[k], then);
         if (!old) l->plan.new_tasks |= learnt_task_bit(k);
         if (old && were_frozen & learnt_task_bit((size_t)(old - then->tasks))) l->frozen_in_files |= learnt_task_bit(k);
         if (l->plan.skips && !now->hot_start.relearn && old && old - then->tasks >= 63 && old->weight == 0 &&
@@ -124,7 +123,7 @@ static uint64_t frozen_in_run(const struct session *s, struct ckpt *from, uint64
     const struct settings *now = s->spec.settings;
     struct settings *then = NULL;
     struct error unused;
-    if (from && hot_source_follows_renames(now, from) &&
+    if (from && now->hot_start.rename.n &&
         settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, &unused) != ST_OK)
         then = NULL;
     const uint64_t tasks = frozen_tasks(now, then, from, n_rows);
@@ -146,18 +145,16 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
     }
     TRY(train_state_read(from, &progress, err));
     TRY(settings_parse(ckpt_meta(from)->config, ckpt_path(from), NULL, 0, &then, err));
-    const bool follows_renames = hot_source_follows_renames(now, from);
     enum status st = hot_model_change(s->schema, then, from, &change, err);
     if (st == ST_OK) {
         if (change != CHANGE_NONE && now->hot_start.relearn) change = CHANGE_OTHER;
-        if (change == CHANGE_GROWS && hot_source_has_old_plan(now, from)) change = CHANGE_OTHER;
         const bool keeps_periods = keeps_periods_through(now, change);
         const bool is_finished = has_finished(s->learnt, then, &progress);
         s->learnt->change = keeps_periods ? change : CHANGE_NONE;
         s->learnt->was_cut_short = progress.step && !is_finished;
-        hand_on(s, then, is_finished, keeps_periods, follows_renames,
+        hand_on(s, then, is_finished, keeps_periods,
                 frozen_tasks(then, NULL, from, progress.step * then->train.batch_size));
-        st = slots_hand_on_tasks(&s->learnt->before, now, follows_renames ? then : NULL, err);
+        st = slots_hand_on_tasks(&s->learnt->before, now, then, err);
     }
     settings_destroy(then);
     return st == ST_OK ? packed_status(&s->learnt->label_counts, "learnt labels", err) : st;

@@ -690,9 +690,7 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {
-        /* Released scripts run `compare --halving` on these drafts, which needs validation rows. */
-        bool keeps = !g->trial_note && recipe.is_steady && recipe.list_weight == 0;
-        g->valid_fraction = keeps && g->rows <= 3e6 ? 0.02 : 0;
+        g->valid_fraction = 0;
         g->valid_where = NULL;
     }
     finish_impressions(g);

@@ -27,7 +27,7 @@
 /* What all ranks know of a stage from its beginning, ... */
 struct shared_plan {
     const char *checkpoint, *config;
-    bool configures, has_old_rules, pads_with_zeros;
+    bool configures;
     uint64_t lanes;
 };
 /* ... and once the leader has waited for what the model is built from. */
@@ -44,8 +44,6 @@ static const struct codec PLAN_CODEC = CODEC(struct shared_plan,
     FIELD(struct shared_plan, checkpoint, OPTIONAL),
     FIELD(struct shared_plan, config, OPTIONAL),
     FIELD(struct shared_plan, configures, OPTIONAL),
-    FIELD(struct shared_plan, has_old_rules, OPTIONAL),
-    FIELD(struct shared_plan, pads_with_zeros, OPTIONAL),
     FIELD(struct shared_plan, lanes, OPTIONAL));
 static const struct codec START_CODEC = CODEC(struct shared_start,
     FIELD(struct shared_start, ready, OPTIONAL),
@@ -99,8 +97,7 @@ static enum status plan_stage(struct following *g, struct error *err)
 {
     const struct stage *s = &g->stage;
     enum status st = g->j->leader ? stage_plan(&g->request, &g->stage, err) : ST_OK;
-    const struct shared_plan plan = {s->checkpoint,    s->config,          s->start.builds_model,
-                                     s->has_old_rules, s->pads_with_zeros, s->start.lanes};
+    const struct shared_plan plan = {s->checkpoint, s->config, s->start.builds_model, s->start.lanes};
     return share(g->j, st, &PLAN_CODEC, &plan, &g->plan, err);
 }
 
@@ -227,8 +224,6 @@ static enum status open_first_pass(struct following *g, struct error *err)
     const char *path = g->start->hot;
     TRY(follow_open_pass(s, g->start->pass, &g->stage.first_item.bytes, 0, err));
     if (path && !hot->ckpt) TRY(hot_start_open(path, hot, err));
-    hot->has_old_rules = g->plan->has_old_rules;
-    hot->pads_with_zeros = g->plan->pads_with_zeros;
     s->hot = hot->ckpt;
     s->continues_job = g->plan->checkpoint != NULL;
     return ST_OK;

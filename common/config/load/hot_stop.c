@@ -75,18 +75,6 @@ static struct stop_rule written_rule(const struct settings *s)
                               metric ? metric->text : NULL};
 }
 
-bool hot_stop_fails_by_bare_tasks(const struct settings *s)
-{
-    if (!stop_rule_is_open(s)) return false;
-    const struct node *tasks = node_get(s->tree->written, "tasks");
-    const struct stop_rule written = written_rule(s);
-    if (!written.metric || written.task) return false;
-    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_ranking_tasks; t++)
-        if (!node_get(tasks, t->name)->is_bare && !stop_rule_suits(s, (struct stop_rule){t->name, written.metric}))
-            return false;
-    return true;
-}
-
 /* ---- telling ---- */
 
 static void tell_replaced(const struct settings *s)

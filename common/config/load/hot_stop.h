@@ -10,9 +10,6 @@
 /* For settings_inherit(). Chooses the rule again if loading has chosen its task. */
 enum status hot_stop_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
-/* Whether the written rule would suit the tasks without the bare ones (bare_tasks.h), but not with them. */
-bool hot_stop_fails_by_bare_tasks(const struct settings *s);
-
 /* Logs which task and metric stop the training, if they differ from the written ones or from the
  * checkpoint's. A replaced rule also goes to the run's decisions. */
 void hot_stop_tell(const struct settings *s, const char *config);

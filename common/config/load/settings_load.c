@@ -4,7 +4,6 @@
 #include "common/base/os/file.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
-#include "common/config/load/bare_tasks.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
@@ -34,7 +33,7 @@ static enum status default_name(struct arena *a, struct node *root, const char *
 /* The files and the assignments, which are layers: each overrides those before it. */
 struct layers {
     struct settings *settings;
-    struct node *tasks; /* the names of those in the files so far; NULL in a stored text */
+    bool is_file; /* not a stored text, which has no short forms */
     struct arena *arena;
     struct included file;
     struct assignment *sets;
@@ -89,15 +88,9 @@ static enum status next_layer(void *context, struct node *written, struct node *
 static enum status next_file(void *context, struct node *written, struct node **out)
 {
     struct layers *l = context;
-    if (!l->tasks) return next_layer(l, written, out);
-    TRY(short_forms_keep_bare_tasks(l->settings, written, l->tasks, l->err));
+    if (l->is_file) TRY(short_forms_keep_bare_tasks(l->arena, written, l->err));
     TRY(next_layer(l, written, out));
-    TRY(short_forms_expand(l->arena, *out, l->err));
-    const struct node *tasks = node_get(*out, "tasks");
-    for (size_t k = 0; tasks && k < tasks->n; k++)
-        if (!node_put(l->arena, l->tasks, tasks->keys[k]->text, tasks->at, tasks->items[k]))
-            return config_no_memory(l->err);
-    return ST_OK;
+    return l->is_file ? short_forms_expand(l->arena, *out, l->err) : ST_OK;
 }
 
 /* One tree for all layers, as if a single file without variables and nulls had said it. */
@@ -110,7 +103,7 @@ static enum status merge_layers(struct layers *l, struct node **root)
         TRY(next_layer(l, set->value, &set->value));
         enum status st = set_apply(l->arena, *root, set, l->err);
         TRY(problems_note(l->settings->tree->problems, st, set->key, l->err));
-        if (l->tasks) TRY(short_forms_expand(l->arena, *root, l->err));
+        if (l->is_file) TRY(short_forms_expand(l->arena, *root, l->err));
     }
     TRY(vars_check(&l->vars, *root));
     merge_drop_nulls(&option_root, *root);
@@ -165,8 +158,7 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
                         const char *const *sets, size_t n_sets, struct error *err)
 {
     const bool is_file = how != LOAD_STORED;
-    struct layers l = {.settings = s, .arena = s->arena, .n_sets = n_sets, .err = err};
-    if (is_file && !(l.tasks = node_map(s->arena, (*tree)->at))) return config_no_memory(err);
+    struct layers l = {.settings = s, .arena = s->arena, .n_sets = n_sets, .is_file = is_file, .err = err};
     TRY(include_read(s->arena, is_file ? file : NULL, *tree, &l.file, err));
     l.sets = arena_take(s->arena, n_sets + 1, sizeof *l.sets);
     if (!l.sets) return config_no_memory(err);
@@ -192,21 +184,6 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     return settle(s, root, err);
 }
 
-/* For a file that was refused with *err. If it is valid without its bare tasks, *root becomes its
- * tree. Otherwise the first error stays. */
-static enum status settle_without_bare_tasks(struct settings *s, struct node **root, struct error *err)
-{
-    struct error later;
-    TRY(bare_tasks_drop_all(s, err ? err->text : "the file is invalid with it", err));
-    *root = node_copy(s->arena, s->tree->written);
-    if (!*root) return config_no_memory(err);
-    bare_tasks_remove(*root, NULL);
-    *s = (struct settings){.arena = s->arena, .tree = s->tree};
-    enum status st = retrieval_defaults_add(s->arena, *root, NULL, INHERIT_RUN, &later);
-    if (st == ST_OK) st = settle(s, *root, &later);
-    return st == ST_NOMEM ? config_no_memory(err) : st;
-}
-
 static enum status load(const char *file, const char *text, const char *const *sets,
                         size_t n_sets, enum loading how, struct settings **out,
                         struct error *err)
@@ -220,10 +197,6 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
     if (st == ST_OK) st = fill(s, &root, name, how, sets, n_sets, err);
-    /* A hot start must not gain a bare task that its early stopping has kept out of the old run. */
-    if (st == ST_OK && bare_tasks_are_in_doubt(s) && hot_stop_fails_by_bare_tasks(s))
-        st = error_set(err, ST_USAGE, "train.early_stop does not suit it");
-    if (st == ST_USAGE && bare_tasks_are_in_doubt(s)) st = settle_without_bare_tasks(s, &root, err);
     struct node *written = s->tree->written;
     if (st == ST_OK)
         st = how == LOAD_FILE_TO_MEASURE ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
@@ -329,7 +302,6 @@ static enum status inherit_keys(struct settings *s, struct inherited from, enum 
     else
         TRY(parse_stored(s->arena, from.former_defaults, &kept, err));
     if (kept) TRY(upgrade_keep(s->arena, root, kept, how == INHERIT_RUN, err));
-    bare_tasks_remove(root, how == INHERIT_RUN ? earlier : NULL);
     TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));

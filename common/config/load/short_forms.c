@@ -132,23 +132,13 @@ enum status short_forms_expand(struct arena *a, struct node *layer, struct error
     return ST_OK;
 }
 
-enum status short_forms_keep_bare_tasks(struct settings *s, struct node *layer, const struct node *lower,
-                                        struct error *err)
+enum status short_forms_keep_bare_tasks(struct arena *a, struct node *layer, struct error *err)
 {
     struct node *tasks = node_get(layer, "tasks");
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
-        const struct node *name = tasks->keys[i];
         if (!node_is_null(tasks->items[i]) || *tasks->items[i]->text) continue;
-        if (node_get(lower, name->text)) {
-            TRY(config_warn(s, err, name->at,
-                            "tasks.%s has no value, which removes the included "
-                            "task; write {} to keep it, or null to remove it",
-                            name->text));
-            continue;
-        }
-        tasks->items[i] = node_map(s->arena, name->at);
+        tasks->items[i] = node_map(a, tasks->keys[i]->at);
         if (!tasks->items[i]) return config_no_memory(err);
-        tasks->items[i]->is_bare = true;
     }
     return ST_OK;
 }
@@ -159,7 +149,6 @@ static enum status add_labels(struct arena *a, struct node *tasks, struct error 
 {
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
         struct node *task = tasks->items[i];
-        if (task->n > 0) task->is_bare = false; /* a higher layer has given it keys */
         if (task->kind != NODE_MAP || node_get(task, "label") || node_get(task, "retrieve")) continue;
         TRY(derived_put_text(a, task, "label", tasks->keys[i]->text, tasks->keys[i]->at, err));
         task->is_open = true;

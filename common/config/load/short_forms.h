@@ -9,10 +9,8 @@
 /* Gives one layer the long forms of `model`, `features`, `tasks` and data.valid. */
 enum status short_forms_expand(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
-/* Makes a task of a name without a value, unless a lower layer has that task, which it then
- * removes. `lower` is a mapping with the names of those tasks. */
-enum status short_forms_keep_bare_tasks(struct settings *s, struct node *layer, const struct node *lower,
-                                        struct error *err) MUST_USE;
+/* Reads a task without a value, `like:`, as `like: {}`. Only a written null removes a task. */
+enum status short_forms_keep_bare_tasks(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
 /* Adds the labels, the version and the formats that follow from the merged layers. */
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err) MUST_USE;

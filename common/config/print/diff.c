@@ -623,14 +623,14 @@ static void ignore_growth(struct flat *f, const struct diff_side *old,
 }
 
 static enum status differs_only_by(struct arena *a, const struct settings *checkpoint,
-                                   const struct settings *now, bool follows_tasks,
+                                   const struct settings *now,
                                    enum model_change change, bool *out, struct error *err)
 {
     struct diff_side old, new;
     TRY(make_side(a, checkpoint, &old, err));
     TRY(make_side(a, now, &new, err));
     struct settings renamed = *checkpoint;
-    if (follows_tasks) TRY(rename_tasks(a, checkpoint, now, &old, &renamed, err));
+    TRY(rename_tasks(a, checkpoint, now, &old, &renamed, err));
     ignore_harmless(&old.lines, &renamed, now);
     ignore_harmless(&new.lines, &renamed, now);
     if (change == CHANGE_ADDS_FEATURES) ignore_extra_features(&old, &new, &old);
@@ -655,14 +655,14 @@ static enum status differs_only_by(struct arena *a, const struct settings *check
 }
 
 enum status settings_model_change(const struct settings *checkpoint,
-                                  const struct settings *now, bool follows_tasks,
+                                  const struct settings *now,
                                   enum model_change *out, struct error *err)
 {
     for (*out = CHANGE_NONE; *out < CHANGE_OTHER; ++*out) {
         struct arena a = {0};
         bool is_all = false;
         const enum status st =
-            differs_only_by(&a, checkpoint, now, follows_tasks, *out, &is_all, err);
+            differs_only_by(&a, checkpoint, now, *out, &is_all, err);
         arena_close(&a);
         if (st != ST_OK || is_all) return st;
     }

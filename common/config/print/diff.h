@@ -14,9 +14,9 @@ enum model_change {
     CHANGE_OTHER
 };
 /* How the model differs from the checkpoint's, apart from data.one_pass and the tasks that only one of them has.
- * With `follows_tasks`, a task that hot_start.rename gives another name is still the same task. */
-enum status settings_model_change(const struct settings *checkpoint, const struct settings *now, bool follows_tasks,
-                                  enum model_change *out, struct error *err) MUST_USE;
+ * A task that hot_start.rename gives another name is still the same task. */
+enum status settings_model_change(const struct settings *checkpoint, const struct settings *now, enum model_change *out,
+                                  struct error *err) MUST_USE;
 
 /* Whether both models have tables of one kind, embeddings or the weights of `lr`, so that a hot start may load some. */
 bool settings_may_share_tables(const struct settings *checkpoint, const struct settings *now);

@@ -18,7 +18,6 @@ struct printer {
     bool origins;
     const struct model_cfg *model;
     const char *type_name;
-    const struct node *written; /* or NULL */
 };
 
 /* ---- words ---- */
@@ -78,19 +77,6 @@ static void put_elements(struct printer *p, const struct option_group *group,
     }
 }
 
-/* The bare tasks that the run does without (load/bare_tasks.h). */
-static void put_dropped_tasks(struct printer *p, const struct node *tasks, size_t depth)
-{
-    const struct node *written = p->written ? node_get(p->written, "tasks") : NULL;
-    for (size_t k = 0; written && k < written->n; k++) {
-        if (!written->items[k]->is_bare || node_get(tasks, written->keys[k]->text)) continue;
-        put_indent(p, depth);
-        yaml_put_node(&p->out, written->keys[k], YAML_LITERAL);
-        buffer_puts(&p->out, ": null");
-        end_line(p, written->keys[k], false);
-    }
-}
-
 static void put_entry(struct printer *p, const struct option *o, const struct node *value,
                       size_t depth, bool unused)
 {
@@ -121,7 +107,6 @@ static void put_entry(struct printer *p, const struct option *o, const struct no
             end_line(p, value->items[i], unused);
         }
     }
-    if (named && !strcmp(o->key, "tasks")) put_dropped_tasks(p, value, depth + 1);
     if (!named) put_map(p, inside, value, depth + 1, unused);
 }
 
@@ -141,8 +126,7 @@ enum status settings_print(const struct settings *s, bool origins, char **out,
                            struct error *err)
 {
     struct printer p = {
-        .origins = origins, .model = &s->model, .type_name = settings_model_name(s),
-        .written = s->tree->written};
+        .origins = origins, .model = &s->model, .type_name = settings_model_name(s)};
     put_map(&p, &option_root, s->tree->root, 0, false);
     if (origins || p.out.n <= YAML_MAX_BYTES) return buffer_take(&p.out, out, err);
     error_set(err, ST_USAGE, "with all defaults, the configuration has %zu bytes, but a run can store only 64 MiB", p.out.n);

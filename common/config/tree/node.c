@@ -40,7 +40,6 @@ struct node *node_copy(struct arena *a, const struct node *from)
     copy->plain = from->plain;
     copy->unresolved = from->unresolved;
     copy->is_open = from->is_open;
-    copy->is_bare = from->is_bare;
     copy->layer = from->layer;
     copy->text = from->text;
     for (size_t i = 0; i < from->n; i++) {

@@ -17,7 +17,6 @@ struct node {
     bool plain;       /* scalar without quotes: may be a number, true or null */
     bool unresolved;  /* scalar whose variables could not be replaced (load/vars.c) */
     bool is_open;     /* the rows or a checkpoint may complete it (load/open_keys.h) */
-    bool is_bare;     /* a task that was written without a value (load/bare_tasks.h) */
     unsigned layer;   /* the file or --set that wrote it; a higher one overrides a lower one */
     const char *text; /* scalar */
     struct origin at; /* a scalar's first character, behind its quote */

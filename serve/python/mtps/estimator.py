@@ -14,17 +14,17 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
-from mtps import advice, drafts, former_names, hot, inputs, kept_drafts, labels, models, saving, sides, splits
+from mtps import advice, drafts, hot, inputs, kept_drafts, labels, models, saving, sides, splits
 from mtps import notices, tables, unused, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
-from mtps.config import arguments, assign, draft, find, joined, overridden, paths, settings_of, with_changes, with_files
+from mtps.config import arguments, assign, draft, find, joined, overridden, settings_of, with_changes, with_files
 from mtps.labels import Classes
 from mtps.program import Error, call, import_pandas, without_warnings
 from mtps.routing import Routing
 from mtps.run import scores_of, train_in
 from mtps.subclasses import SHARED_NAMES, SHORTHANDS, Assignable, Shorthands
 from mtps.tables import Table
-from mtps_infer import _files, _foreign, _names
+from mtps_infer import _files, _foreign
 
 if TYPE_CHECKING:
     import numpy
@@ -116,22 +116,20 @@ class Estimator(Routing, Shorthands):
         run_dir: keeps the run there, with its report and its draft; by default it is temporary"""
         notices.expect("HOT_START", "CONTINUED_MODEL")  # partial_fit() uses the keys that need these
         rows = given = inputs.training_rows(X, y)
-        has_numbered_run, run_tasks = former_names.in_run(run_dir)
-        if y is not None and inputs.is_frame_of_array(X) and not (self._may_name_columns() or has_numbered_run):
+        if y is not None and inputs.is_frame_of_array(X) and not self._may_name_columns():
             rows = inputs.table(rows, inputs.array_names(len(rows.columns)))  # it gets the model of its array
         labelled, weights, configured = rows, inputs.weights(sample_weight, rows), self._configured_tasks()
         tasks = {} if y is not None or self.label is None or self.config is None else hot.tasks_of(self.label)
         classes: Classes = {}
         if y is not None:
-            named = {**dict.fromkeys(run_tasks), **(self.set or {})}
-            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of, named)
+            labelled, tasks, classes = labels.attach(rows, y, self.label, configured, {}, self._classes_of)
         if valid := validation.chosen(eval_set, X):
             valid = validation.labelled(valid, rows, y, tasks, classes)
         weighted, weight_column = inputs.with_weights(labelled, weights)
         folder, own = os.fspath(run_dir) if run_dir else None, {**self._seed(), **self._keys()}
         if self.config is None:
             labels.require_two_values(labelled, tasks.values(), weights)
-            start = self._drafted(labelled, weighted, weight_column, tasks, classes, own, folder)
+            start = self._drafted(labelled, tasks, classes, own, folder)
         else:
             changes = {}
             for name, label in tasks.items():
@@ -151,8 +149,6 @@ class Estimator(Routing, Shorthands):
     def _drafted(
         self,
         labelled: Data,
-        weighted: Data,
-        weight_column: Optional[str],
         tasks: Mapping[str, str],
         classes: Classes,
         own: Keys,
@@ -170,19 +166,7 @@ class Estimator(Routing, Shorthands):
         numbers = {name: tasks[name] for name in classes if classes[name] is None}
         changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
         changes = overridden({**changes, **drafts.without_test_rows(drafted)}, own)
-        start = _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
-        if not folder or not kept_drafts.is_unrecorded(folder):
-            return start
-        differing: list[str] = []
-        with contextlib.suppress(Error):  # the caller's keys may fit only the older draft
-            setup = _weighted_setup(config, changes, weighted, weight_column)[0]
-            if not (differing := kept_drafts.unexplained_keys(folder, setup, own)):
-                return start
-        if not kept_drafts.may_be_of_call(folder, asked, paths(weighted), drafted, own):
-            return start
-        config, own = kept_drafts.from_run(folder, weight_column, own, differing)
-        changes = drafts.regression_keys(settings_of(config), numbers, self._only_regresses)
-        return _Start(config, overridden(changes, own), reasons, {})
+        return _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
 
     @notices.once()
     def partial_fit(
@@ -249,7 +233,7 @@ class Estimator(Routing, Shorthands):
         else:
             if label is None and labels.split(y)[0] is None:
                 raise Error("add_task: y has no name", "name the new task, as in label='like'")
-            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of, set)
+            labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of)
             tasks = {name: column for name, column in tasks.items() if name not in old}
         added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
         added._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
@@ -272,7 +256,7 @@ class Estimator(Routing, Shorthands):
         later, keys = type(self)(**self.get_params()), self._todays_keys(join, follows_set=tasks is None)
         labelled, weight_column = inputs.with_weights(labelled, weights)
         order = [*self.tasks_, *(tasks or ())]
-        own = former_names.in_keys(set, order)
+        own = dict(set or {})
         notices.reword_errors()
         splits.expect_no_header()
         if not run_dir and "holdout:" in self.config_.text:  # nobody would see this run's test
@@ -324,8 +308,6 @@ class Estimator(Routing, Shorthands):
         self._learnt_files: list[str] = vectors.training_files(settings)
         self._labels = {name: task.get("label") for name, task in settings["tasks"].items()}
         self.tasks_: list[str] = list(order or classes or model.tasks)
-        if _names.have_former(self.tasks_):
-            self.tasks_ = _names.Tasks(self.tasks_)
         self._classes: Classes = {}
         for name in self.tasks_:
             own = None if self._only_regresses else classes.get(name, [0, 1])
@@ -594,7 +576,7 @@ class Estimator(Routing, Shorthands):
         frame = import_pandas().DataFrame(
             rows, columns=[user, item, "rank", *model.tasks, *model.named_scores], dtype=object
         )
-        return former_names.in_result(frame.infer_objects(), model.tasks)
+        return frame.infer_objects()
 
     def _scores(self, X: Data, continue_counters: bool) -> numpy.ndarray:
         import numpy as np

@@ -13,7 +13,7 @@ from mtps import hot, tables
 from mtps.config import Label
 from mtps.program import DataError, import_pandas
 from mtps.tables import Table
-from mtps_infer import _foreign, _names
+from mtps_infer import _foreign
 
 Classes = dict[str, Optional[list[Any]]]  # by task; None for a regression task
 Labels = Mapping[str, Optional[str]]  # the `label` of each task, which may have none
@@ -65,20 +65,10 @@ def task_name(column: str) -> str:
     return f"{name}_task" if name in _RESERVED else name
 
 
-def _new_task_name(column: str, overrides: Optional[Mapping[str, Any]]) -> str:
-    """A script of release 0.9.0 may use that release's name in its overrides."""
-    old = _names.former_task(column)
-    is_used = not column.isascii() and old in re.findall(r"[\w-]+", str(overrides))
-    return old if is_used else task_name(column)
-
-
-def task_of(name: str, labels: Labels, names: Sequence[str]) -> Optional[str]:
-    """The existing task that a column of y stands for. `names` are all columns of y."""
+def task_of(name: str, labels: Labels) -> Optional[str]:
+    """The existing task that a column of y stands for."""
     by_label = [task for task, label in labels.items() if label == name]
-    old = {other: _names.former_task(other) for other in names}
-    released = [old[name]] if list(old.values()).count(old[name]) == 1 else []
-    released.append(_names.task(name, labels.keys() - {*names}))
-    return next((task for task in (name, *by_label, task_name(name), *released) if task in labels), None)
+    return next((task for task in (name, *by_label, task_name(name)) if task in labels), None)
 
 
 def column_of(label: Optional[str]) -> Optional[str]:
@@ -163,7 +153,6 @@ def attach(
     configured: Labels,
     known: Classes,
     choose: Callable[[str, Sequence[Any]], Optional[list[Any]]],
-    overrides: Optional[Mapping[str, Any]],
 ) -> tuple[Table, dict[str, str], Classes]:
     """The rows with a column for each label, the column of each task, and its classes.
 
@@ -173,7 +162,7 @@ def attach(
     tasks, encoded = {}, {}
     classes: Classes = {}
     for name, values in zip(names, columns):  # noqa: B905 (Python 3.9)
-        task = task_of(name, configured, names) or _new_task_name(name, overrides)
+        task = task_of(name, configured) or task_name(name)
         if task in tasks:
             raise ValueError(f"y has several labels for the task {task}; rename one of them")
         # Counters may read the configured column too.
@@ -190,7 +179,7 @@ def match(y: Any, labels: Labels, by_position: bool) -> dict[str, list[Any]]:
 
     by_position: columns with unknown names stand for the tasks in their order"""
     names, columns = split(y)
-    found = [task_of(name, labels, names) for name in names] if names else [None]
+    found = [task_of(name, labels) for name in names] if names else [None]
     tasks = list(dict.fromkeys(task for task in found if task is not None))
     if len(tasks) == len(columns):
         return dict(zip(tasks, columns))  # noqa: B905 (Python 3.9)

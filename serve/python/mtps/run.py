@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, former_names, hot, models, notices, places, splits, tables
+from mtps import advice, calls, hot, models, notices, numbered_columns, places, splits, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, overridden, paths, settings_of, source, texts
 from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
 from mtps_infer import _files
@@ -167,7 +167,7 @@ class Run:
             frame.attrs["holdout"] = result["holdout"]["where"]
         if "learnt" in result:
             frame.attrs["learnt"] = result["learnt"]
-        return former_names.in_result(frame, tasks)
+        return frame
 
     @property
     def calibration(self) -> pandas.DataFrame:
@@ -196,7 +196,7 @@ class Run:
                 row.update({f"{kind}.{task}.{name}": value for name, value in metrics.items()})
         frame = import_pandas().DataFrame.from_dict(steps, orient="index").sort_index().rename_axis("step")
         names = sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))
-        return former_names.in_result(frame[names], names)
+        return frame[names]
 
     def evaluate(self, data: Optional[Data] = None, *, by: Optional[str] = None, progress: bool = False) -> pandas.DataFrame:
         """The metrics on data (by default the evaluation data), with one row per task, as `mtps eval` gives them.
@@ -218,7 +218,7 @@ class Run:
             frame = pandas.DataFrame(list(rows.values()), pandas.MultiIndex.from_tuples(rows, names=[by, "task"]))
         if "learnt" in result:
             frame.attrs["learnt"] = result["learnt"]
-        return former_names.in_result(frame, result["eval"])
+        return frame
 
     def predict(self, data: Optional[Data] = None, *, keep: Texts = (), progress: bool = False) -> pandas.DataFrame:
         """Scores each row of data (by default the evaluation data), with one column per task and named score.
@@ -235,7 +235,7 @@ class Run:
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
-        return former_names.in_result(scores, scores.columns[len(texts(keep)) :])
+        return scores
 
     def recommend(
         self, users: Data, top_k: int = 20, *, by: Optional[str] = None, filter: Optional[str] = None,
@@ -303,8 +303,7 @@ class Run:
         settings = settings_of(config)
         splits.expect_no_header()
         data, eval, valid = map(self._rows, (data, eval, valid))
-        set = former_names.in_keys(set, [*self._keys_under("tasks:"), *hot.tasks_of(label)])
-        keys = hot.test_keys(settings, eval, valid)
+        set, keys = set or {}, hot.test_keys(settings, eval, valid)
         changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, keys, set, publishes=False)
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings["name"])
@@ -351,7 +350,7 @@ class Run:
     def _rows(self, data: Optional[Data]) -> Any:
         if not os.path.exists(self._config):  # scoring needs only the checkpoint
             return data
-        return former_names.in_rows(data, self._config, self._keys_under("tasks:"))
+        return numbered_columns.with_input_names(data, self._config)
 
     def _ask(self, *words: str) -> Any:
         return json.loads(call([*words, "--json"], home=self._home))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import fnmatch
 import glob
 import os
@@ -11,7 +10,7 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from mtps import calls, models, notices
+from mtps import models, notices
 from mtps.config import Setup, assign, find, stored_settings, texts, unresolved
 
 Keys = Mapping[str, Any]
@@ -31,28 +30,7 @@ def for_run(setup: Setup, folder: str, fresh: bool, of_estimator: Optional[Keys]
             _warn(f"the run in {folder}", key, "run_dir")
             keys = {} if of_estimator else {name: value for name, value in keys.items() if name != key}
     _say_if_assumed(setup, keys)
-    if not fresh and _TRAIN not in keys:
-        keys.update(_removed_earlier(setup, folder, of_estimator is not None))
     return _words(keys)
-
-
-def _removed_earlier(setup: Setup, folder: str, is_estimator: bool) -> dict[str, Any]:
-    """The keys with which release 0.12.0, which asked for no header, has removed the split of this begun run.
-
-    A call without a run_dir needs none, because it goes on to the next folder."""
-    if not models.checkpoint_of(folder) or os.path.exists(os.path.join(folder, calls.ID)):
-        return {}
-    as_draft = copy.copy(setup)
-    as_draft.has_draft_header = True
-    keys = {**_replaced(as_draft), **(for_estimator(as_draft, True) if is_estimator else {})}
-    stored = stored_settings(folder) if _TRAIN in keys else {}
-    if not stored or find(stored, _TRAIN) or not _has_filters(stored, setup, [], ["train"]):
-        return {}
-    notices.say(
-        f"the run in {folder} began without the filters in {_TRAIN} and {_EVAL}, and goes on without them, "
-        "so it learns the groups that they hold out; to apply the filters, pass another run_dir"
-    )
-    return keys
 
 
 def for_comparison(setup: Setup, folder: str) -> list[str]:

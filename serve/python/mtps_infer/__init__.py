@@ -310,8 +310,6 @@ def _load():
         ("mtps_score_column", ctypes.c_char_p, pointer, size),
         ("mtps_make_score_columns", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, doubles, error),
     ):
-        if name in ("mtps_model_warning", "mtps_side_tables_warning") and not hasattr(lib, name):
-            continue  # an older library scores without this warning
         function = getattr(lib, name)
         function.restype, function.argtypes = result, arguments
     return lib
@@ -376,7 +374,7 @@ class _Layout:
         self.row, self.unknown = ("event", "the log has no such column") if of_events else ("row", "the model has no such input")
         self.names = [_text(e.name) for e in entries]
         self.place = {name: i for i, name in enumerate(self.names)}
-        self.place.update({old: self.place[name] for old, name in _names.former_inputs(self.names).items()})
+        self.place.update({column: self.place[name] for column, name in _names.numbered_inputs(self.names).items()})
         self.weighted = {_text(e.name) for e in entries if e.is_weighted}
         self.numbers = {_text(e.name) for e in entries if e.is_number}
         dotted = (*self.names, *self.ignored)
@@ -459,7 +457,6 @@ class Model:
         self._optional_names = {*own.names, *own.objects}
         tasks = [lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model))]
         self.tasks = [_text(t.name) for t in tasks]
-        self._scores = _names.type_of_scores(self.tasks)
         self.probability_tasks = [_text(t.name) for t in tasks if t.kind == _PROBABILITY]
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
@@ -469,7 +466,7 @@ class Model:
         self._files: Optional[_files.Files] = _files.Files(self.info["path"], self.info["id"])
         self._describe_named_scores()
         self._describe_events()
-        warning = lib.mtps_model_warning(self._model) if hasattr(lib, "mtps_model_warning") else None
+        warning = lib.mtps_model_warning(self._model)
         if warning:
             warnings.warn(warning.decode("utf-8", "replace"), stacklevel=2)
         if earlier is not None:
@@ -572,7 +569,7 @@ class Model:
         self._warn_of_stale_counters(scorer)
         if n_rows >= _FEWEST_JUDGED_ROWS:
             self._warn_of_side_tables(scorer, values, n_rows)
-        return [self._scores(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
+        return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
         self, user: Any, candidates: Any, top_k: Any = None, by: Any = None, params: Any = None, item: Any = None,
@@ -598,7 +595,7 @@ class Model:
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         self._warn_of_stale_counters(scorer)
-        return [{"index": order[i], "scores": self._scores(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
+        return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
 
     def recommend(
         self, user: Any, top_k: int = 20, *, context: Any = None, events: Any = None, by: Any = None, params: Any = None,
@@ -673,7 +670,7 @@ class Model:
         width = len(names)
         self._lib.mtps_last_page(scorer.pointer, page)
         result = Recommendations(
-            {"id": _shown_value(found.items[i]), "scores": self._scores(zip(names, found.scores[i * width : (i + 1) * width]))}
+            {"id": _shown_value(found.items[i]), "scores": dict(zip(names, found.scores[i * width : (i + 1) * width]))}
             for i in range(found.n)
         )
         result.by, result.retrieved_by = names[found.by], "popularity" if found.is_popular else "model"
@@ -730,7 +727,6 @@ class Model:
         return result
 
     def _score_place(self, by: Any) -> int:
-        by = _names.task(by, [*self.tasks, *self.named_scores])
         name = None if by is None else str(by).replace("\0", "\\0").encode("utf-8", "replace")
         place, error = ctypes.c_size_t(), _Error()
         with self._lock:
@@ -880,7 +876,7 @@ class Model:
             warnings.warn(text, stacklevel=3)
 
     def _warn_of_side_tables(self, scorer: _Scorer, values: Any, n_rows: int) -> None:
-        if time.monotonic() < self._tables_quiet_until or not hasattr(self._lib, "mtps_side_tables_warning"):
+        if time.monotonic() < self._tables_quiet_until:
             return
         text = ctypes.create_string_buffer(1024)
         if self._lib.mtps_side_tables_warning(scorer.pointer, values, n_rows, text, len(text)):

@@ -1,11 +1,9 @@
 """Run by growth.sh, which has written four days of 500 rows."""
 
-import ctypes
 import itertools
 import json
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -23,8 +21,6 @@ ROWWISE, NO_STEP = OPTIMIZER + "rowwise_adagrad", "train.max_steps=0"
 WARNING = "the grown model learns only from the new rows"
 STOPPED, MISMATCH = 75, 78  # exit codes
 FOLLOW = ["--follow", "follow.complete=rename", "follow.stop_when_idle=0"]
-XXH3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
-XXH3.restype, XXH3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
 numbers = itertools.count()
 
 
@@ -90,8 +86,7 @@ def a_wider_attention_keeps_its_scores_or_learns_all_rows():
     old = train(*pooled)
     still = [*pooled, WIDER, "train.optimizer={adam: {lr: 1e-12}}", OPTIMIZER + "{adagrad: {lr: 1e-12}}"]
     np.testing.assert_allclose(scores(hot(old, *still)), scores(old), atol=2e-6)
-    assert not np.allclose(scores(hot(old, *still, "hot_start.relearn=true")), scores(old), atol=2e-5)
-    assert "padding changes the scores" in Path("said").read_text()
+    np.testing.assert_allclose(scores(hot(old, *still, "hot_start.relearn=true")), scores(old), atol=2e-6)
     written = [features % "sum", "model={towers: {layers: [4]}, blocks: [{name: a, attention: {target: item}, of: user}]}"]
     old = train(*written)
     assert skipped(hot(old, *written, WIDER)) == 0
@@ -131,22 +126,6 @@ def any_layout_gives_the_same_bits():
     assert digest(hot(old, WIDER, ROWWISE, run=run)) == digest(hot(old, WIDER, ROWWISE, "cluster.threads=2"))
 
 
-def a_hot_start_of_an_older_release_keeps_its_rules():
-    """Release 0.12.0 has written its plan, and was killed before its first checkpoint."""
-    old, begun = train(), Path("begun")
-    today = hot(old, WIDER, ROWWISE)
-    former = hot(old, WIDER, ROWWISE, "hot_start.relearn=true", "hot_start.state.sparse=reset")
-    plan = json.loads((former / "hot_start.json").read_text())
-    del plan["run_uuid"], plan["digest"]
-    begun.mkdir()
-    (begun / "hot_start.json").write_text(json.dumps(plan))
-    assert digest(today) != digest(former)
-    for options, expected in ([], former), ([], former), (["--fresh"], today):
-        assert digest(hot(old, WIDER, ROWWISE, *options, run=begun)) == digest(expected), options
-        shutil.rmtree(begun / "checkpoints")
-        (begun / "result.json").unlink()
-
-
 def padded_weights_take_usual_steps():
     def largest_step(run):
         """Gives the largest weight that reads an added unit of the tower, in learning rates. It has started at 0."""
@@ -156,26 +135,13 @@ def padded_weights_take_usual_steps():
     # With this beta2, the correction of the first updates has ended in the old run.
     adam = "train.optimizer={adam: {lr: 0.001, beta1: 0, beta2: 0.9}}"
     old, step = train(adam, "train.epochs=4"), [adam, "model.towers.layers=[8]", "train.max_steps=1"]
-    padded, begun = hot(old, *step), Path("padded")
-    # Release 0.13.0 has written its plan, and was killed before its first checkpoint.
-    begun.mkdir()
-    (begun / "hot_start.json").write_text(json.dumps(json.loads((padded / "hot_start.json").read_text()) | {"changes": []}))
-    steps = largest_step(padded), largest_step(hot(old, *step, run=begun))
-    assert 0 < steps[0] < 2.5 and abs(steps[1] - 0.1**-0.5) < 0.1, steps
+    assert 0 < largest_step(hot(old, *step)) < 2.5
 
 
-def a_replay_keeps_the_rules_of_its_journal():
+def a_replay_repeats_the_hot_start():
     old = train()
     job = hot(old, ROWWISE, *FOLLOW)
-    replay = [ROWWISE, f"--replay={job}"]
-    assert digest(hot(old, *replay)) == digest(job)
-    other = digest(hot(old, *replay, WIDER))
-    (journal,) = job.glob("journal/*.jsonl")
-    start, rest = journal.read_bytes().split(b"\n", 1)
-    start = re.sub(rb'"build":"[\d.]+', b'"build":"0.12.0', start.split(b',"check"')[0])
-    journal.write_bytes(b'%s,"check":"%016x"}\n%s' % (start, XXH3(start, len(start)), rest))
-    assert digest(hot(old, *replay)) == digest(hot(old, ROWWISE, *FOLLOW, "hot_start.state.sparse=reset")) != digest(job)
-    assert digest(hot(old, *replay, WIDER)) == other
+    assert digest(hot(old, ROWWISE, f"--replay={job}")) == digest(job)
 
 
 def hints_after_lr_lead_to_a_model():
@@ -197,6 +163,5 @@ a_night_with_the_whole_log_trains_from_scratch()
 sums_of_squares_carry_over()
 linear_sums_follow_their_tasks()
 any_layout_gives_the_same_bits()
-a_hot_start_of_an_older_release_keeps_its_rules()
-a_replay_keeps_the_rules_of_its_journal()
+a_replay_repeats_the_hot_start()
 hints_after_lr_lead_to_a_model()

@@ -78,14 +78,11 @@ day 3 >log/3.csv && day 4 >test.csv
 expect_exit 0 "a swap is published after a refused night" "${night[@]}"
 same "  and the earlier tests have it once" true "$(jq 'map(.labels | .like > .click) | length > 1 and all' runs/tests)"
 
-# Release 0.13.0 took a renamed task for a new one, and its plans lack the note.
 restore && job "$funnel" ctr like "$rename"
 begun=("$MTPS" train -q job.yaml --run-dir begun --set hot_start.from=runs/served)
 skipped_again() { rm -r begun/checkpoints begun/result.json && run "${begun[@]}" && jq '.decisions["rows.skipped"].value' begun/decisions.json; }
 run "${begun[@]}"
 same "a hot start without a checkpoint skips the same rows again" 1200 "$(skipped_again)"
-jq 'del(.state[] | select(.action == "renamed"))' begun/hot_start.json >plan.json && mv plan.json begun/hot_start.json
-same "  also if release 0.13.0 has begun it" "0 0" "$(skipped_again) $(skipped_again)"
 
 single='tasks: {X: {label: c}}
 model: {type: dnn, bottom: {layers: [8]}}'

@@ -82,7 +82,7 @@ nights() {
     if [ "$mask" = 002 ]; then
         expect_exit 0 "Bob runs the next night" night bob
     else
-        expect_error 74 'Permission denied' "Bob cannot run her next night" night bob
+        expect_error 73 'Permission denied' "Bob cannot run her next night" night bob
         expect_exit 0 "Ann runs it" night ann
     fi
     [ "$mask" != 077 ] || closed_version

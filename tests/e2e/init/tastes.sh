@@ -16,7 +16,6 @@ log 210000
 expect_exit 0 "a draft by rules" init --quick --rows 10000
 expect_exit 0 "  trains" "$MTPS" train draft.yaml --run-dir run --set cluster.threads=1
 check "  and finds the tastes" awk '$1 == "click" && $2 == "auc" { auc = $3 } END { exit !(auc > 0.77) }' "$out"
-expect_exit 0 "  and has validation rows for successive halving" "$MTPS" compare draft.yaml --halving --vary model.type=dnn,lr
 
 if [ -n "${LONG:-}" ]; then
     log 4000000

@@ -21,7 +21,7 @@ exports() { # RUN
 }
 
 expect_exit 0 "a model with many tensors passes the check" "$MTPS" config check job.yaml
-check "  with a warning" grep -q 'has 66... tensors.*release 0.12.0' "$err"
+check "  with a warning" grep -q 'has 66... tensors.*checkpoints are slow' "$err"
 expect_exit 0 "so do cross layers with a rank" "$MTPS" config check job.yaml --set model.cross.rank=4
 same "  without one" 0 "$(grep -c tensors "$err")"
 if [ "${1:-}" = export ]; then

@@ -68,11 +68,6 @@ same "  and the new one takes its place" "$(rule removed)" "watch rmse"
 same "  with a warning that names it, since it may be mistyped" "$(lines_with "there is no task 'click', so the rmse of task watch")" 1
 expect_error 64 "no task 'click'" "a name like a known one is a mistake" hot typo old --set tasks.click=null --set tasks.clicks=click
 
-sed 's/^tasks:.*/tasks: {watch: {label: watch, loss: mse}, like: }/; s/{task: click, metric: auc}/{metric: rmse}/' m.yaml >bare.yaml
-expect_exit 0 "a bare task that the rule does not suit stays out, as in a run from scratch" \
-    "$MTPS" train bare.yaml --run-dir bare --set hot_start.from=added --set hot_start.mode=all
-same "  so the rule stays too" "$(rule bare)" "mean rmse"
-
 sed 's/^tasks:.*/tasks: {click: click, like: like}/; s/^model: {/&funnel: [click, like], /; s/task: click/task: "like|click"/' m.yaml >funnel.yaml
 "$MTPS" train funnel.yaml --run-dir funnel >/dev/null 2>&1
 expect_exit 0 "a step of the watched conditional score is renamed" "$MTPS" train --from funnel --data 2.csv --run-dir step \

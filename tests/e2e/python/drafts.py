@@ -136,18 +136,6 @@ def test_a_kept_run_without_a_test_says_so():
     assert "hash(" not in model.partial_fit(valid).config_.text
 
 
-def test_a_run_that_began_without_the_split_goes_on():
-    def call(header="", **more):
-        config = with_split(BY_GROUP, header)
-        return said_by(mtps.train, config, train, test, run_dir="unsplit", progress=False, **more)[1]
-
-    call(HEADER)
-    assert "began without the filters" in call()
-    assert learnt("unsplit") == 800
-    assert "began without" not in call(fresh=True)
-    assert learnt("unsplit") < 800
-
-
 def test_an_added_task_is_published_only_on_request():
     def versions():
         return sum(name.isdecimal() for name in os.listdir("served"))
@@ -202,9 +190,6 @@ def test_an_estimator_keeps_the_draft_of_its_run():
     assert "dim: 5" in pathlib.Path("kept/config.yaml").read_text()
     other_calls_are_refused()
     assert fit() == scores
-    os.remove("kept/draft.json")  # release 0.11.0 wrote none
-    other_calls_are_refused()
-    assert warned("tables.default.dim", fit) == scores
     steps = mtps.Run("kept").status["step"]
     fit(keys={"train.epochs": 2})
     assert mtps.Run("kept").status["step"] == 2 * steps
@@ -220,22 +205,6 @@ def test_another_spelling_of_the_file_keeps_the_draft():
         fit("spelt.csv")
     fit(os.path.abspath("spelt.csv"))
     assert "dim: 5" in pathlib.Path("spelt/config.yaml").read_text()
-
-
-def test_an_older_run_notices_a_changed_call():
-    X = pd.DataFrame(random.integers(50, size=(800, 2)), columns=["a", "b"])
-
-    def fit(keys, **params):
-        keys = {"cluster.threads": 1, "model.members": 1, "data.valid": None, "train.early_stop": None, **keys}
-        mtps.Estimator(quick=True, set=keys, **{"user": "a", **params}).fit(X, train.click, run_dir="short")
-        os.remove("short/draft.json")
-        return mtps.Run("short").status["step"]
-
-    limits = {"train.max_steps": 3, "train.epochs": 1}
-    assert fit(limits) == 3
-    for change in {"user": "b"}, {"item": "b"}, {"ids": ["b"]}:
-        assert refuses(mtps.Error, "does not match", fit, limits, **change).code == 78, change
-    assert fit({}) > 100
 
 
 def test_dropped_columns_are_not_read():
@@ -259,9 +228,7 @@ test_which_filters_go()
 test_a_split_of_the_callers_stays_or_is_named()
 test_a_derived_call_drops_the_split_or_the_program_warns()
 test_a_kept_run_without_a_test_says_so()
-test_a_run_that_began_without_the_split_goes_on()
 test_an_added_task_is_published_only_on_request()
 test_only_the_callers_keys_count_as_cancelled()
 test_begun_runs_keep_their_training_rows()
 test_an_estimator_keeps_the_draft_of_its_run()
-test_an_older_run_notices_a_changed_call()

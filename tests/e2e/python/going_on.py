@@ -226,45 +226,6 @@ def test_advice_fits_the_caller():
     refuses(mtps.Error, lacking, model.predict, X, continue_counters=True)
 
 
-def test_calls_that_worked_in_the_last_release():
-    rows = day(0, 20, 600)
-    model = mtps.Estimator(config(["video"]), set={"tasks.gr__e.weight": 2}).fit(rows[["video"]], {"größe": rows.click})
-    assert model.tasks_ == ["gr__e"]
-    added = model.set_params(set={"model.bottom.layers": [8]}).add_task(rows[["video"]], {"finish": rows.finish})
-    assert added.tasks_ == ["gr__e", "finish"]
-
-
-def test_a_task_has_the_names_of_both_releases():
-    rows = day(0, 20, 600)
-    X = rows[["video"]]
-    model = mtps.Estimator(config(["video"])).fit(X, {"größe": rows.click, "done": rows.finish}, run_dir="named")
-    scores, run = model.predict_proba(X)[:, 0], mtps.Run("named")
-    row, frame = model.model_.score(X[:1])[0], run.predict(X)
-    assert model.tasks_ == list(row) == list(frame) == ["größe", "done"]
-    assert type(pickle.loads(pickle.dumps(frame))) is pd.DataFrame
-    for name in "größe", "gr__e":
-        assert row[name] == row.get(name) == scores[0] and model.tasks_.index(name) == 0
-        assert model.model_.rank(None, X, 1, by=name)[0]["index"] == scores.argmax()
-        assert abs(frame[name] - scores).max() < 1e-6 and getattr(frame, name).equals(frame[name])
-        assert run.evaluate(X.assign(**{name: rows.click}, done=rows.finish)).loc[name, "auc"] > 0.7
-        assert run.history[f"loss.{name}"].min() > 0
-    refuses(KeyError, "gr_e", row.__getitem__, "gr_e")
-    np.testing.assert_array_equal(pd.Series(["größe", "gr__e", "gr_e"]).map(row), [scores[0], scores[0], np.nan])
-    pd.testing.assert_frame_equal(pd.DataFrame(frame), frame)
-    added = model.add_task(X, {"late": 1 - rows.finish}, set={"tasks.gr__e.weight": 2})
-    assert mtps.config.settings_of(added.config_, "tasks")["größe"]["weight"] == 2
-    os.remove("named/config.yaml")
-    assert run.predict(X).equals(frame)
-
-
-def test_a_begun_run_keeps_its_former_names():
-    rows = pd.DataFrame({0: np.arange(600) % 20, "größe": 1 * (np.arange(600) % 3 == 0)})
-    X, y = rows[[0]], rows["größe"]
-    begun = mtps.Estimator(quick=True, set=QUICK).fit(X.rename(columns=str), y.rename("gr__e"), run_dir="begun")
-    again = mtps.Estimator(quick=True, set=QUICK).fit(X, y, run_dir="begun")
-    assert (again.predict_proba(X) == begun.predict_proba(X)).all()
-
-
 def test_doubtful_arguments_get_a_warning():
     rows = day(0, 20, 600)
 
@@ -347,9 +308,6 @@ test_every_training_names_unused_columns()
 test_a_result_of_a_retrained_source_is_called_out_of_date()
 test_the_offered_hot_start_has_its_resize()
 test_advice_fits_the_caller()
-test_calls_that_worked_in_the_last_release()
-test_a_task_has_the_names_of_both_releases()
-test_a_begun_run_keeps_its_former_names()
 test_doubtful_arguments_get_a_warning()
 test_numbered_columns_keep_their_names()
 test_a_regressor_keeps_two_values()

@@ -1,6 +1,5 @@
 """Runs the examples of docs/start/python.md (page.py), and checks their results. See libraries.sh."""
 
-import pickle
 import runpy
 import shutil
 import subprocess
@@ -10,7 +9,6 @@ import mtps
 import numpy as np
 import polars
 import sklearn
-import yaml
 from sklearn.base import clone, is_classifier
 from sklearn.metrics import r2_score, roc_auc_score
 from sklearn.model_selection import GridSearchCV, KFold, cross_val_predict, cross_val_score
@@ -91,17 +89,6 @@ def test_polars():
     assert train(lazy, polars.scan_csv("items.csv")).equals(train("log.csv", "items.csv"))
 
 
-def test_scores_with_former_names_are_plain_yaml():
-    named = mtps.Estimator(SMALL).fit(X, {"cliqué": y.click})
-    results = [named.tasks_, named.model_.score([{}])]
-    assert yaml.safe_load(yaml.safe_dump(results)) == results
-    # A script may import PyYAML late, or have given a dumper types of its own.
-    for before in "pass", "import yaml; yaml.add_representer(range, None)":
-        code = f"{before}; import pickle, sys; m = pickle.load(sys.stdin.buffer); import yaml; "
-        code += "print(yaml.dump([m.tasks_, m.model_.score([{}])]))"
-        assert yaml.safe_load(subprocess.check_output([sys.executable, "-c", code], input=pickle.dumps(named))) == results
-
-
 def test_a_search_varies_the_model_and_the_epochs():
     grid, valid = {"model": ["lr", "ple"], "epochs": np.array([1, 3])}, [(later, later.click)]
     with sklearn.config_context(enable_metadata_routing=True):
@@ -111,7 +98,6 @@ def test_a_search_varies_the_model_and_the_epochs():
     assert search.best_estimator_.feature_importances_[2] == 0, "the model does not read the price"
 
 
-test_scores_with_former_names_are_plain_yaml()
 test_a_search_varies_the_model_and_the_epochs()
 test_scikit_learn()
 test_metadata_routing()

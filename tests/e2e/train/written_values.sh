@@ -124,20 +124,17 @@ near "  report that loss too" "$(jq -s 'map(.loss.y // empty) | last' young/metr
 
 tasks() { jq -r '[.tasks[].name] | join(" ")' "$1/model.json"; }
 for name in like share; do { cat m.yaml && echo "  $name:"; } >"$name.yaml"; done
-file=share.yaml train 'data.holdout=newest(time, 0.1)'
-same "  warns of a name that is no column" 1 "$(warnings 'share.yaml:11.*tasks.share has no value, and is not a task')"
-same "  which is no task" "click y" "$(tasks run)"
-expect_exit 0 "  also in scoring" "$MTPS" eval run -c share.yaml --set 'data.holdout=newest(time, 0.1)'
+train 'data.holdout=newest(time, 0.1)'
 mv run held
-expect_error 64 share "a key makes it a task" "$MTPS" train share.yaml --set tasks.share.weight=2
+expect_error 64 share "a bare name that is no column is an error" "$MTPS" train share.yaml
 file=like.yaml train
 same "  a name that is a column is a task" "click y like" "$(tasks run)"
-{ cat m.yaml && echo '  "not a name!":'; } >invalid.yaml
-file=invalid.yaml train
-same "  a name that cannot be a task is none" "click y" "$(tasks run)"
+printf 'include: like.yaml\ntasks:\n  y:\n  like: null\n' >over.yaml
+file=over.yaml train
+same "  only null removes an included task" "click y" "$(tasks run)"
 expect_error 78 tasks.like "a bare task that is added to a run is a change" "$MTPS" train like.yaml --run-dir run
-expect_exit 75 "a run of 0.6.0 resumes without its bare task" "$MTPS" train like.yaml --run-dir bare --until 2
-expect_exit 0 "  and again, on two workers" ranks 3 "$MTPS" train like.yaml --run-dir bare --servers 1
+expect_exit 0 "a run that 0.6.0 began without its bare task resumes with null" \
+    "$MTPS" train like.yaml --run-dir bare --set tasks.like=null
 same "  with its tasks" "click y" "$(tasks bare)"
 
 # ---- the test rows of data.holdout serve where those of data.eval do ----

@@ -57,7 +57,7 @@ static void each_change_has_its_kind(UNUSED void **state)
         const char *const *sets = changes[i].sets;
         struct settings *now = parse(sets, sets[2] ? 3 : sets[1] ? 2 : 1);
         enum model_change change;
-        assert_int_equal(settings_model_change(then, now, true, &change, NULL), ST_OK);
+        assert_int_equal(settings_model_change(then, now, &change, NULL), ST_OK);
         if (change != changes[i].expected) fail_msg("change %zu", i);
         settings_destroy(now);
     }
@@ -108,7 +108,7 @@ static void only_larger_sizes_are_growth(UNUSED void **state)
         const char *const sets[] = {changes[i].before, changes[i].sets[0], changes[i].sets[1]};
         struct settings *then = parse(sets, 1), *now = parse(sets, sets[2] ? 3 : 2);
         enum model_change change;
-        assert_int_equal(settings_model_change(then, now, true, &change, NULL), ST_OK);
+        assert_int_equal(settings_model_change(then, now, &change, NULL), ST_OK);
         if (change != (changes[i].grows ? CHANGE_GROWS : CHANGE_OTHER)) fail_msg("change %zu", i);
         settings_destroy(now);
         settings_destroy(then);

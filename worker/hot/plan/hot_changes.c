@@ -20,7 +20,6 @@
 #include "worker/hot/plan/hot_changes_impl.h"
 #include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_names.h"
-#include "worker/hot/plan/hot_source.h"
 
 enum {
     LONGER_LISTS = 2, /* factor by which pooled inputs may grow or shrink */
@@ -254,7 +253,7 @@ static enum status compare_feature(struct comparing *g, size_t i)
     const struct schema_feature *now = &c->now->features[i];
     struct hot_feature *f = &c->features[i];
     const char *declared = hot_declared_name(g, "feature/", now->name), *name = declared;
-    if (!name && now->cfg->is_item_bias && hot_source_follows_renames(g->settings, g->ckpt))
+    if (!name && now->cfg->is_item_bias && g->settings->hot_start.rename.n)
         name = rename_old_biases(g->settings, c->old_settings, now->name);
     uint32_t old = text_set_find(&g->old_names, text_of(name ? name : now->name));
     f->old = old == SET_NONE ? SIZE_MAX : old;
@@ -458,7 +457,7 @@ static struct settings list_features(struct arena *a, const struct schema *s)
 /* Only the schemas show that another `except` or pattern merely removes features. hot_changes_make() reports an
  * old schema that cannot be built. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
-                                   bool follows_tasks, enum model_change *change, struct error *err)
+                                   enum model_change *change, struct error *err)
 {
     struct schema *old_schema;
     struct error unused;
@@ -469,7 +468,7 @@ static enum status review_patterns(const struct schema *now, const struct settin
     enum model_change listed;
     for (size_t i = 0; i < before.n_features; i++) before.features[i] = aligned_entry(before.features[i], 0, now, ckpt);
     enum status st = arena_status(&a, "features", err);
-    if (st == ST_OK) st = settings_model_change(&before, &after, follows_tasks, &listed, err);
+    if (st == ST_OK) st = settings_model_change(&before, &after, &listed, err);
     if (st == ST_OK && (listed == CHANGE_KEEPS_WEIGHTS || listed == CHANGE_GROWS)) {
         *change = listed;
         st = review_blocks(now, &before, change, err);
@@ -490,12 +489,11 @@ enum status hot_model_change(const struct schema *now, const struct settings *th
     for (size_t i = 0; i < then->n_features; i++)
         for (size_t k = 0; k < then->features[i].names.n; k++)
             view.features[view.n_features++] = aligned_entry(then->features[i], k, now, ckpt);
-    const bool follows_tasks = hot_source_follows_renames(now->settings, ckpt);
-    enum status st = settings_model_change(&view, now->settings, follows_tasks, out, err);
+    enum status st = settings_model_change(&view, now->settings, out, err);
     if (st == ST_OK && *out != CHANGE_NONE && *out != CHANGE_OTHER)
         st = review_blocks(now, &view, out, err);
     else if (st == ST_OK && *out == CHANGE_OTHER)
-        st = review_patterns(now, then, ckpt, follows_tasks, out, err);
+        st = review_patterns(now, then, ckpt, out, err);
     mem_free(view.features);
     return st;
 }

@@ -578,8 +578,8 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(plan_targets(pl));
     hot_list_notes(pl);
     hot_note_funnel(pl);
-    TRY(hot_fit_states(pl, m));
-    TRY(hot_plan_padding(pl, m->grows));
+    TRY(hot_fit_states(pl));
+    TRY(hot_plan_padding(pl));
     hot_note_repeated(pl);
     hot_note_idle_keys(pl);
     hot_note_sampled(pl);

@@ -87,9 +87,6 @@ struct hot_model {
     const struct graph *graph;
     const struct hot_changes *changes; /* borrowed; NULL: none are known */
     bool repeats_rows; /* the checkpoint has learnt every training row */
-    bool has_old_rules; /* as up to release 0.12.0, any other optimiser gets a fresh state */
-    bool pads_with_zeros; /* a journal says that release 0.13.0 or an earlier one has begun it */
-    bool grows; /* it has grown, and learns only the new rows */
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits

@@ -59,8 +59,8 @@ bool hot_has_one_key_kind(const struct planning *pl);
 enum status hot_check_table(struct planning *pl, const struct hot_target *t) MUST_USE;
 
 /* hot_plan_state.c and hot_plan_pad.c: both need the actions and shapes of all targets. */
-enum status hot_fit_states(struct planning *pl, const struct hot_model *m) MUST_USE;
-enum status hot_plan_padding(struct planning *pl, bool grows) MUST_USE;
+enum status hot_fit_states(struct planning *pl) MUST_USE;
+enum status hot_plan_padding(struct planning *pl) MUST_USE;
 bool hot_has_interactions(const struct settings *s);
 /* hot_start.resize, whose default is pad in a hot start that adds model.interactions. */
 enum hot_resize hot_resize_of(const struct planning *pl);

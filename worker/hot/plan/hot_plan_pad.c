@@ -46,17 +46,10 @@ static bool attends_to_wider_items(const struct hot_target *t)
     return !t->block && t->rows > t->source_rows && !fnmatch("attention/*/layer0/w", name, 0);
 }
 
-/* That layer reads [e, q, e - q, e q], so it keeps its outputs only if each term is padded by itself.
- * A grown model needs this, because the new rows are too few to learn the layer again. Any other hot
- * start pads the end, as earlier releases did. */
-static enum status pad_attention(struct planning *pl, struct hot_target *t, bool grows)
+/* That layer reads [e, q, e - q, e q], so it keeps its outputs only if each term is padded by itself. */
+static enum status pad_attention(struct planning *pl, struct hot_target *t)
 {
     enum { N_TERMS = 4 };
-    if (!grows) {
-        const char *reason = "`pool: attention` depends on its width, so padding changes the scores at once";
-        hot_note_once(pl, (struct hot_note){"hot_start.resize", "applied", reason, true});
-        return ST_OK;
-    }
     const size_t dim = t->rows / N_TERMS, old_dim = t->source_rows / N_TERMS;
     int *inputs = arena_take(pl->p->arena, t->rows, sizeof *inputs);
     if (!inputs) return hot_no_memory(pl);
@@ -110,7 +103,7 @@ enum hot_resize hot_resize_of(const struct planning *pl)
     return (enum hot_resize)pl->h->resize;
 }
 
-enum status hot_plan_padding(struct planning *pl, bool grows)
+enum status hot_plan_padding(struct planning *pl)
 {
     const struct graph *g = pl->now.graph.graph;
     if (hot_resize_of(pl) != HOT_RESIZE_PAD || !pl->changes) return ST_OK;
@@ -124,7 +117,7 @@ enum status hot_plan_padding(struct planning *pl, bool grows)
         if (!t->resized) continue;
         t->padding = padding_of(pl, t, is_factor, &tables);
         pads_tensors |= !t->is_table;
-        if (attends_to_wider_items(t)) st = pad_attention(pl, t, grows);
+        if (attends_to_wider_items(t)) st = pad_attention(pl, t);
         if (t->block && t->cols != t->source_cols) warn_of_widths(pl, t->block, true);
     }
     for (size_t i = g->n_features; pads_tensors && i < g->n_blocks; i++) warn_of_widths(pl, g->blocks[i], false);

@@ -3,14 +3,13 @@
 #include <string.h>
 
 #include "worker/hot/plan/hot_plan_impl.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/hot/plan/rates.h"
 
 /* Adds an entry for the table of biases of each renamed retrieval task, unless the user has written one. */
 static void add_renames_of_biases(struct planning *pl, struct pairs_cfg *renames)
 {
     const struct settings *s = pl->p->settings;
-    if (!hot_source_follows_renames(s, pl->ckpt)) return;
+    if (!s->hot_start.rename.n) return;
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++) {
         const char *name = s->tasks[k].retrieve.bias_feature;
         const char *old = name ? rename_old_biases(s, pl->p->then, name) : NULL;

@@ -8,7 +8,6 @@
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_plan_impl.h"
-#include "worker/hot/plan/hot_source.h"
 #include "worker/state/train_state.h"
 
 enum {
@@ -166,10 +165,10 @@ static const char *other_meaning(struct planning *pl, const struct hot_target *t
 
 /* Returns why the state must be reset, or NULL. *converted says why it is converted. */
 static const char *fit_state(struct planning *pl, struct hot_target *t, const struct train_state *old,
-                             bool may_carry_sums, const char **converted)
+                             const char **converted)
 {
     const struct optimizer_cfg then = optimizer_of(pl->then.settings, t->source, t->is_table);
-    const bool carries_sums = may_carry_sums && t->is_table && sums_squares(&then) && sums_squares(&t->optimizer);
+    const bool carries_sums = t->is_table && sums_squares(&then) && sums_squares(&t->optimizer);
     if ((then.kind != t->optimizer.kind && !carries_sums) || !has_slots(pl, t, then.kind))
         return "the checkpoint holds the state of a different optimiser";
     if (!optim_layout(then.kind, 1).n_slots) return NULL;
@@ -200,14 +199,12 @@ static bool needs_anchor(const struct hot_target *t)
  * weights would be several times the learning rate, unless they get a second moment of the usual size. */
 static void pad_squares(struct planning *pl, struct hot_target *t)
 {
-    if (!t->resized || !t->keep_state || !counts_dense_updates(t) || hot_resize_of(pl) != HOT_RESIZE_PAD ||
-        hot_source_padded_with_zeros(pl->p->settings, pl->ckpt, t->name))
-        return;
+    if (!t->resized || !t->keep_state || !counts_dense_updates(t) || hot_resize_of(pl) != HOT_RESIZE_PAD) return;
     t->pads_squares = true;
-    note(pl, t, HOT_SOURCE_PADDED, "added weights get the mean second moment of their tensor");
+    note(pl, t, "padded", "added weights get the mean second moment of their tensor");
 }
 
-enum status hot_fit_states(struct planning *pl, const struct hot_model *m)
+enum status hot_fit_states(struct planning *pl)
 {
     struct train_state old;
     const size_t n = pl->p->n_tables + pl->p->n_tensors;
@@ -220,7 +217,7 @@ enum status hot_fit_states(struct planning *pl, const struct hot_model *m)
         struct hot_target *t = &pl->p->targets[i];
         t->optimizer = optimizer_of(pl->now.settings, t->name, t->is_table);
         if (t->action != HOT_LOADED) t->keep_state = false;
-        const char *misfit = t->keep_state ? fit_state(pl, t, &old, !m->has_old_rules, &converted[i]) : NULL;
+        const char *misfit = t->keep_state ? fit_state(pl, t, &old, &converted[i]) : NULL;
         if (misfit) reset(pl, t, misfit);
         if (misfit && counts_dense_updates(t)) why_adam_restarts = misfit;
     }
@@ -228,7 +225,7 @@ enum status hot_fit_states(struct planning *pl, const struct hot_model *m)
         struct hot_target *t = &pl->p->targets[i];
         if (why_adam_restarts && counts_dense_updates(t)) reset(pl, t, why_adam_restarts);
         if (t->converts_state) note(pl, t, "converted", converted[i]);
-        if (!m->pads_with_zeros) pad_squares(pl, t);
+        pad_squares(pl, t);
         t->anchors = needs_anchor(t);
     }
     return ST_OK;

@@ -1,28 +1,24 @@
 #include "worker/hot/plan/hot_source.h"
 
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
-#include "common/config/same_meaning.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
-#include "worker/hot/plan/hot_names.h"
 
-void hot_source_describe(const struct settings *s, const struct ckpt *source, json_t *plan)
+void hot_source_describe(const struct ckpt *source, json_t *plan)
 {
     const struct ckpt_meta *meta = ckpt_meta(source);
     struct manifest m;
     char digest[33];
     json_object_set_new(plan, "step", json_integer((json_int_t)meta->step));
     json_object_set_new(plan, "sha256", json_string(ckpt_sha256(source)));
-    if (hot_source_has_old_plan(s, source)) return;
     json_object_set_new(plan, "run_uuid", json_string(meta->run_uuid));
     if (manifest_read(ckpt_path(source), &m, NULL) != ST_OK) return;
     digest_hex(&m.digest, digest);
@@ -44,93 +40,6 @@ static bool plan_has(const json_t *plan, const char *key, const char *value)
 {
     const char *stored = json_string_value(json_object_get(plan, key));
     return stored && !strcmp(stored, value);
-}
-
-/* ---- hot starts that an earlier release has begun ---- */
-
-typedef bool plan_test(const json_t *plan, const void *arg);
-
-/* With a NULL source, a plan of any source will do. */
-static bool plan_in_passes(const char *run_dir, const struct ckpt *source, plan_test *test, const void *arg)
-{
-    json_t *plan = hot_source_read_plan(run_dir);
-    const bool passes = json_object_get(plan, "sha256") && (!source || plan_has(plan, "sha256", ckpt_sha256(source))) &&
-                        test(plan, arg);
-    json_decref(plan);
-    return passes;
-}
-
-/* Tests the stored plans of this hot start, and of the other training of its data.holdout. */
-static bool begun_plan_passes(const struct settings *s, const struct ckpt *source, plan_test *test, const void *arg)
-{
-    char path[PATH_MAX];
-    if (s->follow.enabled) return false;
-    /* Only the preview of a new run plans a hot start in the folder of a finished one. */
-    run_dir_path(path, s->run_dir, RUN_RESULT);
-    if (!s->split_by && file_exists(path)) return false;
-    if (plan_in_passes(s->run_dir, source, test, arg)) return true;
-    if (!s->split_by) return s->holdout && plan_in_passes(s->holdout->run_dir, NULL, test, arg);
-    snprintf(path, sizeof path, "%s", s->run_dir);
-    return plan_in_passes(dirname(path), NULL, test, arg);
-}
-
-/* Releases after 0.12.0 also store the source's run_uuid. */
-static bool lacks_run_uuid(const json_t *plan, UNUSED const void *arg)
-{
-    return !json_object_get(plan, "run_uuid");
-}
-
-bool hot_source_has_old_plan(const struct settings *s, const struct ckpt *source)
-{
-    return begun_plan_passes(s, source, lacks_run_uuid, NULL);
-}
-
-static bool pads_with_zeros(const json_t *plan, const void *tensor)
-{
-    size_t i;
-    const json_t *t;
-    json_array_foreach (json_object_get(plan, "changes"), i, t)
-        if (plan_has(t, "action", HOT_SOURCE_PADDED)) return false;
-    json_array_foreach (json_object_get(plan, "targets"), i, t)
-        if (plan_has(t, "name", tensor) && json_object_get(t, "state"))
-            return !plan_has(t, "state", "fresh") &&
-                   !json_equal(json_object_get(t, "shape"), json_object_get(t, "source_shape"));
-    return false;
-}
-
-bool hot_source_padded_with_zeros(const struct settings *s, const struct ckpt *source, const char *tensor)
-{
-    return begun_plan_passes(s, source, pads_with_zeros, tensor);
-}
-
-/* Whether the target is loaded from another task, as an entry of hot_start.rename says. */
-static bool is_of_renamed_task(const json_t *target, const struct hot_start_cfg *h)
-{
-    char key[HOT_NAME], value[HOT_NAME];
-    const char *name = json_string_value(json_object_get(target, "name")),
-               *source = json_string_value(json_object_get(target, "source"));
-    if (!name || !source) return false;
-    const struct hot_part now = hot_task(name), then = hot_task(source);
-    if (!now.n || !then.n) return false;
-    snprintf(key, sizeof key, "task/%.*s", (int)now.n, now.at);
-    snprintf(value, sizeof value, "task/%.*s", (int)then.n, then.at);
-    return strcmp(key, value) != 0 && rename_has_entry(h, key, value);
-}
-
-static bool renames_only_weights(const json_t *plan, const void *hot_start)
-{
-    size_t i;
-    const json_t *entry;
-    json_array_foreach (json_object_get(plan, "state"), i, entry)
-        if (plan_has(entry, "action", HOT_SOURCE_RENAMED)) return false;
-    json_array_foreach (json_object_get(plan, "targets"), i, entry)
-        if (is_of_renamed_task(entry, hot_start)) return true;
-    return false;
-}
-
-bool hot_source_follows_renames(const struct settings *s, const struct ckpt *source)
-{
-    return s->hot_start.rename.n && !begun_plan_passes(s, source, renames_only_weights, &s->hot_start);
 }
 
 enum status hot_source_forget_plans(const char *run_dir, struct error *err)
