@@ -75,12 +75,11 @@ static const struct cli_option options[] = {
              "in total, otherwise in separate files (default: 2000000)"},
     {"version", 0, "N", AS_WHOLE(spec.version, 1, INT64_MAX),
      .help = "version number (default: the checkpoint's step, plus the steps of the runs that it "
-             "hot-started from; at least 1; if DIR has that version with another calibration, the number "
-             "after the highest one)"},
+             "hot-started from; or else the number after the highest one in DIR)"},
+    {"accept-repeat", AS_FLAG(spec.accepts_repeat)}, /* for Python's Run.export */
     {"set", 0, "KEY=VALUE", AS_LIST(sets, spec.n_sets, "values for --set"),
      .help = "change a named score, a parameter, retrieve.candidates, retrieve.draw_new or retrieve.keep_seen, "
-             "as in ranking.params.a=4 (repeatable); if DIR has the "
-             "checkpoint's version already, the export gets the number after the highest one"},
+             "as in ranking.params.a=4 (repeatable)"},
     {"rows", 0, "f32|f16|int8", AS_CHOICE(spec.rows), .codes = row_types,
      .help = "data type of the exported embedding rows (default: f32)"},
     {"min-count", 0, "N", AS_WHOLE(spec.min_count, 1, INT64_MAX),

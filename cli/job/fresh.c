@@ -79,7 +79,8 @@ static enum status check_followed(const struct settings *s, const char *replay, 
     TRY(train_check_job(s, err));
     if (replay && !journal_exists(replay))
         return error_set(err, ST_NOINPUT, "--replay %s: this folder has no journal", replay);
-    if (s->follow.publish) TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &publisher, err));
+    if (s->follow.publish)
+        TRY(publisher_open(s->follow.publish, s->run_dir, s->checkpoint.mirror, MTPS_BUILD_ID, &publisher, err));
     publisher_close(publisher);
     return s->hot_start.from && !replay ? check_hot_start(s, err) : ST_OK;
 }

@@ -12,6 +12,8 @@
 #include "common/store/journal.h"
 #include "common/store/run_dir.h"
 
+#define ADVICE "let the run finish, by repeating its command if it has ended, or name %s to accept this model"
+
 /* Gives NULL if the file cannot be opened. One that is not JSON counts as an empty object, because
  * a power cut may leave the status of a running job empty. */
 static json_t *read_object(const char *run_dir, const char *name)
@@ -115,16 +117,32 @@ static uint64_t newest_step(const char *checkpoints)
     return newest;
 }
 
+/* Gives the cause only if `path` is the directory of a run that does not follow a log, or its folder of checkpoints. */
+static const char *cause_at(const char *path, char checkpoints[PATH_MAX])
+{
+    char run[PATH_MAX];
+    if (!find_run(path, run, checkpoints) || journal_exists(run)) return NULL;
+    return unfinished_run_cause(run, newest_step(checkpoints));
+}
+
+enum status unfinished_run_refuse(const char *path, struct error *err)
+{
+    char checkpoints[PATH_MAX], *chosen;
+    const char *cause = cause_at(path, checkpoints);
+    if (!cause) return ST_OK;
+    TRY(ckpt_resolve_to_load(path, NULL, NULL, &chosen, err));
+    error_set(err, ST_NOINPUT, "%s: the run has not finished (%s)", path, cause);
+    error_hint(err, ST_NOINPUT, ADVICE, chosen);
+    mem_free(chosen);
+    return ST_NOINPUT;
+}
+
 void unfinished_run_warn(const char *path, const struct ckpt *c, void (*warn)(void *, const char *), void *arg)
 {
-    char run[PATH_MAX], checkpoints[PATH_MAX], text[2 * PATH_MAX];
-    if (!find_run(path, run, checkpoints) || journal_exists(run)) return;
-    const char *cause = unfinished_run_cause(run, newest_step(checkpoints));
+    char checkpoints[PATH_MAX], text[2 * PATH_MAX];
+    const char *cause = cause_at(path, checkpoints);
     if (!cause || !log_once_is_due(ckpt_meta(c)->run_uuid)) return;
-    snprintf(text, sizeof text,
-             "%s: the run has not finished (%s), so its model of step %llu is used; "
-             "let the run finish, by repeating its command if it has ended, "
-             "or name %s to accept this model",
-             path, cause, (unsigned long long)ckpt_meta(c)->step, ckpt_path(c));
+    snprintf(text, sizeof text, "%s: the run has not finished (%s), so its model of step %llu is used; " ADVICE, path,
+             cause, (unsigned long long)ckpt_meta(c)->step, ckpt_path(c));
     warn(arg, text);
 }

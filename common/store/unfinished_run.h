@@ -1,5 +1,5 @@
 /* Tells from status.json and result.json whether a run has trained as far as it was asked to.
- * Whoever takes the model of a run that has not, gets a warning. */
+ * An export of a run that has not is refused, and whoever else takes its model gets a warning. */
 #ifndef MTPS_STORE_UNFINISHED_RUN_H
 #define MTPS_STORE_UNFINISHED_RUN_H
 
@@ -14,6 +14,9 @@
  * the run has finished, was stopped with --until, or has no status.json. `newest` is the step of its
  * newest checkpoint. */
 const char *unfinished_run_cause(const char *run_dir, uint64_t newest);
+
+/* ST_NOINPUT for such a run, unless the path names a checkpoint or a job that follows a log. */
+enum status unfinished_run_refuse(const char *path, struct error *err) MUST_USE;
 
 /* Warns of such a run, once in a process. `c` is the checkpoint that ckpt_resolve() has chosen for
  * `path`. It says nothing if the path names a checkpoint, or a job that follows a log. */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/config/config.h"
 #include "common/math/tiny.h"
 #include "data/feature/fit.h"
 #include "data/feature/schema_index.h"
@@ -24,13 +25,17 @@
 #include "model/assemble/tables.h"
 #include "serve/export/newer_vectors.h"
 #include "serve/infer/damage.h"
+#include "serve/versions/admission.h"
+
+#define SUMS_FILE "SHA256SUMS"
 
 struct export_spec export_spec_of_published(const struct settings *s)
 {
     static const enum section_type row_types[] = {
         [PUBLISH_F32] = SECTION_F32, [PUBLISH_F16] = SECTION_F16, [PUBLISH_INT8] = SECTION_I8};
     const struct publish_cfg *cfg = &s->publish;
-    return (struct export_spec){.rows = row_types[cfg->rows],
+    return (struct export_spec){.writer = WRITER_REISSUE,
+                                .rows = row_types[cfg->rows],
                                 .with_joins = cfg->with_joins && s->data.n_joins,
                                 .with_counters = cfg->with_counters,
                                 .shared = cfg->shared,
@@ -150,39 +155,35 @@ enum status export_describe(struct export *e, struct error *err)
     return check_shared(e, err);
 }
 
-static bool same_array(const struct named_array *a, const struct named_array *b)
+enum status export_rename(struct export *e, const char *name, struct error *err)
 {
-    if (!b || a->type != b->type || a->rows != b->rows || a->cols != b->cols) return false;
-    return !a->rows || !memcmp(a->data, b->data, a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
+    struct settings *s = e->settings;
+    if (!strcmp(s->name, name)) return ST_OK;
+    struct node *value = node_scalar(s->arena, name, strlen(name), false, (struct origin){0});
+    if (!value || !node_put(s->arena, s->tree->root, "name", value->at, value)) return config_no_memory(err);
+    s->name = value->text;
+    return ST_OK;
 }
 
-/* Whether the checkpoint's calibration is one that the existing version of its number is not known to have. */
-static bool is_recalibrated(const struct export *e)
+/* Whether the newest version may be this very export. The header of a bundle can rule that out. */
+static bool may_repeat_newest(const struct export *e, uint64_t newest)
 {
-    char path[PATH_MAX];
-    struct mtps_model *m;
-    struct error ignored;
-    version_folder_bundle(&e->destination->folder, e->version, path);
-    if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK) return true;
-    const struct calibration *c = m->calibration;
-    bool same = c != NULL;
-    for (size_t i = 0; same && i < c->n_arrays; i++)
-        same = same_array(&c->arrays[i], ckpt_find_state(e->ckpt, c->arrays[i].name));
-    loaded_release(m);
-    return !same;
+    const struct named_version *served = &e->destination->served;
+    if (e->spec->n_sets && !e->spec->accepts_repeat) return false;
+    if (e->base && e->base->info.version == newest) return false;
+    return e->spec->onnx || (served->number == newest && !strcmp(served->manifest, ckpt_sha256(e->ckpt)));
 }
 
-/* Other named scores, parameters or calibrations make another version of the same step. */
-static enum status avoid_taken_version(struct export *e, struct error *err)
+/* Chooses the name and the number. Numbers begin at 1, and a hot start's are above that of its source. */
+static enum status plan_version(struct export *e, struct error *err)
 {
-    if (destination_check_free(e->destination, e->version, NULL) == ST_OK) return ST_OK;
-    bool differs = e->spec->n_sets > 0;
-    if (!differs && ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) {
-        enum status st = destination_fetch(e->destination, e->version, err);
-        if (st != ST_OK && st != ST_DATA && st != ST_NOINPUT) return st;
-        differs = is_recalibrated(e);
-    }
-    if (differs) e->version = destination_newest(e->destination) + 1;
+    const uint64_t wanted = e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
+    struct new_version v = {
+        .number = wanted, .has_given_number = e->spec->version, .name = e->spec->onnx ? NULL : e->settings->name};
+    TRY(admission_check(e->destination, ADMIT_PLAN, &v, err));
+    if (v.name) TRY(export_rename(e, v.name, err));
+    e->may_repeat = e->may_repeat && v.number != wanted && may_repeat_newest(e, v.number - 1);
+    e->version = v.number - e->may_repeat;
     return ST_OK;
 }
 
@@ -223,10 +224,7 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
     const char *misread = misread_counters_warning(e->schema, e->settings, e->trained_by);
     if (misread && spec->warn) spec->warn(NULL, misread);
     e->steps = all_steps(e->ckpt);
-    /* Versions are from 1 on, and a hot start's are above that of the model it started from. */
-    e->version =
-        e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
-    if (!e->spec->version) TRY(avoid_taken_version(e, err));
+    TRY(plan_version(e, err));
     TRY(newer_vectors_read(e, err));
     TRY(export_count_rows(e, err));
     return export_choose_frequent(e, err);
@@ -412,7 +410,7 @@ static enum status write_sums(const char *temp, struct error *err)
         return st;
     }
     TRY(buffer_take(&b, &text, err));
-    st = bucket_join(path, temp, "SHA256SUMS", err);
+    st = bucket_join(path, temp, SUMS_FILE, err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
     return st;
@@ -454,11 +452,11 @@ static enum status fill_folder(struct export *e, const char *temp, struct export
     return write_sums(temp, err);
 }
 
-/* Who serves the folder takes the highest number. */
+/* A server takes the highest number, which one that the user has given need not be. */
 static void warn_of_newer(const struct export *e)
 {
     uint64_t newest = destination_newest(e->destination);
-    if (!e->spec->warn || newest <= e->version) return;
+    if (!e->spec->warn || e->spec->writer != WRITER_EXPORT || newest <= e->version) return;
     char text[256];
     snprintf(text, sizeof text, "the output folder also has version %llu, and the highest version is the one that is "
                                 "served; to serve this export instead, repeat it with --version %llu",
@@ -466,11 +464,23 @@ static void warn_of_newer(const struct export *e)
     e->spec->warn(NULL, text);
 }
 
+/* Whether the version with the export's number has the same files as `temp`. */
+static bool has_same_files(const struct export *e, const char *temp)
+{
+    const struct destination *d = e->destination;
+    char name[48], path[PATH_MAX], sums[2][SHA256_HEX];
+    struct error why;
+    snprintf(name, sizeof name, "%llu/" SUMS_FILE, (unsigned long long)e->version);
+    return bucket_join(path, temp, SUMS_FILE, &why) == ST_OK && file_sha256(path, sums[0], NULL, NULL, &why) == ST_OK &&
+           destination_fetch_file(d, name, &why) == ST_OK && bucket_join(path, d->folder.dir, name, &why) == ST_OK &&
+           file_sha256(path, sums[1], NULL, NULL, &why) == ST_OK && !strcmp(sums[0], sums[1]);
+}
+
+/* out->path stays NULL if an export that may have repeated the newest version differs from it. */
 static enum status write_folder(struct export *e, struct export_result *out, struct error *err)
 {
     struct destination *d = e->destination;
     char temp[PATH_MAX];
-    TRY(destination_check_free(d, e->version, err));
     enum status st = file_mkdirs(d->folder.dir, err);
     if (st != ST_OK) return error_hint(err, st, "-o must be a folder that exists or can be created; each "
                                                 "exported version becomes a subfolder of it");
@@ -480,9 +490,11 @@ static enum status write_folder(struct export *e, struct export_result *out, str
                                         .beside = e->spec->triton ? EXPORT_TRITON_FILE : NULL};
     st = file_mkdirs(temp, err);
     if (st == ST_OK) st = fill_folder(e, temp, out, err);
-    if (st == ST_OK) st = destination_commit(d, &version, err);
+    const bool repeats = st == ST_OK && e->may_repeat && has_same_files(e, temp);
+    if (st == ST_OK && !e->may_repeat) st = destination_commit(d, &version, err);
     version_folder_discard(temp);
-    TRY(st);
+    if (st != ST_OK || (e->may_repeat && !repeats)) return st;
+    if (repeats && !e->spec->accepts_repeat) TRY(destination_check_free(d, e->version, err));
     warn_of_newer(e);
     struct buffer path = {0};
     buffer_printf(&path, "%s/%llu", *d->address ? d->address : d->folder.dir, (unsigned long long)e->version);
@@ -526,12 +538,12 @@ struct request {
     struct destination destination;
 };
 
-static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
+static enum status export_once(struct request *r, struct ckpt *ckpt, bool is_first, struct error *err)
 {
-    struct request *r = arg;
     struct export_spec own = *r->spec, *spec = &own;
+    if (!is_first) own.warn = NULL;
     struct export_result *out = r->out;
-    struct export e = {.spec = spec, .destination = &r->destination, .ckpt = ckpt};
+    struct export e = {.spec = spec, .destination = &r->destination, .ckpt = ckpt, .may_repeat = is_first};
     *out = (struct export_result){0};
     enum status st = open_export(&e, spec, err);
     if (st == ST_OK) {
@@ -554,6 +566,13 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
     return st;
 }
 
+static enum status export_from(void *request, struct ckpt *ckpt, struct error *err)
+{
+    struct request *r = request;
+    TRY(export_once(r, ckpt, true, err));
+    return r->out->path ? ST_OK : export_once(r, ckpt, false, err);
+}
+
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err)
 {
@@ -561,7 +580,8 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
     TRY(check_sets(spec, err));
     struct request r = {.spec = spec, .out = out};
     struct destination *d = &r.destination;
-    enum status st = destination_open(d, spec->dir, err);
+    enum status st = destination_open(d, spec->dir, spec->writer, err);
+    if (st == ST_OK) st = admission_check(d, ADMIT_WRITER, &(struct new_version){.run = spec->ckpt}, err);
     if (st == ST_OK) st = ckpt_use(spec->ckpt, spec->warn, export_from, &r, err);
     if (*d->address) bucket_name_original(err, st, d->folder.dir, d->address);
     destination_close(d);

@@ -5,6 +5,7 @@
 #define MTPS_SERVE_EXPORT_H
 
 #include "serve/infer/bundle.h"
+#include "serve/versions/writer_kind.h"
 
 struct settings;
 
@@ -18,7 +19,9 @@ struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
     void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
     const char *dir; /* a folder or an address */
-    uint64_t version;       /* 0: the steps of the run and of those that it hot-started from */
+    uint64_t version;       /* 0: the steps of the run and of those that it hot-started from, or the next free number */
+    enum writer_kind writer;
+    bool accepts_repeat;    /* if the newest version is this very export, that is the result */
     enum section_type rows; /* SECTION_F32, SECTION_F16 or SECTION_I8 */
     uint64_t min_count;     /* rows of ids that occurred less often are left out */
     uint64_t max_age;       /* and those last changed more steps ago than this; 0: any age */
@@ -80,8 +83,8 @@ struct graph;
 enum status export_check_rules(const struct export_spec *spec, bool is_published, const struct settings *s,
                                const struct graph *g, struct error *err) MUST_USE;
 
-/* ST_CANTCREATE when the version is there already. But with spec.sets and without spec.version,
- * the export then follows the highest version. For an address, the version is written into $TMPDIR and then
+/* ST_CANTCREATE if spec.version is taken, or if the newest version is this very export and there are no spec.sets.
+ * For an address, the version is written into $TMPDIR and then
  * uploaded, and a delta's base must be named by its address. */
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err) MUST_USE;

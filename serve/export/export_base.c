@@ -213,7 +213,7 @@ static enum status find_base(const struct export *e, char out[PATH_MAX], struct 
         return ST_OK;
     }
     struct destination folder;
-    enum status st = destination_open(&folder, from, err);
+    enum status st = destination_open(&folder, from, WRITER_SCRATCH, err);
     if (st == ST_OK) st = find_newest(e, &folder, out, err);
     destination_close(&folder);
     return st;

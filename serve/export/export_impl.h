@@ -57,6 +57,7 @@ struct export {
     struct ranking *ranking;
     struct row_shape shape;
     uint64_t version, step;
+    bool may_repeat;        /* it is written under the newest version's number, only to be compared with that */
     const char *trained_by; /* a build */
     uint64_t steps; /* of this run and of those that it started from */
     uint64_t *kept; /* [kinds->n] rows */
@@ -80,6 +81,8 @@ struct export {
 enum status export_columns(struct export *e, struct error *err) MUST_USE;
 /* Makes schema, kinds, shape, used and joins from settings and columns, and checks spec.shared. */
 enum status export_describe(struct export *e, struct error *err) MUST_USE;
+/* Gives the model another name, also in the configuration that its bundle holds. */
+enum status export_rename(struct export *e, const char *name, struct error *err) MUST_USE;
 /* Decides which rows of a checkpoint's table are exported. */
 struct row_filter export_filter(const struct export *e, size_t table);
 void export_close(struct export *e);

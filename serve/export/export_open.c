@@ -28,6 +28,7 @@ static enum status open_with(const struct export_opening *spec, const char *cons
     const struct data_cfg *data = &spec->settings->data;
     const struct export_spec bundle = {.ckpt = spec->ckpt,
                                        .dir = folder,
+                                       .writer = WRITER_SCRATCH,
                                        .rows = SECTION_F32,
                                        .with_joins = true,
                                        .with_counters = data->n_counters > 0,

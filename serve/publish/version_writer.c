@@ -20,6 +20,7 @@
 #include "serve/publish/compactor.h"
 #include "serve/publish/model_parts.h"
 #include "serve/publish/part_watch.h"
+#include "serve/versions/admission.h"
 
 enum {
     SLICED_BYTES = 4 << 20, /* fewer rows are not worth a file for each server */
@@ -42,6 +43,7 @@ struct version_writer {
     struct export_spec spec;
     bool packs_states;
     struct export model;
+    const char *own_name; /* from the configuration; the model has that of the served version, if there is one */
     struct side_parts sides;
     /* The last version, if this writer has published it and has begun no other since. */
     struct last_version {
@@ -76,6 +78,7 @@ static enum status make_model(struct version_writer *w, const char *config, stru
     struct export *e = &w->model;
     TRY(settings_parse(config, "the configuration", NULL, 0, &e->settings, err));
     TRY(raw_columns_unpack(columns.s, columns.n, &e->columns, err));
+    w->own_name = e->settings->name;
     w->spec = export_spec_of_published(e->settings);
     w->spec.build = w->build;
     w->spec.warn = warn;
@@ -236,7 +239,9 @@ enum status version_writer_prepare(struct version_writer *w, const struct side_s
     struct compactor *c = &w->rows;
     const struct last_version last = w->last;
     w->last = w->same_model = (struct last_version){0};
-    TRY(destination_restore(&w->destination, err));
+    struct new_version plan = {.name = w->own_name};
+    TRY(admission_check(&w->destination, ADMIT_PLAN, &plan, err));
+    TRY(export_rename(&w->model, plan.name, err));
     if (erasures != w->model.published.erasures || erasures == ERASURES_UNNAMED) {
         compactor_clear(c);
         side_parts_drop_layers(&w->sides);
@@ -577,12 +582,12 @@ const struct served_version *version_writer_served(struct version_writer *w)
     return &w->served;
 }
 
-enum status version_writer_open(const char *place, const char *copy, const char *build, struct version_writer **out,
+enum status version_writer_open(struct job_place place, const char *build, struct version_writer **out,
                                 struct error *err)
 {
     struct version_writer *w = mem_zeroed(1, sizeof *w);
-    if (!w) return mem_error(err, place, sizeof *w);
-    enum status st = destination_claim(&w->destination, place, copy, err);
+    if (!w) return mem_error(err, place.place, sizeof *w);
+    enum status st = destination_claim(&w->destination, place, err);
     if (st != ST_OK) {
         version_writer_close(w);
         return st;

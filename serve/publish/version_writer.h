@@ -16,9 +16,8 @@
 #include "serve/publish/side_parts.h"
 
 struct version_writer;
-/* `place` is a folder or an address, and `copy` the local folder for an address (destination.h).
- * build, the id of this program, is borrowed. */
-enum status version_writer_open(const char *place, const char *copy, const char *build, struct version_writer **out,
+/* build, the id of this program, is borrowed. */
+enum status version_writer_open(struct job_place place, const char *build, struct version_writer **out,
                                 struct error *err) MUST_USE;
 void version_writer_close(struct version_writer *w);
 /* The highest version in the folder, whoever wrote it; 0: none. Any thread. */

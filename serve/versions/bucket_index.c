@@ -95,7 +95,8 @@ static enum status add_object(struct bucket_index *x, const char *address, const
                               struct error *err)
 {
     const struct bucket_name name = bucket_name_parse(object->name);
-    x->state = hash_object(object->name, object->info, x->state) | 1;
+    const bool is_lease = name.generation && raw_text_ends_with(object->name, "/" BUCKET_LEASE_FILE);
+    x->state = hash_object(object->name, is_lease ? (struct remote_info){0} : object->info, x->state) | 1;
     if (name.generation > x->generation) x->generation = name.generation;
     if (!name.is_model) return ST_OK;
     int n = (int)length_without_slashes(address);

@@ -18,6 +18,7 @@
 #include "common/remote/remote.h"
 
 #define BUCKET_ONNX_FILE "model.onnx"
+#define BUCKET_LEASE_FILE "STARTED" /* in a generation (bucket_lease.h) */
 
 /* What the name of an object says. A generation is G << 32 | R, or 0 outside of any. */
 struct bucket_name {
@@ -52,7 +53,7 @@ struct bucket_index {
     struct bucket_version *versions; /* those that are not hidden, newest first */
     size_t n_versions, capacity;
     uint64_t generation; /* the latest that has any object, or 0 */
-    uint64_t state;      /* a hash of the listing; never 0 */
+    uint64_t state;      /* a hash of the listing, apart from renewals of leases; never 0 */
     bool is_one_version; /* the address names a version, not a folder of them */
     struct arena arena;
 };

@@ -14,14 +14,12 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "common/base/notice.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/scratch.h"
 #include "common/base/work.h"
 #include "common/store/lock.h"
-
-#define CLAIM_FILE "STARTED"
+#include "serve/versions/admission.h"
 
 enum { LOCK_WAIT_S = 3 };
 
@@ -77,16 +75,12 @@ static enum status open_address(struct destination *d, const char *address, stru
     d->address[strlen(d->address) - 1] = '\0';
     memcpy(d->target, d->address, sizeof d->target);
     TRY(bucket_cache_open(&d->cache, d->address, d->folder.dir, err));
-    TRY(list(d, err));
-    if (!d->index.is_one_version) return ST_OK;
-    error_set(err, ST_CANTCREATE, "%s: expected a folder of numbered versions, but this address holds a single version",
-              d->address);
-    return error_hint(err, ST_CANTCREATE, "name the address above the numbered versions");
+    return list(d, err);
 }
 
-enum status destination_open(struct destination *d, const char *place, struct error *err)
+enum status destination_open(struct destination *d, const char *place, enum writer_kind writer, struct error *err)
 {
-    *d = (struct destination){.cache.files.lock = -1, .is_temporary = address_is(place)};
+    *d = (struct destination){.writer = writer, .cache.files.lock = -1, .is_temporary = address_is(place)};
     TRY(version_folder_init(&d->folder, d->is_temporary ? "" : place, "export", err));
     if (!d->is_temporary) return ST_OK;
     TRY(scratch_folder("bundle", d->folder.dir, sizeof d->folder.dir, err));
@@ -105,26 +99,26 @@ static enum status reserve_number(const struct destination *d, uint64_t version,
     return file_mkdirs(version_folder_version(&d->folder, version, path), err);
 }
 
-static enum status begin_generation(struct destination *d, struct error *err)
+enum status destination_begin_generation(struct destination *d, struct error *err)
 {
-    static const char text[] = "A job that publishes with mtps has started.\n";
     const struct bucket_reader newest = {.n_versions = 1, .refuse = warn_of_damage};
-    char name[BUCKET_GENERATION_NAME], claim[PATH_MAX];
+    char name[BUCKET_GENERATION_NAME];
+    TRY(bucket_lease_await(d->address, &d->index, d->mirror, err));
     d->generation = bucket_generation_after(d->index.generation);
     bucket_generation_name(d->generation, name);
     TRY(bucket_join(d->target, d->address, name, err));
-    TRY(bucket_join(claim, d->target, CLAIM_FILE, err));
-    TRY(remote_put(claim, text, strlen(text), err));
+    TRY(bucket_lease_take(&d->lease, d->target, d->mirror, err));
     log_line(LOG_INFO, "publish", "versions go to %s", d->target);
     TRY(bucket_cache_update(&d->cache, &newest, err));
     return d->cache.newest ? reserve_number(d, d->cache.newest, err) : ST_OK;
 }
 
-static enum status refuse_single_version(const char *place, struct error *err)
+enum status destination_refuse_single_version(const char *place, struct error *err)
 {
-    error_set(err, ST_CANTCREATE, "%s: expected a folder of numbered versions, but this folder holds a single version",
-              place);
-    return error_hint(err, ST_CANTCREATE, "name the folder that contains the numbered versions");
+    const char *kind = address_is(place) ? "address" : "folder";
+    error_set(err, ST_CANTCREATE, "%s: expected a folder of numbered versions, but this %s holds a single version",
+              place, kind);
+    return error_hint(err, ST_CANTCREATE, "name the %s above the numbered versions", kind);
 }
 
 enum status destination_check(const char *place, struct error *err)
@@ -132,7 +126,7 @@ enum status destination_check(const char *place, struct error *err)
     char file[PATH_MAX];
     if (address_is(place)) return ST_OK;
     snprintf(file, sizeof file, "%s/" BUNDLE_FILE, place);
-    if (file_exists(file)) return refuse_single_version(place, err);
+    if (file_exists(file)) return destination_refuse_single_version(place, err);
     snprintf(file, sizeof file, "%s", place);
     char *above = file;
     while (lstat(above, &(struct stat){0}) != 0 && errno == ENOENT && strcmp(above, ".") != 0) above = dirname(above);
@@ -143,25 +137,19 @@ enum status destination_check(const char *place, struct error *err)
     return file_error(ST_CANTCREATE, err, "cannot create versions there", place);
 }
 
-enum status destination_claim(struct destination *d, const char *place, const char *copy, struct error *err)
+enum status destination_claim(struct destination *d, struct job_place job, struct error *err)
 {
-    char file[PATH_MAX];
-    *d = (struct destination){.cache.files.lock = -1};
-    TRY(version_folder_init(&d->folder, address_is(place) ? copy : place, "publish", err));
-    if (address_is(place)) {
-        TRY(open_address(d, place, err));
-        TRY(begin_generation(d, err));
-    }
-    snprintf(file, sizeof file, "%s/" BUNDLE_FILE, d->folder.dir);
-    if (file_exists(file)) return refuse_single_version(place, err);
-    TRY(destination_restore(d, err));
+    *d = (struct destination){.writer = WRITER_JOB, .mirror = job.mirror, .cache.files.lock = -1};
+    TRY(version_folder_init(&d->folder, address_is(job.place) ? job.copy : job.place, "publish", err));
+    if (address_is(job.place)) TRY(open_address(d, job.place, err));
+    TRY(admission_check(d, ADMIT_WRITER, &(struct new_version){0}, err));
     TRY(version_folder_sweep(&d->folder, err));
     return destination_trim(d, DESTINATION_KEEP_ALL, NULL, err);
 }
 
 /* The lock lies in the folder. So if it is no longer ours, the folder has been removed or taken
  * over, and is created and locked again. */
-enum status destination_restore(struct destination *d, struct error *err)
+enum status destination_lock(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];
     if (d->lock && lock_is_ours(d->lock)) return ST_OK;
@@ -175,6 +163,7 @@ enum status destination_restore(struct destination *d, struct error *err)
 
 void destination_close(struct destination *d)
 {
+    (is_in_outage(d) ? bucket_lease_abandon : bucket_lease_release)(&d->lease);
     end_outage(d);
     lock_release(d->lock);
     known_versions_close(&d->known);
@@ -236,18 +225,22 @@ enum status destination_fetch_file(const struct destination *d, const char *name
     if (!bucket_index_object(&d->index, name)) return ST_OK;
     TRY(bucket_join(address, d->address, name, err));
     TRY(bucket_join(path, d->folder.dir, name, err));
+    char folder[PATH_MAX];
+    memcpy(folder, path, sizeof folder);
+    TRY(file_mkdirs(dirname(folder), err));
     return remote_download(address, path, err);
 }
 
 /* ---- uploading ---- */
 
-static enum status check_generation(const struct destination *d, struct error *err)
+static enum status check_generation(struct destination *d, struct error *err)
 {
     char later[BUCKET_GENERATION_NAME];
     if (d->index.generation <= d->generation) return ST_OK;
+    bucket_lease_abandon(&d->lease);
     bucket_generation_name(d->index.generation, later);
     error_set(err, ST_BUSY, "%s: a job that started later publishes there now, as %s", d->address, later);
-    return error_hint(err, ST_BUSY, "stop this job, or restart it to take the address back");
+    return error_hint(err, ST_BUSY, "stop this job; to take the address back, stop the other one too, and restart this one");
 }
 
 /* An export with a number as high as the candidate's is what servers take. It is fetched, so that
@@ -347,41 +340,13 @@ static enum status upload_unless_down(struct destination *d, const struct new_ve
 
 /* ---- committing ---- */
 
-/* A job's folder has the version that its address serves, but an export's copy is empty. */
-static struct named_version find_served(const struct destination *d)
-{
-    if (!d->is_temporary) return model_name_in_folder(d->folder.dir, &d->last);
-    const struct remote_patience before =
-        remote_set_patience((struct remote_patience){.seconds = DESTINATION_PATIENCE_S});
-    const struct named_version served = model_name_in_store(&d->index);
-    remote_set_patience(before);
-    return served;
-}
-
-/* Warns if d->last has replaced a version of another name. If that name does not fit a URL, every
- * server has been given a name of its own. Only a running server knows which name it has. */
-static void warn_if_renamed(const struct destination *d, const struct named_version *old)
-{
-    const char *place = *d->address ? d->address : d->folder.dir;
-    if (old->number > d->last.number || !model_name_is_valid(old->name) || !strcmp(old->name, d->last.name)) return;
-    notice(NOTICE_INTERFACE_CHANGED,
-           "%s: version %" PRIu64 " is named %s, but version %" PRIu64 " is named %s, "
-           "so a server that was given no name changes its URLs at its next start, "
-           "unless it already serves the model as %s; "
-           "to keep the URLs, start it as `mtps serve %s`, with the name that its clients use",
-           place, d->last.number, d->last.name, old->number, old->name, d->last.name,
-           model_name_argument("NAME", place).text);
-}
-
 enum status destination_commit(struct destination *d, const struct new_version *v, struct error *err)
 {
-    const struct named_version old = v->name ? find_served(d) : (struct named_version){0};
+    struct new_version written = *v;
+    TRY(admission_check(d, ADMIT_FILES, &written, err));
     if (*d->address) TRY(upload_unless_down(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
-    if (!v->name) return ST_OK;
-    d->last.number = v->number;
-    snprintf(d->last.name, sizeof d->last.name, "%s", v->name);
-    warn_if_renamed(d, &old);
+    if (v->name == d->served.name) d->served.number = v->number; /* which spares the next version a look */
     return ST_OK;
 }
 

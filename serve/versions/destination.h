@@ -11,7 +11,9 @@
 
 #include "common/base/background.h"
 #include "serve/versions/bucket_cache.h"
+#include "serve/versions/bucket_lease.h"
 #include "serve/versions/model_name.h"
+#include "serve/versions/writer_kind.h"
 
 /* After the store has failed, a thread waits for it to answer again. Until then uploads fail at once,
  * since each could otherwise stop training for as long as a silent store takes to time out. */
@@ -26,6 +28,9 @@ struct destination {
     struct version_folder folder;
     char address[PATH_MAX]; /* without a final slash; empty for a folder */
 
+    enum writer_kind writer;
+    const char *mirror;          /* of a job, only while it claims the address */
+    struct bucket_lease lease;   /* of a job on its address */
     struct lock *lock;           /* of a job's folder */
     struct known_versions known; /* in it */
     bool is_temporary;           /* the folder is an export's copy of the address */
@@ -34,22 +39,32 @@ struct destination {
     uint64_t generation;         /* of a job; 0 for an export */
     char target[PATH_MAX];       /* the address, or the folder of the generation there */
     uint64_t uploaded;           /* the number of the last upload */
-    struct named_version last;   /* the last bundle that was committed */
+    struct named_version served; /* the newest bundle, when it was last looked for */
     struct store_outage outage;
 };
 
 /* For an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close *d
  * also after a failure. */
-enum status destination_open(struct destination *d, const char *place, struct error *err) MUST_USE;
-/* For a job, which holds its folder alone; ST_BUSY if another job does. At an address it begins a
- * generation, which ends the publishing of any earlier job. `copy` is then the local folder, and is
- * left with only the version that the store serves. Close *d also after a failure. */
-enum status destination_claim(struct destination *d, const char *place, const char *copy, struct error *err) MUST_USE;
+enum status destination_open(struct destination *d, const char *place, enum writer_kind writer,
+                             struct error *err) MUST_USE;
+struct job_place {
+    const char *place;  /* a folder or an address */
+    const char *copy;   /* the local folder for an address; it is left with only the version that the store serves */
+    const char *mirror; /* checkpoint.mirror, or NULL (bucket_lease.h) */
+};
+/* For a job, which holds its place alone; ST_BUSY if another job does. Close *d also after a failure. */
+enum status destination_claim(struct destination *d, struct job_place job, struct error *err) MUST_USE;
 /* Whether a job could write versions into this folder. It changes nothing, and any address passes. */
 enum status destination_check(const char *place, struct error *err) MUST_USE;
-/* Creates a job's folder again if somebody has removed it. ST_BUSY if another job took it. */
-enum status destination_restore(struct destination *d, struct error *err) MUST_USE;
 void destination_close(struct destination *d);
+
+/* ---- for admission.c ---- */
+
+enum status destination_refuse_single_version(const char *place, struct error *err) MUST_USE;
+/* Ends the publishing of any earlier job at the address. ST_BUSY if that job still lives. */
+enum status destination_begin_generation(struct destination *d, struct error *err) MUST_USE;
+/* Creates and locks a job's folder, unless it has the lock. ST_BUSY if another job does. */
+enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
 
 /* ---- the versions that are there, whoever wrote them ---- */
 
@@ -63,13 +78,15 @@ enum status destination_list_exports(const struct destination *d, struct version
 /* Makes sure that `folder` has this version, if the destination has it. ST_DATA or ST_NOINPUT if it
  * is damaged or incomplete at the address. */
 enum status destination_fetch(struct destination *d, uint64_t version, struct error *err) MUST_USE;
-/* The same for a file beside the versions. */
+/* Downloads one file into `folder`, if the address has it. `name` is relative to both. */
 enum status destination_fetch_file(const struct destination *d, const char *name, struct error *err) MUST_USE;
 
 /* ---- writing ---- */
 
 struct new_version {
     uint64_t number;
+    bool has_given_number;        /* so it stays, even if servers prefer another version */
+    const char *run;              /* the run directory or checkpoint that an export was given */
     const char *name;             /* of the model in a bundle; NULL for an ONNX graph */
     const char *temp;             /* from version_folder_temp(); it has the version's files */
     const struct part_ids *parts; /* that it names, or NULL */
@@ -78,8 +95,7 @@ struct new_version {
 };
 /* Makes the version appear, whole or not at all. After a failure at an address, it may exist there
  * all the same. ST_CANTCREATE if its number is taken, and ST_BUSY if a later job has taken the
- * address over. It warns if the version gives the served model another name (model_name.h).
- * err must not be NULL. */
+ * address over. err must not be NULL. */
 enum status destination_commit(struct destination *d, const struct new_version *v, struct error *err) MUST_USE;
 
 /* Spares the next job with this local folder the download of the version that was just committed.

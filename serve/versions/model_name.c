@@ -30,6 +30,8 @@ static struct named_version name_in_header(const struct node *header, uint64_t n
     if (!name || name->kind != NODE_SCALAR) return v;
     v.number = number;
     snprintf(v.name, sizeof v.name, "%s", name->text);
+    const struct node *manifest = node_get(header, "manifest");
+    if (manifest && manifest->kind == NODE_SCALAR) snprintf(v.manifest, sizeof v.manifest, "%s", manifest->text);
     return v;
 }
 

@@ -1,8 +1,8 @@
 /* The name under which `mtps serve` offers a folder of versions.
  *
  * Unless its command gives one, a server takes the name of the newest version when it starts, and
- * keeps it while it runs. A new version with another name therefore changes the URLs only at the next
- * start, long after it was written. Both its writer and the running server warn of that. */
+ * keeps it while it runs. So each new version inherits the served one's name (admission.h). Only a version
+ * that is copied into the folder can bring another, and the running server then warns. */
 #ifndef MTPS_SERVE_VERSIONS_MODEL_NAME_H
 #define MTPS_SERVE_VERSIONS_MODEL_NAME_H
 
@@ -14,6 +14,7 @@ enum { MODEL_NAME_SIZE = 256 };
 struct named_version {
     uint64_t number; /* 0: there is none */
     char name[MODEL_NAME_SIZE];
+    char manifest[72]; /* the SHA-256 that names the checkpoint of an export, or "" */
 };
 
 /* Whether the name can be part of a URL: [A-Za-z0-9._-]{1,255}, but not "." or "..". */

@@ -55,14 +55,14 @@ struct publisher {
     struct error err;
 };
 
-enum status publisher_open(const char *place, const char *run_dir, const char *build, struct publisher **out,
-                           struct error *err)
+enum status publisher_open(const char *place, const char *run_dir, const char *mirror, const char *build,
+                           struct publisher **out, struct error *err)
 {
     char local[PATH_MAX];
     run_dir_path(local, run_dir, RUN_PUBLISHED);
     struct publisher *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, place, sizeof *p);
-    enum status st = version_writer_open(place, local, build, &p->writer, err);
+    enum status st = version_writer_open((struct job_place){place, local, mirror}, build, &p->writer, err);
     if (st != ST_OK) {
         mem_free(p);
         return error_wrap(err, st, "--publish");

@@ -19,10 +19,10 @@
 #include "worker/session/session.h"
 
 struct publisher;
-/* Creates and locks the folder, and removes what a killed job has left. If the place is an address,
- * the job takes it over from any earlier one. build is borrowed. */
-enum status publisher_open(const char *place, const char *run_dir, const char *build, struct publisher **out,
-                           struct error *err) MUST_USE;
+/* Takes the folder or the address, and removes what a killed job has left. The local copy of an address lies in
+ * run_dir. `mirror` is the job's checkpoint.mirror, or NULL. build is borrowed. */
+enum status publisher_open(const char *place, const char *run_dir, const char *mirror, const char *build,
+                           struct publisher **out, struct error *err) MUST_USE;
 /* Waits for the version that is being written. NULL is fine. */
 void publisher_close(struct publisher *p);
 

@@ -207,7 +207,7 @@ static enum status check_publishing(const struct job *j, struct error *err)
     const struct settings *s = j->settings;
     struct publisher *publisher;
     if (!s->follow.publish) return ST_OK;
-    TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &publisher, err));
+    TRY(publisher_open(s->follow.publish, s->run_dir, s->checkpoint.mirror, MTPS_BUILD_ID, &publisher, err));
     enum status st = publisher_check(publisher, j->session, err);
     publisher_close(publisher);
     return st;

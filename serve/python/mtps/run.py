@@ -12,13 +12,13 @@ import re
 import shlex
 import shutil
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, hot, models, notices, numbered_columns, places, splits, tables
+from mtps import advice, calls, hot, models, notices, numbered_columns, splits, tables
 from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, overridden, paths, settings_of, source, texts
-from mtps.program import Error, Reword, absolute, call, import_pandas, is_address
+from mtps.program import Error, Reword, absolute, call, import_pandas
 from mtps_infer import _files
 
 if TYPE_CHECKING:
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
 _PAGE = "report.html"
 _MISSING = 66  # exit code: an input is not there
-_EXISTS = 73  # exit code: a file or folder is there already
 _OTHER_MODEL = 78  # exit code: the folder holds a checkpoint of another configuration
 
 
@@ -316,8 +315,7 @@ class Run:
     ) -> str:
         """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
 
-        An existing version is never overwritten: a different model gets the next version number. If the newest
-        version, or the one with the run's own number, is this model already, its path is returned.
+        The bundle becomes the highest version. If the newest version is this model already, its path is returned.
         folder: a path, or an address such as s3://bucket/models/my
         options: further arguments for `mtps export`
         with_counters: include the states of counters, and so the users' histories; requests then need only ids.
@@ -325,23 +323,8 @@ class Run:
         if with_counters is not None and "--with-counters" not in options:
             options = (*options, "--with-counters" if with_counters else "--without-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
-        if any(option.startswith("--version") for option in options):
-            return self._export(folder, options)
-        # `mtps export` gives a calibrated model, or other named scores, a new number if their own is taken.
-        is_renumbered = bool(self._keys_under("calibration:")) or any(option.startswith("--set") for option in options)
-        if not is_renumbered:
-            with _unless_exists():
-                return self._export(folder, options)
-        versions = self._versions(folder)
-        if not versions:
-            return self._export(folder, options)
-        newest = max(versions)
-        for numbered in (options, (*options, f"--version={newest}")):
-            if same := self._find_export(folder, numbered, versions):
-                return same
-        with _unless_exists():
-            return self._export(folder, options)
-        return self._export(folder, (*options, f"--version={newest + 1}"))
+        made = self._ask("export", f"--ckpt={self._path}", "-o", absolute(folder), "--accept-repeat", *options)
+        return os.path.join(folder, os.path.basename(made["path"]))
 
     @property
     def _config(self) -> str:
@@ -354,42 +337,6 @@ class Run:
 
     def _ask(self, *words: str) -> Any:
         return json.loads(call([*words, "--json"], home=self._home))
-
-    def _versions(self, folder: str) -> list[int]:
-        if not is_address(folder):
-            return [int(name) for name in os.listdir(folder) if name.isdecimal()] if os.path.isdir(folder) else []
-        try:
-            return [entry["version"] for entry in self._ask("fetch", folder, "--list")["versions"]]
-        except Error as error:
-            if error.code != _MISSING:
-                raise
-        return []
-
-    def _find_export(self, folder: str, options: Sequence[str], versions: Sequence[int]) -> Optional[str]:
-        """Exports to a scratch folder, and returns the version in `folder` that has the same number and contents."""
-        if any(option.startswith("--delta-from") for option in options):
-            return None  # a delta cannot be made away from its base
-        with tempfile.TemporaryDirectory(dir=None if is_address(folder) else folder, prefix=".tmp-") as scratch:
-            made = self._ask("export", f"--ckpt={self._path}", "-o", absolute(os.path.join(scratch, "made")), *options)
-            there = os.path.join(folder, str(made["version"]))
-            if made["version"] not in versions:
-                return None
-            if not is_address(folder):
-                is_same = _sums(made["path"]) == _sums(there)
-            else:
-                is_same = self._fetched_id(there, scratch) == made.get("id", "")
-            return there if is_same else None
-
-    def _fetched_id(self, version: str, scratch: str) -> Optional[str]:
-        """None unless the version at this address is a bundle."""
-        listed = self._ask("fetch", os.path.dirname(version), "--list")["versions"]
-        if places.key(os.path.join(version, "model.mtps")) not in places.keys(entry["file"] for entry in listed):
-            return None
-        return str(self._ask("fetch", version, "-o", os.path.join(scratch, "there"))["id"])
-
-    def _export(self, folder: str, options: Sequence[str]) -> str:
-        words = ["export", f"--ckpt={self._path}", "-o", absolute(folder), *options]
-        return os.path.join(folder, os.path.basename(self._ask(*words)["path"]))
 
     def page(self, by: Texts = ()) -> str:
         """Writes the HTML report of the run so far (`mtps report`), and returns its path.
@@ -496,23 +443,6 @@ def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:
     types = {name: str if i < n_kept else float for i, name in enumerate(names)}
     missing = {name: [""] for name in names[n_kept:]}
     return pandas.read_csv(path, dtype=types, na_values=missing, float_precision="round_trip", **options)
-
-
-@contextlib.contextmanager
-def _unless_exists() -> Iterator[None]:
-    """Goes on after the block if the version that it exports exists already."""
-    try:
-        yield
-    except Error as error:
-        if error.code != _EXISTS:
-            raise
-
-
-def _sums(bundle: str) -> Optional[str]:
-    """None for a version without checksums, such as a published one."""
-    with contextlib.suppress(FileNotFoundError), open(os.path.join(bundle, "SHA256SUMS"), encoding="utf-8") as file:
-        return file.read()
-    return None
 
 
 def inline(page: str) -> str:

@@ -17,16 +17,24 @@ def listed(address):
 
 
 def check_replaced_job(store):
-    with case("a job on an empty disk goes on with the numbers of its predecessor"):
+    with case("a second job is refused while the first one runs"):
         deliver(1, 2)
         old = Job(MODELS, "--run-dir", "old")
         old.until_published(2)
+        before = store.ls(MODELS)
+        done = run("train", "-c", "m.yaml", "--run-dir", "trial", "--publish", MODELS)
+        assert done.returncode == 77 and "held by another job" in done.stderr, done.stderr
+        assert store.ls(MODELS) == before
+
+    with case("a job on an empty disk goes on with the numbers of a predecessor that has fallen silent"):
         gate = Gate(store, "PUT", "/3/model.mtps")
         deliver(3)
         gate.until_reached()
         deliver(9, folder="other")
+        old.child.send_signal(signal.SIGSTOP)
         new = Job(MODELS, "--run-dir", "new", "--set", "data.train=other")
         new.until_published(3)
+        old.child.send_signal(signal.SIGCONT)
         server = Server(MODELS)
         server.start_client()
         wanted = server.predict()

@@ -41,7 +41,9 @@ for signal in USR2 TERM; do
     same "$signal ends it with 75" 75 "$code"
     step=$(last_step "runs/$signal")
     check "after a commit (step ${step:-none})" test "${step:-0}" -gt 0
-    warns 1 signal "whose export warns" "$MTPS" export "runs/$signal" -o "bundles/$signal"
+    expect_error 66 'has not finished .*signal' "whose export is refused" "$MTPS" export "runs/$signal" -o "bundles/$signal"
+    warns 0 '' "unless the checkpoint is named, as it advises" \
+        "$MTPS" export "$(sed -n 's/.* or name \(.*\) to accept.*/\1/p' "$err")" -o "bundles/$signal"
     expect_exit 0 "a run of its own to that step" "$MTPS" train "${slow[@]}" \
         --run-dir "runs/$signal-straight" --set "train.max_steps=$step"
     same "gives the same model" "$(digest "runs/$signal-straight")" "$(digest "runs/$signal")"

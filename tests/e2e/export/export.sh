@@ -279,9 +279,9 @@ done
 check "the others count as never seen" bash -c "! cmp -s frequent.csv want.csv"
 
 # ---- what cannot be done
-expect_error 73 'bundles/.*already exists' "a version is never replaced" "$MTPS" export --ckpt runs/small -o bundles
+expect_error 73 'bundles/.*already exists' "a version is never replaced" "$MTPS" export --ckpt runs/small -o bundles --version 32
 "$MTPS" export --ckpt runs/small -o numbers --version 900 >/dev/null 2>&1
-expect_exit 0 "a version may be older than the newest" "$MTPS" export --ckpt runs/small -o numbers
+expect_exit 0 "a version may be older than the newest" "$MTPS" export --ckpt runs/small -o numbers --version 32
 check "which goes on being served, as is said" grep -q 'version 900,.*--version 901' "$err"
 expect_error 66 'nowhere' "no checkpoint" "$MTPS" export --ckpt nowhere -o b/none
 check "leaves nothing behind" test ! -e b/none

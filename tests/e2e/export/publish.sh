@@ -45,19 +45,18 @@ expect_exit 0 "a run that stops early" train --run-dir runs/early --publish earl
 check "(after its best step)" test "$(json best_step <"$out")" -lt "$(json steps <"$out")"
 same "publishes the best model" "$(scores --ckpt runs/early)" "$(scores --bundle early)"
 
-# ---- names
-renames() { # COUNT SENTENCE command...: it succeeds, with so many warnings of another name
-    run "${@:3}"
-    same "$2" "0 $1" "$code $(grep -c 'changes its URLs at its next start' "$err" || true)"
-}
-renames 0 "the first version gives a folder its name" "$MTPS" export runs/small -o named --version 5
-renames 1 "a run that publishes under another name warns" train --set name=other --set train.max_steps=2 --publish named
-check "and says how to keep the URLs" grep -q 'version 6 is named other, .* is named small, .* `mtps serve NAME=named`' "$err"
-renames 0 "the next version of that name does not" "$MTPS" export runs/other -o named --version 7
-renames 0 "nor does one that is too low to be served" "$MTPS" export runs/small -o named --version 4
-renames 0 "nor an ONNX graph" "$MTPS" export runs/small -o named --version 8 --to onnx
-renames 1 "an export warns as a run does" "$MTPS" export runs/small -o named --version 9
-check "and advises neither name, since a server may have either" grep -q 'already serves the model as small; .*NAME=named' "$err"
+# ---- names and numbers
+name_of() { grep -aoE 'name\\?": ?\\?"(small|other)' "$1/model.mtps" | grep -oE '[a-z]+$' | xargs; } # in the header and its settings
+exported() { "$MTPS" export "$@" -o named --json | json version; }
+same "an export has the number of its step" 32 "$(exported runs/small)"
+expect_exit 0 "a run of another name publishes" train --set name=other --set train.max_steps=2 --set guard.models=off --publish named
+same "  under the served name" "small small" "$(name_of named/33)"
+same "the export of a shorter run is served, under that name too" "34 small small" "$(exported runs/other) $(name_of named/34)"
+expect_error 73 'named/34: .*already exists' "the same export is no new version" "$MTPS" export runs/other -o named
+same "but other options make one, and so does the return to an earlier model" "35 36" \
+    "$(exported runs/other --rows f16) $(exported runs/small)"
+same "  which is then served" "$want" "$("$MTPS" export runs/small -o named --with-joins >/dev/null && scores --bundle named)"
+expect_error 73 'a single version' "no server would find an export inside a version" "$MTPS" export runs/small -o named/32
 
 # ---- other kinds of models
 awk 'BEGIN { print "who,seen,liked"; for (i = 0; i < 99; i++) print i ",i" i % 83 " i" i * 7 % 83 ",i" i % 83 }' >lists.csv

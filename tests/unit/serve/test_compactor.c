@@ -45,7 +45,7 @@ static int setup(void **state)
     struct fixture *f = *state = mem_zeroed(1, sizeof *f);
     assert_non_null(f);
     tmpdir_create(&f->dir);
-    assert_int_equal(destination_claim(&f->destination, f->dir.path, NULL, NULL), ST_OK);
+    assert_int_equal(destination_claim(&f->destination, (struct job_place){.place = f->dir.path}, NULL), ST_OK);
     f->compactor.folder = &f->destination.folder;
     f->compactor.shape = (struct row_shape){2, names, dims, SECTION_F32, 1, counters};
     for (size_t i = 0; i < KEYS; i++) f->keys[i] = i;

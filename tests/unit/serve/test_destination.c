@@ -78,7 +78,7 @@ static enum status commit(struct destination *d, struct new_version v, const cha
 
 /* `more` has further members of the header. */
 static enum status export(const char *place, uint64_t number, const char *more) {
-    struct destination d; enum status st = destination_open(&d, place, NULL);
+    struct destination d; enum status st = destination_open(&d, place, WRITER_EXPORT, NULL);
     if (st == ST_OK) st = commit(&d, (struct new_version){.number = number}, more);
     destination_close(&d);
     return st;
@@ -110,7 +110,9 @@ static enum status claim(struct world *w, struct destination *d, const char *pla
 {
     char path[PATH_MAX];
     struct error err;
-    return destination_claim(d, place, tmpdir_path(&w->dir, copy, path, sizeof path), &err);
+    /* All are starts of one run, so a later one takes the address over. */
+    const struct job_place job = {place, tmpdir_path(&w->dir, copy, path, sizeof path), "s3://bucket/mirror"};
+    return destination_claim(d, job, &err);
 }
 
 /* A job publishes n versions above the newest. Gives the last that has succeeded, or 0. */
@@ -296,7 +298,7 @@ static void test_a_number_is_taken_once_in_a_folder_as_at_an_address(UNUSED void
     const char *const places[] = {w.dir.path, ADDRESS};
     for (size_t i = 0; i < 2; i++) {
         struct destination slow;
-        assert_int_equal(destination_open(&slow, places[i], NULL), ST_OK);
+        assert_int_equal(destination_open(&slow, places[i], WRITER_EXPORT, NULL), ST_OK);
         assert_int_equal(destination_check_free(&slow, 7, NULL), ST_OK);
         assert_int_equal(export(places[i], 7, ""), ST_OK);
         assert_int_equal(commit(&slow, (struct new_version){.number = 7}, ""), ST_CANTCREATE);

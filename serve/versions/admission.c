@@ -1,0 +1,76 @@
+#include "serve/versions/admission.h"
+
+#include <stdio.h>
+
+#include "common/base/os/file.h"
+#include "common/store/unfinished_run.h"
+
+static enum status run_has_finished(UNUSED struct destination *d, struct new_version *v, struct error *err)
+{
+    return unfinished_run_refuse(v->run, err);
+}
+
+/* A server ignores the subfolders of a folder that has a model file of its own. */
+static enum status holds_versions(struct destination *d, UNUSED struct new_version *v, struct error *err)
+{
+    char file[PATH_MAX];
+    snprintf(file, sizeof file, "%s/" BUNDLE_FILE, d->folder.dir);
+    if (!d->index.is_one_version && !file_exists(file)) return ST_OK;
+    return destination_refuse_single_version(*d->address ? d->address : d->folder.dir, err);
+}
+
+static enum status address_is_ours(struct destination *d, UNUSED struct new_version *v, struct error *err)
+{
+    return *d->address ? destination_begin_generation(d, err) : ST_OK;
+}
+
+static enum status folder_is_ours(struct destination *d, UNUSED struct new_version *v, struct error *err)
+{
+    return destination_lock(d, err);
+}
+
+/* A job's folder has the version that its address serves, but an export's copy is empty. */
+static enum status keeps_served_name(struct destination *d, struct new_version *v, UNUSED struct error *err)
+{
+    if (!v->name) return ST_OK;
+    d->served = d->is_temporary ? model_name_in_store(&d->index) : model_name_in_folder(d->folder.dir, &d->served);
+    if (model_name_is_valid(d->served.name)) v->name = d->served.name;
+    return ST_OK;
+}
+
+static enum status number_is_highest(struct destination *d, struct new_version *v, UNUSED struct error *err)
+{
+    const uint64_t newest = destination_newest(d);
+    if (!v->has_given_number && v->number <= newest) v->number = newest + 1;
+    return ST_OK;
+}
+
+static enum status number_is_free(struct destination *d, struct new_version *v, struct error *err)
+{
+    return destination_check_free(d, v->number, err);
+}
+
+enum { EXPORT = 1 << WRITER_EXPORT, REISSUE = 1 << WRITER_REISSUE, JOB = 1 << WRITER_JOB };
+
+/* A job's journal records each number before its version is written, so a job takes destination_newest() + 1 itself. */
+static const struct check {
+    enum admission_stage stage;
+    unsigned writers;
+    enum status (*ensure)(struct destination *d, struct new_version *v, struct error *err);
+} checks[] = {
+    {ADMIT_WRITER, EXPORT, run_has_finished},
+    {ADMIT_WRITER, EXPORT | REISSUE | JOB, holds_versions},
+    {ADMIT_WRITER, JOB, address_is_ours},
+    {ADMIT_WRITER, JOB, folder_is_ours},
+    {ADMIT_PLAN, JOB, folder_is_ours}, /* somebody may have removed it since */
+    {ADMIT_PLAN, EXPORT | REISSUE | JOB, keeps_served_name},
+    {ADMIT_PLAN, EXPORT | REISSUE, number_is_highest},
+    {ADMIT_PLAN, EXPORT | REISSUE, number_is_free},
+};
+
+enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v, struct error *err)
+{
+    for (const struct check *c = checks; c < checks + sizeof checks / sizeof *checks; c++)
+        if (c->stage == stage && c->writers & 1U << d->writer) TRY(c->ensure(d, v, err));
+    return ST_OK;
+}

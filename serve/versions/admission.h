@@ -1,0 +1,21 @@
+/* The checks that stand between any writer and a served folder. The table in admission.c says which writer gets
+ * which check, and at which stage.
+ *
+ * Whether a new model is as good as the served one is not decided here, because that needs the caller's test rows
+ * (worker/judge/judge.h). Exports, removals and rollbacks are never compared. */
+#ifndef MTPS_SERVE_VERSIONS_ADMISSION_H
+#define MTPS_SERVE_VERSIONS_ADMISSION_H
+
+#include "serve/versions/destination.h"
+
+enum admission_stage {
+    ADMIT_WRITER, /* once, before any work; a job gets its folder here */
+    ADMIT_PLAN,   /* before each version is written; this may change its name and raise its number */
+    ADMIT_FILES   /* when its files are written; destination_commit() calls this */
+};
+
+/* Makes the checks of this stage that apply to d->writer. A changed v->name is valid until the next call. */
+enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v,
+                            struct error *err) MUST_USE;
+
+#endif
