@@ -31,7 +31,7 @@
 
 #define RUN_PREFIX "run-"
 
-enum { LONGEST_FOLDER = 2000, LONGEST_NAME = 1000, NOTE_SIZE = 80 };
+enum { LONGEST_FOLDER = 2000, LONGEST_NAME = 1000, SHORTEST_CHECKSUM = 4, NOTE_SIZE = 80 };
 
 /* ---- files and links ---- */
 
@@ -53,17 +53,40 @@ static uint64_t next_number(char **at)
     return *at ? strtoull(*at, at, 10) : 0;
 }
 
+/* Whether this command has made the folder. A run whose notes cannot be seen counts. Older runs have only `settings`,
+ * which begins with a checksum. */
+static bool is_own_run(const char *run)
+{
+    char path[PATH_MAX];
+    if (presence_may_exist(runs_path(path, run, "train_bytes"))) return true;
+    char *note = run_note_read(run, "settings");
+    const size_t n = note ? strspn(note, "0123456789abcdef") : 0;
+    const bool is_own = n >= SHORTEST_CHECKSUM && note[n] == ' ';
+    mem_free(note);
+    return is_own;
+}
+
+/* The rename comes first, because a run that has lost only its notes would stay for ever. */
+static enum status remove_run(const struct run_series *r, const char *run, struct error *err)
+{
+    char aside[PATH_MAX];
+    TRY(file_remove_tree(runs_path(aside, r->options->runs, ".tmp-removed-run"), err));
+    if (shared_file_rename(run, aside) != 0) return file_error(ST_IO, err, "cannot remove it", run);
+    return file_remove_tree(aside, err);
+}
+
 /* Lowers *number to that of the newest run before it, or to 0. */
 static enum status step_back(const struct run_series *r, uint64_t *number, struct error *err)
 {
     const char **names;
     size_t n;
+    char run[PATH_MAX];
     uint64_t newest = 0;
     TRY(file_list(r->options->runs, &names, &n, err));
     for (size_t i = 0; i < n; i++) {
         if (strncmp(names[i], RUN_PREFIX, strlen(RUN_PREFIX)) != 0) continue;
         const uint64_t found = bundle_version_of(names[i] + strlen(RUN_PREFIX));
-        if (found < *number && found > newest) newest = found;
+        if (found < *number && found > newest && is_own_run(path_of_run(run, r, found))) newest = found;
     }
     mem_free(names);
     *number = newest;
@@ -249,6 +272,19 @@ enum status runs_announce_reissue(const struct run_series *r, uint64_t *version,
     return st;
 }
 
+/* Whether the run's version is gone from a local folder that still has its parts, or has given its number to another. */
+static bool has_lost_version(const struct run_series *r, const char *run)
+{
+    char parts[PATH_MAX];
+    struct served_version there;
+    const uint64_t number = version_of_run(r, run);
+    if (!number || address_is(r->options->publish) || !file_is_dir(runs_path(parts, r->options->publish, PARTS_FOLDER)))
+        return false;
+    snprintf(parts, sizeof parts, "%s/%" PRIu64, r->options->publish, number);
+    served_read(r->options->publish, number, &there);
+    return *there.id ? !has_published(r, run, &there) : !presence_may_exist(parts);
+}
+
 static enum status find_live(struct run_series *r, const struct served_version *newest, struct error *err)
 {
     memcpy(r->live, r->served, PATH_MAX);
@@ -308,6 +344,18 @@ static enum status check_erasures(struct run_series *r, struct error *err)
     return st;
 }
 
+/* Without the run of the served version, the source is the newest run that was published before it, if there is one. */
+static enum status find_ancestor(struct run_series *r, struct error *err)
+{
+    for (uint64_t number = UINT64_MAX;;) {
+        TRY(step_back(r, &number, err));
+        *r->source = '\0';
+        if (!number) return ST_OK;
+        const uint64_t version = version_of_run(r, path_of_run(r->source, r, number));
+        if (version && version < r->version && !has_lost_version(r, r->source)) return ST_OK;
+    }
+}
+
 /* Users roll back by removing the newest version, and its run must then not live on in later
  * models. The link `served` stays, so that the same files do not publish that run again. */
 static enum status choose_source(struct run_series *r, struct error *err)
@@ -318,8 +366,10 @@ static enum status choose_source(struct run_series *r, struct error *err)
     if (r->version) TRY(find_live(r, &newest, err));
     const bool has_earlier_reissue = *r->live && !same_place(r->live, r->served) && has_reissued(r->live, &newest);
     r->is_rolled_back = r->version && *r->served && (version_of_run(r, r->served) > r->version || has_earlier_reissue);
+    if (!*r->live && *r->served && has_lost_version(r, r->served)) r->is_rolled_back = true;
     const bool takes_live = *r->live && (r->is_rolled_back || !*r->served);
     memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
+    if (r->is_rolled_back && !*r->live) TRY(find_ancestor(r, err));
     /* A hot start verifies the rows while it loads them, so they need not be read twice. */
     r->is_unverified = r->options->hot && *r->source && stored_run_leaves_only_rows_to_verify(r->source);
     if (!r->is_unverified) TRY(avoid_damaged(r, err));
@@ -347,16 +397,11 @@ static void warn_of_source(const struct run_series *r)
                  "%s has no whole checkpoint, so --hot starts from %s; "
                  "the model lacks any later rows that data.train no longer has",
                  r->damaged, *r->source ? r->source : "no earlier run");
-    else if (r->is_rolled_back && !same_place(r->source, r->served))
-        log_line(LOG_WARN, "retrain",
-                 "the version of %s has been removed, so --hot starts from %s, "
-                 "which lacks the rows that were learnt after it",
-                 r->served, r->source);
     else if (r->is_rolled_back)
         log_line(LOG_WARN, "retrain",
-                 "--hot starts from %s although its version has been removed, because the run "
-                 "of version %llu is gone; if that model is bad, train once without --hot",
-                 r->served, (unsigned long long)r->version);
+                 "the version of %s has been removed, so --hot starts from %s, "
+                 "and lacks any later rows that data.train no longer has",
+                 r->served, *r->source ? r->source : "no earlier run");
     else if (r->version && !*r->source && !*r->own_source)
         log_line(LOG_WARN, "retrain",
                  "--hot finds no run of the served version %llu in %s, so the new model "
@@ -372,9 +417,12 @@ static enum status check_link(const struct run_series *r, const char *name, stru
     char path[PATH_MAX];
     struct stat file;
     runs_path(path, r->options->runs, name);
-    if (lstat(path, &file) != 0 || !S_ISDIR(file.st_mode)) return ST_OK;
-    error_set(err, ST_IO, "%s: this is a folder, but should be a link to a run", path);
-    return error_hint(err, ST_IO, "if a copy has replaced the links `current` and `served`, remove both");
+    if (lstat(path, &file) != 0 || S_ISLNK(file.st_mode)) return ST_OK;
+    error_set(err, ST_IO, "%s: this is a %s, but should be a link to a run", path,
+              S_ISDIR(file.st_mode) ? "folder" : "file");
+    return error_hint(
+        err, ST_IO,
+        "if a copy has replaced the links `current` and `served`, remove both; otherwise use another --runs");
 }
 
 /* Two commands at a time would both continue from the same model. The file is the one that earlier
@@ -532,7 +580,7 @@ static enum status remove_old(const struct run_series *r, struct error *err)
             if (!is_hidden || file_exists(path)) TRY(file_remove_tree(path, err));
         } else if (!is_hidden) {
             TRY(remove_reissues(r, run, err));
-            TRY(file_remove_tree(run, err));
+            TRY(remove_run(r, run, err));
         }
         TRY(step_back(r, &number, err));
     }
@@ -566,7 +614,10 @@ enum status runs_begin_another(struct run_series *r, struct error *err)
     r->is_new = true;
     if (would_remove_stand_in(r)) TRY(verify_source(r, err));
     TRY(remove_old(r, err));
-    TRY(file_mkdirs(path_of_run(r->current, r, ++r->number), err));
+    /* Other folders keep their names. An empty one is what a kill has left. */
+    do path_of_run(r->current, r, ++r->number);
+    while (rmdir(r->current) != 0 && lstat(r->current, &(struct stat){0}) == 0);
+    TRY(file_mkdirs(r->current, err));
     if (r->options->hot) warn_of_source(r);
     TRY(run_note_write(r->current, "train_bytes", r->train_bytes, err));
     TRY(run_note_write(r->current, "test_name", r->test_name, err));
@@ -578,8 +629,8 @@ enum status runs_begin(struct run_series *r, struct error *err)
 {
     if (r->is_new && !r->has_lost_source) return ST_MISMATCH;
     if (r->is_new) {
-        TRY(file_remove_tree(r->current, err));
-        r->number--;
+        TRY(remove_run(r, r->current, err));
+        TRY(step_back(r, &r->number, err));
     }
     if (r->has_lost_source) TRY(check_erasures(r, err));
     return runs_begin_another(r, err);
@@ -659,7 +710,7 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
         if (is_todays) TRY(verify_source(r, err));
         if (is_todays && !has_other_source(r) && !cannot_go_on(r)) return resume_current(r, err);
         if (!r->number || !is_abandoned(r)) break;
-        TRY(file_remove_tree(r->current, err));
+        TRY(remove_run(r, r->current, err));
     }
     TRY(runs_begin_another(r, err));
     *is_final = !r->is_unverified;

@@ -1,7 +1,7 @@
 /* The folder of `mtps retrain --runs`, which only the leader opens.
  *
  *   lock               keeps a second command out (common/store/lock.h)
- *   run-N/             a run directory, which also has these files:
+ *   run-N/             a run directory, which also has these files; a folder without them is left alone:
  *     settings           a hash of the configuration, and the place of the versions
  *     train_bytes        the size and the number of the training files
  *     test_name          a hash of the test files

@@ -36,10 +36,17 @@ same "  to the same model" "runs/run-4 $good" "$(json run <"$out") $(digest runs
 
 restore && rm -r versions/2 runs/run-1
 run night 3
-check "a rollback to a deleted run gets a warning" grep -q 'the run of version 1 is gone' "$err"
+check "a rollback to a deleted run starts from scratch, with a warning" grep -q 'removed, so --hot starts from no earlier run' "$err"
+check "  and has loaded nothing" test ! -e runs/current/hot_start.json
+restore && rm -r versions/[12]
+run night 3
+check "so does the rollback of all versions" test ! -e runs/current/hot_start.json
+restore && mkdir -p runs/run-{3,9}/candidate && echo mine | tee runs/run-{3,9}/candidate/notes >/dev/null
+expect_exit 0 "a night among the folders of others" night 3 --keep 1
+same "  leaves them alone" "mine mine runs/run-4" "$(cat runs/run-{3,9}/candidate/notes | xargs) $(json run <"$out")"
 restore && rm -r runs
 run night 3
-check "so does the loss of all runs" grep -q 'finds no run of the served version 2' "$err"
+check "the loss of all runs gets a warning" grep -q 'finds no run of the served version 2' "$err"
 
 restore && rm -r runs && cp -rL saved/runs .
 expect_error 74 'should be a link' "a copy that has followed the links" night 3
