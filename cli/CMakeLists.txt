@@ -52,7 +52,9 @@ add_executable(mtps
   job/stored/key_changes.c job/stored/named_run.c job/stored/new_labels.c job/stored/next_run.c
   job/stored/next_run_keys.c job/stored/run_home.c job/stored/stored_keys.c job/workers.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
+  job/training/publish_result.c
   job/training/training_result.c
+  job/training/unseen_rows.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/scoring_trial.c plan/step_trial.c plan/whole_job.c
   plan/memory_facts.c plan/memory_notice.c plan/peak_memory.c plan/scoring_memory.c plan/step_memory.c plan/table_ids.c plan/table_rows.c

@@ -342,23 +342,10 @@ static enum status look_at_end(struct train_run *r, struct error *err)
     return saver_mark_best(&saver, &r->state, err);
 }
 
-struct result_model {
-    struct train_run *run;
-    uint64_t step;
-};
-
 /* Only the result is published: an unfinished model must not replace the served one. */
-static enum status publish_result(void *result_model, struct error *err)
+static enum status publish(struct train_run *r, uint64_t step, json_t *result, struct error *err)
 {
-    const struct result_model *model = result_model;
-    struct train_run *r = model->run;
-    struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = model->step,
-                                      .skew = &r->skew, .run_uuid = r->spec->run_uuid, .has_packers = true};
-    if (!r->spec->publisher) return ST_OK;
-    TRY(run_measure_skew(r, r->spec->session->calibration, err));
-    TRY(publisher_publish(r->spec->publisher, &request, err));
-    enum status st = publisher_wait(r->spec->publisher, err);
-    return st == ST_OK ? st : error_wrap(err, st, "--publish");
+    return r->spec->publish ? r->spec->publish(r->spec->publish_arg, r, step, result, err) : ST_OK;
 }
 
 static enum status run_sequel(struct train_run *r, uint64_t step, struct error *err)
@@ -394,9 +381,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (r->spec->session->eval && !r->spec->skips_eval)
         TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     if (!r->spec->session->eval) TRY(validation_compare(r, err));
-    const struct session *s = r->spec->session;
     if (leads(r)) validation_warn(r, scored);
-    TRY(publisher_lead(s, publish_result, &(struct result_model){r, scored}, err));
+    if (!leads(r)) TRY(publish(r, scored, NULL, err));
     if (!leads(r)) return run_sequel(r, scored, err);
     *result = result_json(r, scored, times);
     if (!*result) return mem_error(err, "result", 1024);
@@ -409,6 +395,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     old_tasks_add_json(r->settings, r->valid_step == scored ? r->valid : NULL, *result);
     if (!r->settings->split_by) old_tasks_log(*result);
     if (!trained) keep_speed(r, *result);
+    TRY(publish(r, scored, *result, err));
     TRY(report_result(r->spec->report, *result, err));
     TRY(run_sequel(r, scored, err));
     report_state(r->spec->report, "done", r->state.step, NULL);

@@ -24,6 +24,10 @@ struct run_sequel {
     void *arg;
 };
 
+/* Publishes the resulting model, which is that of `step`. All workers call it. The leader has the run's result, whose
+ * member "version" it sets or removes. */
+typedef enum status run_publisher(void *arg, struct train_run *r, uint64_t step, json_t *result, struct error *err);
+
 struct run_spec {
     struct session *session; /* train, valid and eval opened; model made */
     struct client *client;
@@ -44,6 +48,8 @@ struct run_spec {
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
     bool skips_eval; /* data.eval is held out, but not measured */
     int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
+    run_publisher *publish; /* or NULL */
+    void *publish_arg;
     struct run_sequel sequel;
 };
 

@@ -180,7 +180,7 @@ static enum status derive_config(struct args *a, bool tells, struct error *err)
 {
     a->config = a->common;
     if (a->next.source) return next_run_open(&a->next, &a->arena, tells, &a->config, err);
-    if (!a->named_run) return ST_OK;
+    if (!a->named_run) return stored_config_unpublish(&a->config, &a->arena, tells, err);
     const struct named_run run = {a->named_run, &a->run, &a->arena, tells};
     return named_run_open(&run, &a->config, &a->home, err);
 }

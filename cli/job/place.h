@@ -17,6 +17,10 @@ struct place {
     /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
     enum status loading;
     struct error loading_error;
+    /* Not ST_OK, at the leader: the result is worse than the served model, and is not published. */
+    enum status refusal;
+    struct error refusal_error;
+    const struct job *job;           /* from place_open() on */
     json_t *held_out;                /* the result of the first training of data.holdout */
     struct settings *stage_settings; /* of a job that follows a log, or NULL; the caller destroys them */
 };

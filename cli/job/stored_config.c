@@ -4,13 +4,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/hints/shell_command.h"
 #include "cli/job/stored/key_changes.h"
+#include "cli/job/stored/next_run.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/same_place.h"
+#include "common/base/text/shell_quote.h"
+#include "common/config/config.h"
 #include "common/config/print/diff.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
@@ -87,5 +91,40 @@ enum status stored_config_check(const struct common_args *args, const struct tra
                  s->run_dir, advice);
     }
     mem_free(advice);
+    return st;
+}
+
+/* A run's file has every key, under whatever name it has been copied. Nobody writes all of these by hand. */
+static bool is_written_by_run(const struct settings *s)
+{
+    static const char *const keys[] = {"run_dir", "seed", "data.skip_lines", "checkpoint.keep", "log.level"};
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (!config_given(s, keys[i])) return false;
+    return true;
+}
+
+enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells, struct error *err)
+{
+    struct key_changes keys = {.arena = arena};
+    struct settings *file = NULL, *wanted = NULL;
+    struct error why;   /* the command's own loading reports it */
+    struct stat status; /* a pipe can be read only once */
+    enum status st = ST_OK;
+    if (!args->config || !key_changes_typed(args, "run_dir") || stat(args->config, &status) != 0 ||
+        !S_ISREG(status.st_mode))
+        return ST_OK;
+    if (settings_load(args->config, NULL, 0, &file, &why) == ST_OK && file->follow.publish && is_written_by_run(file) &&
+        settings_load(args->config, args->sets, args->n_sets, &wanted, &why) == ST_OK && wanted->follow.publish &&
+        !same_place(file->run_dir, wanted->run_dir)) {
+        const char *place = next_run_unpublish(file, args, &keys);
+        key_changes_add(&keys, args->sets, args->n_sets);
+        if (place) st = key_changes_use(&keys, args, err);
+        if (place && tells)
+            log_line(LOG_WARN, "job",
+                     "this run is not published, although the run in %s is; to publish it, add --publish %s",
+                     file->run_dir, shell_word(place).text);
+    }
+    settings_destroy(wanted);
+    settings_destroy(file);
     return st;
 }

@@ -4,10 +4,16 @@
 
 #include "cli/job/training_options.h"
 #include "cli/options.h"
+#include "common/base/mem.h"
 
 /* For the first rank. ST_MISMATCH if such a file would continue another run that has other settings. If it would train
  * another folder in any other way, this warns. A command that sets run_dir or name gets neither. */
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err) MUST_USE;
+
+/* If such a file trains in another run directory than it names, this takes its follow.publish away, unless the command
+ * gives that key. `args` then borrows from the arena. Only the first rank of a job `tells` of it. */
+enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells,
+                                    struct error *err) MUST_USE;
 
 #endif

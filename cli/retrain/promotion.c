@@ -217,8 +217,8 @@ static enum status stage_first(void *work, struct error *err)
     const struct retrain_options *o = w->p->options;
     TRY(file_remove_tree(runs_path(path, w->settings->run_dir, RUNS_CANDIDATE), err));
     TRY(run_measure_skew(w->run, w->session->calibration, err));
-    TRY(publisher_open(o->publish, runs_path(path, o->runs, RUNS_COPIES), w->settings->checkpoint.mirror,
-                       MTPS_BUILD_ID, &w->publisher, err));
+    TRY(publisher_open(o->publish, runs_path(path, o->runs, RUNS_COPIES), w->settings->checkpoint.mirror, MTPS_BUILD_ID,
+                       &w->publisher, err));
     publisher_await_mirror(w->publisher, w->run->spec->mirror);
     TRY(publisher_check(w->publisher, w->session, err));
     return stage(w, o->counts_test && o->force, err);

@@ -240,7 +240,8 @@ static enum status check_generation(struct destination *d, struct error *err)
     bucket_lease_abandon(&d->lease);
     bucket_generation_name(d->index.generation, later);
     error_set(err, ST_BUSY, "%s: a job that started later publishes there now, as %s", d->address, later);
-    return error_hint(err, ST_BUSY, "stop this job; to take the address back, stop the other one too, and restart this one");
+    return error_hint(err, ST_BUSY,
+                      "stop this job; to take the address back, stop the other one too, and restart this one");
 }
 
 /* An export with a number as high as the candidate's is what servers take. It is fetched, so that

@@ -12,6 +12,7 @@
 #include "cli/job/layout.h"
 #include "cli/job/lead.h"
 #include "cli/job/training/old_model.h"
+#include "cli/job/training/publish_result.h"
 #include "cli/job/training/training_result.h"
 #include "common/base/os/file.h"
 #include "common/config/config.h"
@@ -292,6 +293,8 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                             .held_out = p->held_out,
                             .until = step_to_stop(j, a->until, start.step),
                             .skips_eval = a->skips_eval,
+                            .publish = j->settings->follow.publish && !a->is_earlier ? publish_result : NULL,
+                            .publish_arg = p,
                             .sequel = a->sequel,
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
@@ -350,6 +353,16 @@ static enum status train_or_give_way(const struct training_options *a, struct jo
     bool has_other = j->leader && a->sequel.replaces_source(a->sequel.arg);
     TRY(job_tell_flag(j, &has_other, err));
     return has_other ? ST_MISMATCH : st;
+}
+
+/* The servers leave first, so that all ranks learn of a refused version. */
+static enum status train_and_publish(const struct training_options *a, struct job *j, struct place *p,
+                                     struct error *err)
+{
+    TRY(train(a, j, p, err));
+    TRY(job_reset(j, ST_OK, err));
+    if (p->refusal != ST_OK) *err = p->refusal_error;
+    return job_agree(j, p->refusal, "publishing", err);
 }
 
 /* ---- following a log ---- */
@@ -422,5 +435,6 @@ static enum status follow(const struct training_options *a, struct job *j, struc
 enum status training_run(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     if (j->settings->follow.enabled && !a->dry_run) return follow(a, j, p, err);
+    if (j->settings->follow.publish && !a->dry_run) return train_and_publish(a, j, p, err);
     return (a->sequel.replaces_source ? train_or_give_way : train)(a, j, p, err);
 }

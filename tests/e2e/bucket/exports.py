@@ -94,14 +94,13 @@ def check_reading(store):
 
 
 def check_names():
-    with case("an export and a server say how to keep the name that a new version at an address would change"):
+    with case("a new version at an address inherits the served name"):
         address = "s3://bucket/named"
         mtps("export", "early", "-o", address)
-        server = Process("serve", "--port", 0, "--threads", 1, "--poll", 1, address)
-        server.until_logged("version 10 is open")
         mtps("train", "-c", "small.yaml", "--run-dir", "other", "--set", "name=other", "--set", "train.max_steps=11")
-        assert f"`mtps serve NAME={address}`" in run("export", "other", "-o", address).stderr
-        server.until_logged(f"`mtps serve small={address}`")
+        mtps("export", "other", "-o", address)
+        server = Process("serve", "--port", 0, "--threads", 1, address)
+        server.until_logged("small: version 11 is open")
         assert server.stop() == 0
 
 

@@ -46,7 +46,7 @@ check "(after its best step)" test "$(json best_step <"$out")" -lt "$(json steps
 same "publishes the best model" "$(scores --ckpt runs/early)" "$(scores --bundle early)"
 
 # ---- names and numbers
-name_of() { grep -aoE 'name\\?": ?\\?"(small|other)' "$1/model.mtps" | grep -oE '[a-z]+$' | xargs; } # in the header and its settings
+name_of() { grep -aoE '\bname"?: [\\"]*(small|other)' "$1/model.mtps" | grep -oE '[a-z]+$' | xargs; } # in the header and its settings
 exported() { "$MTPS" export "$@" -o named --json | json version; }
 same "an export has the number of its step" 32 "$(exported runs/small)"
 expect_exit 0 "a run of another name publishes" train --set name=other --set train.max_steps=2 --set guard.models=off --publish named

@@ -1,0 +1,24 @@
+/* Finds the rows of data.eval that neither a run's model nor the served version has learnt or counted.
+ *
+ * The checkpoint of the served version knows what it has learnt. If that is gone, a version is still known not to have
+ * learnt its own test files, nor rows that are later than its newest one. */
+#ifndef MTPS_CLI_JOB_TRAINING_UNSEEN_ROWS_H
+#define MTPS_CLI_JOB_TRAINING_UNSEEN_ROWS_H
+
+#include "data/prepared/read/times.h"
+#include "serve/infer/loaded.h"
+#include "worker/session/session.h"
+
+struct unseen_rows {
+    struct row_times times; /* of data.eval */
+    bool is_new_to_served;  /* it has learnt none of them */
+};
+
+/* Collective, while s->eval is open. Only the leader has the served version, which may be NULL, and gets the result. */
+enum status unseen_rows_survey(struct session *s, const struct mtps_model *served, struct unseen_rows *out,
+                               struct error *err) MUST_USE;
+/* Leader. Whether there may be such rows. They are those after *old_until, or all rows if that is NaN. */
+bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, const struct mtps_model *candidate,
+                      const struct mtps_model *served, double *old_until);
+
+#endif
