@@ -12,7 +12,7 @@ import re
 import shlex
 import shutil
 import tempfile
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
@@ -323,8 +323,7 @@ class Run:
         if with_counters is not None and "--with-counters" not in options:
             options = (*options, "--with-counters" if with_counters else "--without-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
-        made = self._ask("export", f"--ckpt={self._path}", "-o", absolute(folder), "--accept-repeat", *options)
-        return os.path.join(folder, os.path.basename(made["path"]))
+        return self._export(folder, ("--accept-repeat", *options))
 
     @property
     def _config(self) -> str:
@@ -337,6 +336,10 @@ class Run:
 
     def _ask(self, *words: str) -> Any:
         return json.loads(call([*words, "--json"], home=self._home))
+
+    def _export(self, folder: str, options: Sequence[str]) -> str:
+        words = ["export", f"--ckpt={self._path}", "-o", absolute(folder), *options]
+        return os.path.join(folder, os.path.basename(self._ask(*words)["path"]))
 
     def page(self, by: Texts = ()) -> str:
         """Writes the HTML report of the run so far (`mtps report`), and returns its path.

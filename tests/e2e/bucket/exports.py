@@ -4,7 +4,7 @@ import os
 import shutil
 from pathlib import Path
 
-from actors import Process, Server, ask, case, mtps, predictions, refused, run, scores, store_for_all
+from actors import Process, Server, ask, case, mtps, predictions, refused, scores, store_for_all
 
 import mtps as package
 import mtps_infer
