@@ -15,7 +15,8 @@ info:
 
 
     An error response is {"error": TEXT}. The `default` response covers the errors that any endpoint
-    can return: 400 (malformed or ambiguous HTTP), 401 (no valid token), 404 (unknown path), 405 (wrong method; `Allow`
+    can return: 400 (malformed or ambiguous HTTP), 401 (no valid token), 403 (a page of another site),
+    404 (unknown path), 405 (wrong method; `Allow`
     lists the right ones), 414 (request line over 4 KiB), 421 (an https URL without TLS), 431 (headers over 16 KiB),
     501 (a transfer coding other than chunked), 503 (too many connections; see `Retry-After`) and
     505 (unsupported HTTP version).

@@ -19,6 +19,7 @@
 #include "common/base/os/file.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
+#include "serve/http/access/sites.h"
 #include "serve/http/access/tokens.h"
 #include "serve/http/server.h"
 
@@ -102,10 +103,14 @@ static const struct cli_option plain_options[] = {
      .help = "folder for the versions that are fetched from addresses; with it, the server can restart while "
              "the store is down (default: mtps/bundles in $XDG_CACHE_HOME or ~/.cache)"},
     {"listen", 0, "ADDRESS", AS_TEXT(spec.address),
-     .help = "IP address to listen on (default: 127.0.0.1, reachable only from this machine)"},
+     .help = "IP address to listen on (default: 127.0.0.1, reachable only from this machine); any address "
+             "beyond loopback needs --token-file or --no-token"},
     {"token-file", 0, "FILE", AS_CUSTOM(read_token_file),
      .help = "require 'Authorization: Bearer TOKEN' with one of the tokens in this file, one on each line; "
              "the file may change while the server runs (default: no token is needed)"},
+    {"no-token", AS_FLAG(spec.is_open),
+     .help = "answer anyone who can reach the port, and pages of any site, for example behind a proxy that "
+             "checks the clients"},
     {"tls-cert", 0, "FILE", AS_TEXT(spec.secrets.certificate), .needs = "tls-key",
      .help = "serve HTTPS with this PEM certificate chain, which may be renewed while the server runs "
              "(default: plain HTTP)"},
@@ -166,6 +171,18 @@ static enum status check_secret_path(const char *option, const char *path, struc
     return error_hint(err, ST_USAGE, "name a file, or leave the option out");
 }
 
+static enum status check_access(const struct model_server_spec *spec, struct error *err)
+{
+    if (spec->secrets.tokens && spec->is_open) {
+        error_set(err, ST_USAGE, "--token-file and --no-token contradict each other");
+        return error_hint(err, ST_USAGE, "leave one of them out");
+    }
+    if (spec->secrets.tokens || spec->is_open || !sites_is_exposed(spec->address)) return ST_OK;
+    error_set(err, ST_USAGE, "--listen %s: without a token, other machines could read any user's scores and history",
+              spec->address);
+    return error_hint(err, ST_USAGE, "add --token-file FILE, or --no-token if a proxy or the network keeps strangers out");
+}
+
 static enum status parse_all(int argc, char **argv, struct args *a, struct error *err)
 {
     fill_options();
@@ -173,6 +190,7 @@ static enum status parse_all(int argc, char **argv, struct args *a, struct error
     TRY(check_secret_path("--token-file", a->spec.secrets.tokens, err));
     TRY(check_secret_path("--tls-cert", a->spec.secrets.certificate, err));
     TRY(check_secret_path("--tls-key", a->spec.secrets.key, err));
+    TRY(check_access(&a->spec, err));
     if (a->skip_big_checks) a->spec.open_flags |= MTPS_SKIP_BIG_CHECKS;
     if (a->mmap) a->spec.open_flags |= MTPS_MMAP;
     for (size_t i = 0; i < a->spec.n_places; i++) TRY(split_place((char *)a->given[i], &a->places[i], err));

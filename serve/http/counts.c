@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 /* The final 0 counts every other status. */
-static const int codes[COUNTS_CODES] = {200, 400, 401, 404, 405, 408, 411, 413, 414,
-                                        415, 421, 431, 500, 501, 503, 505, 0};
+static const int codes[COUNTS_CODES] = {200, 400, 401, 403, 404, 405, 408, 411, 413,
+                                        414, 415, 421, 431, 500, 501, 503, 505, 0};
 /* The upper bounds of the histogram's buckets, in microseconds. */
 static const uint64_t bounds_us[COUNTS_BUCKETS] = {50,    100,   250,    500,    1000,   2500,    5000,    10000,
                                                    25000, 50000, 100000, 250000, 500000, 1000000, 2500000, 10000000};

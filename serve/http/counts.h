@@ -7,7 +7,7 @@
 
 #include "serve/http/protocol/jsonout.h"
 
-enum { COUNTS_CODES = 17, COUNTS_BUCKETS = 16 };
+enum { COUNTS_CODES = 18, COUNTS_BUCKETS = 16 };
 
 struct answer_counts {
     _Atomic uint64_t answers[COUNTS_CODES];

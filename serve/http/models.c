@@ -242,15 +242,6 @@ static void say_skew(void *models, const char *model, const char *text)
     say(models, true, "%s: %s", model, text);
 }
 
-/* Any version may be the first one with counters. */
-static void warn_of_exposure(const struct models *m, struct models_item *item, const struct served *v)
-{
-    if (!m->spec.is_exposed || !v->model->counters.n || item->has_warned_of_exposure) return;
-    item->has_warned_of_exposure = true;
-    say(m, true, "%s: anyone who can reach this server can read the model's counters, such as users' histories; "
-                 "require a token with --token-file", item->name);
-}
-
 /* Opened, counted and said; a model without a name gets that of the bundle. */
 static enum status open_version(struct models *m, struct models_item *item, uint64_t version, struct served **out,
                                 struct error *err)
@@ -269,7 +260,6 @@ static enum status open_version(struct models *m, struct models_item *item, uint
         say(m, false, "%s: this model compares ids exactly as written, so 101.0 and 101 are different ids; train "
                       "with data.values: normalized to treat them as the same (docs/reference/values.md)", item->name);
     say(m, false, "%s: version %" PRIu64 " is open", item->name, (*out)->version);
-    warn_of_exposure(m, item, *out);
     return ST_OK;
 }
 

@@ -30,7 +30,6 @@ struct models_spec {
     void *arg;
     size_t rank_cache; /* of served_spec */
     struct served_work work;
-    bool is_exposed; /* other machines can ask without a token */
 };
 
 struct models_item {
@@ -45,7 +44,6 @@ struct models_item {
     atomic_bool newest_is_broken, newest_is_damaged;
     /* inside */
     bool has_given_name; /* its name is not taken from a bundle */
-    bool has_warned_of_exposure;
     bool was_unreadable; /* its folder, at the last look */
     struct skew_watch *watch; /* NULL until a version is open */
     pthread_mutex_t lock;

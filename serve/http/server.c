@@ -10,7 +10,6 @@
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/file.h"
-#include "serve/http/access/sites.h"
 #include "serve/http/folder_watch.h"
 #include "serve/http/transport/closing.h"
 #include "serve/infer/bundle.h"
@@ -174,16 +173,11 @@ static struct served_work work_of(const struct server_numbers *n)
     return (struct served_work){(uint64_t)(scale * USUAL_WORK * MILLION), true};
 }
 
-static bool is_exposed(const struct model_server *s)
-{
-    return !secrets_need_token(s->secrets) && !sites_is_loopback(s->spec.address);
-}
-
 static enum status open_models(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
     struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg, n->rank_cache,
-                               work_of(n), is_exposed(s)};
+                               work_of(n)};
     TRY(models_create(&spec, &s->service.models, err));
     bool *waits = mem_zeroed(s->spec.n_places, sizeof *waits);
     if (!waits) return mem_error(err, "models", s->spec.n_places);
@@ -214,9 +208,6 @@ static enum status start_log(struct model_server *s, struct error *err)
                                        .interval = (double)n->log_interval,
                                        .last_seconds = (double)n->drain_time,
                                        .max_memory = n->log_memory};
-    if (spec.place && is_exposed(s) && s->spec.say)
-        s->spec.say(s->spec.arg, true, "anyone who can reach this server can add rows to the log of lists, "
-                                       "from which a job may learn; require a token with --token-file");
     return spec.place ? list_log_start(&spec, s->service.models, &s->service.log, err) : ST_OK;
 }
 
@@ -231,6 +222,7 @@ static enum status start_http(struct model_server *s, struct error *err)
                              .seconds = {(unsigned)n->header_time, (unsigned)n->body_time, (unsigned)n->idle_time,
                                          (unsigned)n->write_time},
                              .secrets = s->secrets,
+                             .is_open = s->spec.is_open,
                              .service = &s->service};
     return http_start(&spec, &s->http, err);
 }

@@ -37,6 +37,7 @@ struct model_server_spec {
     size_t n_places;
     struct server_numbers numbers;
     struct secrets_paths secrets;
+    bool is_open;          /* of struct http_spec */
     const char *log_lists; /* the place of list_log_spec; NULL: lists are not logged */
     unsigned open_flags; /* enum mtps_open_flags */
     bool plain;          /* of struct service */

@@ -15,7 +15,7 @@ enum {
     MAX_FILE_BYTES = 1 << 20,
     READS_PER_S = 2,
     SETTLED_READS = 2,
-    GRACE_S = 5, /* of a token file that is empty or has a bad line */
+    GRACE_S = 5, /* of a token file that is unreadable, is empty or has a bad line */
     GRACE_READS = SETTLED_READS + GRACE_S * READS_PER_S
 };
 
@@ -57,9 +57,10 @@ static enum status read_files(struct watched *w, bool is_finished, struct error 
     drop_texts(w);
     for (size_t i = 0; st == ST_OK && i < 2 && w->paths[i]; i++) {
         char *bytes = NULL;
-        st = file_read_all(w->paths[i], &bytes, &w->texts[i].n, MAX_FILE_BYTES, err);
-        w->texts[i].s = bytes;
-        hash = st == ST_OK ? hash_bytes(bytes, w->texts[i].n, hash) : 0;
+        size_t n = 0;
+        st = file_read_all(w->paths[i], &bytes, &n, MAX_FILE_BYTES, err);
+        w->texts[i] = st == ST_OK ? (struct text){bytes, n} : (struct text){NULL, 0};
+        hash = st == ST_OK ? hash_bytes(bytes, n, hash) : 0;
     }
     if (hash != w->hash) {
         w->hash = hash;
@@ -80,7 +81,7 @@ static enum status take_tokens(struct secrets *s, struct error *err)
     struct watched *w = &s->token_file;
     struct bearer_tokens *tokens = mem_alloc(sizeof *tokens), *unused = tokens;
     if (!tokens) return mem_error(err, "tokens", sizeof *tokens);
-    const enum status st = tokens_parse(w->texts[0], w->paths[0], tokens, err);
+    const enum status st = tokens_parse(w->texts[0].s ? w->texts[0] : (struct text){"", 0}, w->paths[0], tokens, err);
     w->is_in_use = st == ST_OK || w->n_reads >= GRACE_READS;
     if (w->is_in_use) {
         if (st != ST_OK) tokens_intersect(tokens, s->tokens);
@@ -115,8 +116,9 @@ static enum status look_at_tokens(struct secrets *s, bool is_finished, struct er
 {
     if (!secrets_need_token(s)) return ST_OK;
     const enum status st = read_files(&s->token_file, is_finished, err);
-    if (st != ST_OK) return error_hint(err, st, "--token-file takes a readable file with one token on each line");
-    return has_news(&s->token_file) ? take_tokens(s, err) : ST_OK;
+    /* A file that cannot be read has no text, and so counts as empty. */
+    const enum status taken = has_news(&s->token_file) ? take_tokens(s, st == ST_OK ? err : NULL) : ST_OK;
+    return st == ST_OK ? taken : error_hint(err, st, "--token-file takes a readable file with one token on each line");
 }
 
 static enum status look_at_certificate(struct secrets *s, bool is_finished, struct error *err)
@@ -132,12 +134,8 @@ static void look_and_warn(struct secrets *s, bool is_finished)
 {
     struct error err;
     enum status st = look_at_tokens(s, is_finished, &err);
-    if (st != ST_OK && s->token_file.n_reads == SETTLED_READS) {
-        if (st == ST_USAGE)
-            log_line(LOG_WARN, "serve", "%s; the earlier tokens stay valid for %d s", err.text, GRACE_S);
-        else
-            log_line(LOG_WARN, "serve", "%s; the earlier tokens stay valid", err.text);
-    }
+    if (st != ST_OK && s->token_file.n_reads == SETTLED_READS)
+        log_line(LOG_WARN, "serve", "%s; the earlier tokens stay valid for %d s", err.text, GRACE_S);
     st = look_at_certificate(s, is_finished, &err);
     if (st != ST_OK && s->tls_files.n_reads == SETTLED_READS)
         log_line(LOG_WARN, "serve", "%s; the earlier certificate stays in use", err.text);

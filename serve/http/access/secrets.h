@@ -4,10 +4,10 @@
  * matter how they are replaced; Kubernetes swaps a link to their folder. A change counts
  * once two reads agree, because the first may have met a half-written file.
  *
- * A file that cannot be read, or a bad certificate, changes nothing. But a token file that
- * stays empty or keeps a bad line withdraws the tokens that it lacks after five seconds.
- * Otherwise a typing error would keep them valid. It adds none, because it may be another
- * file altogether, such as the certificate, whose lines are public.
+ * A certificate that is unreadable or bad changes nothing. But a token file that stays
+ * unreadable or empty, or keeps a bad line, withdraws the tokens that it lacks after five
+ * seconds. Otherwise a deletion or a typing error would keep them valid. It adds none, because
+ * it may be another file altogether, such as the certificate, whose lines are public.
  *
  * Any thread may call the functions between start and stop. */
 #ifndef MTPS_SERVE_HTTP_ACCESS_SECRETS_H

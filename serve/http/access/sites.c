@@ -18,9 +18,12 @@ static enum host_kind kind_of(const char *host)
     return IN6_IS_ADDR_LOOPBACK(&six) ? HOST_LOOPBACK : HOST_ADDRESS;
 }
 
-bool sites_is_loopback(const char *address)
+bool sites_is_exposed(const char *address)
 {
-    return kind_of(address) == HOST_LOOPBACK;
+    struct addrinfo *found;
+    if (getaddrinfo(address, "0", &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &found) != 0) return false;
+    freeaddrinfo(found);
+    return kind_of(address) != HOST_LOOPBACK;
 }
 
 bool sites_is_foreign(const char *origin, const char *host)

@@ -12,9 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
-#include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/base/text/raw_text.h"
 #include "serve/http/access/sites.h"
 #include "serve/http/transport/closing.h"
 #include "serve/http/transport/deadlines.h"
@@ -60,7 +58,6 @@ struct http {
     uint16_t port;
     char url[128];
     bool is_tls;
-    atomic_bool has_warned_of_site;
     _Atomic size_t n_open, n_busy; /* connections; with a request */
     _Atomic int64_t last_ms; /* an answer was done */
 };
@@ -258,31 +255,26 @@ static int find_route(struct connection *c, const char *url, const char *method,
     return status;
 }
 
-/* Such a request is still answered, because the page may be the server's own behind a proxy. */
-static void warn_of_foreign_site(struct http *h, const struct head *head)
+/* A browser names in Origin the site whose page sends a request. A foreign Host alone is a proxy. */
+static int check_site(const struct http *h, const struct head *head, const char **why)
 {
-    char site[256];
-    if (!head->origin || !sites_is_foreign(head->origin, head->host)) return;
-    if (atomic_exchange(&h->has_warned_of_site, true)) return;
-    raw_text_print(raw_text_of(head->origin), 100, site, sizeof site);
-    log_line(LOG_WARN, "serve", "a web page of %s has sent a request, and this server answers any site; "
-                                "if that site is not yours, require a token with --token-file", site);
+    if (h->spec.is_open || !head->origin || !sites_is_foreign(head->origin, head->host)) return 200;
+    *why = "this server answers no page of another site; start it with --token-file, or with --no-token";
+    return 403;
 }
 
-/* Each request is checked, so a withdrawn token also ends on a connection that stays open. A body
- * needs a token even on a public route, because it takes memory from other requests. */
-static bool may_enter(struct connection *c, const struct head *head, const char **why)
+/* 200, or the status that refuses the client, and why. Each request is checked, so a withdrawn token also
+ * ends on a connection that stays open. A body needs a token even on a public route, because it takes
+ * memory from other requests. */
+static int check_client(struct connection *c, const struct head *head, const char **why)
 {
     struct secrets *secrets = c->http->spec.secrets;
-    if (!secrets_need_token(secrets)) {
-        warn_of_foreign_site(c->http, head);
-        return true;
-    }
-    if (c->call.route && route_is_public(c->call.route) && head_promised(head) == head->bytes) return true;
-    if (head->n_authorizations == 1 && secrets_accept(secrets, head->authorization)) return true;
+    if (!secrets_need_token(secrets)) return check_site(c->http, head, why);
+    if (c->call.route && route_is_public(c->call.route) && head_promised(head) == head->bytes) return 200;
+    if (head->n_authorizations == 1 && secrets_accept(secrets, head->authorization)) return 200;
     *why = head->authorization ? "the token is not valid; send one header 'Authorization: Bearer TOKEN'"
                                : "this server needs a token; send the header 'Authorization: Bearer TOKEN'";
-    return false;
+    return 401;
 }
 
 static enum MHD_Result begin_request(struct connection *c, const char *url, const char *method, const char *version)
@@ -302,7 +294,8 @@ static enum MHD_Result begin_request(struct connection *c, const char *url, cons
     int status = head_check(&head, &why);
     if (status != 200) return refuse(c, status, why);
     status = find_route(c, url, method, &why);
-    if (!may_enter(c, &head, &why)) status = 401;
+    const int admission = check_client(c, &head, &why);
+    if (admission != 200) status = admission;
     if (status == 200)
         status = head_check_body(&head, c->call.route->has_body, c->http->spec.max_body, &c->body, &why);
     return status == 200 ? MHD_YES : refuse(c, status, why);

@@ -15,6 +15,7 @@ struct http_spec {
     size_t max_body;        /* bytes; 413 beyond */
     unsigned seconds[METRICS_LIMITS];
     struct secrets *secrets;
+    bool is_open; /* without tokens, the pages of other sites are answered too */
     struct service *service;
 };
 

@@ -20,6 +20,7 @@ SERVE = [os.environ["MTPS"], "serve", "--port", "0", "--json", "--threads", "2"]
 SECRET = ["--token-file", "secret/tokens", "--tls-cert", "secret/tls.crt", "--tls-key", "secret/tls.key"]
 RECOMMEND = "/v1/models/m:recommend"
 BODY = b'{"user": 1, "top_k": 2}'
+FOREIGN = {"Host": "other.example", "Origin": "http://other.example"}
 PATIENCE = 30
 
 
@@ -168,6 +169,9 @@ def token_file_goes_bad():
         tokens.unlink()
         until(lambda: warnings("cannot open"))
         assert statuses() == [401, 200, 200]
+        until(lambda: statuses() == [401, 401, 401])
+        tokens.write_text(f"{OLD}\n{NEW}")
+        until(lambda: statuses() == [401, 200, 200])
         tokens.write_text(f"{stray}\n{OLD[:5]}\n{NEW}")
         until(lambda: warnings("tokens:2"))
         assert statuses() == [401, 200, 200]
@@ -176,7 +180,7 @@ def token_file_goes_bad():
         tokens.write_text("")
         until(lambda: warnings("has no token"))
         assert statuses() == [401, 401, 200]
-        until(lambda: warnings("0 tokens are valid"))
+        until(lambda: warnings("0 tokens are valid") == 2)
         assert statuses() == [401, 401, 401]
         tokens.write_text(OLD)
         until(lambda: statuses() == [401, 200, 401])
@@ -201,25 +205,24 @@ def foreign_site():
     with Server("--log-lists", "local-lists") as server:
         assert server.ask("a-token-for-the-proxy", Host="proxy.example").status == 200
         assert server.ask(None, Origin=server.url).status == 200
-        assert not warnings("--token-file"), log()
-        for site in ("first.example", "second.example"):
-            assert server.ask(None, Host=site, Origin=f"http://{site}").status == 200
-        assert warnings("--token-file") == warnings("first.example") == 1, log()
+        assert server.ask(None, **FOREIGN).status == server.ask(None, Origin="null").status == 403
+        assert 'form="recommend",code="403"} 2' in server.ask(None, path="/metrics", body=None).text
+    assert sum(len(path.read_text().splitlines()) for path in Path("local-lists").rglob("*.jsonl")) == 2 * 2
+    with Server("--no-token") as server:
+        assert server.ask(None, **FOREIGN).status == 200
+    Path("tokens").write_text(NEW)
+    with Server("--token-file", "tokens") as server:
+        assert [server.ask(token, **FOREIGN).status for token in (None, NEW)] == [401, 200]
 
 
 def exposure():
-    options = ["--listen", "0.0.0.0", "--log-lists", "exposed-lists"]
-    os.mkdir("later")
-    with Server(*options, bundle="later"):
-        assert warnings("log of lists") == 1 and not warnings("histories"), log()
-        for version in (1, 2):
-            shutil.copytree("feed/1", "next")
-            os.rename("next", f"later/{version}")
-            until(lambda version=version: f"version {version} is open" in log())
-    assert warnings("histories") == 1, log()
+    for address in ("0.0.0.0", "::", "0", "*"):
+        refuses(64, "--token-file", "--listen", address)
     Path("tokens").write_text(NEW)
-    with Server(*options, "--token-file", "tokens"):
-        assert not warnings("--token-file"), log()
+    refuses(64, "contradict", "--token-file", "tokens", "--no-token")
+    for options in (["--token-file", "tokens"], ["--no-token"]):
+        with Server("--listen", "0.0.0.0", *options):
+            assert not warnings(""), log()
 
 
 def dated(pem, year):

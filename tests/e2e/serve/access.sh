@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tokens and TLS of mtps serve, and the warnings of a server without tokens.
+# Tokens and TLS of mtps serve, and what a server without tokens refuses.
 . "${TOP:?}/tests/e2e/lib.sh"
 need_server
 need python3
@@ -11,10 +11,10 @@ expect_exit 0 "no server starts with a bad token file" "${try[@]}" bad_token_fil
 expect_exit 0 "a secret in place of a path is not printed, and no file is ignored" "${try[@]}" misused_options
 expect_exit 0 "a token file that goes bad never opens the server" "${try[@]}" token_file_goes_bad
 expect_exit 0 "a refused request leaves no list, and a token no trace" "${try[@]}" traces
-expect_exit 0 "a foreign site is answered, and named once" "${try[@]}" foreign_site
+expect_exit 0 "a page of another site needs a token, or --no-token" "${try[@]}" foreign_site
 expect_exit 0 "the limit on open files is raised, and the threads count against it" "${try[@]}" open_files
 if unshare -rn true 2>/dev/null; then
-    expect_exit 0 "a server warns of what it offers beyond loopback" unshare -rn "${try[@]}" exposure
+    expect_exit 0 "so does an address beyond loopback" unshare -rn "${try[@]}" exposure
 fi
 if [[ $("$MTPS" version) =~ GnuTLS\ +none ]]; then
     touch empty

@@ -485,7 +485,7 @@ start --bundle 'a=./b=c' --bundle './b=c'
 same "such a path, with a name and without" '{"a":7,"small":7}' "$(grep -oE '"models":[^}]*}' serve.out | sed 's/"models"://')"
 stop
 expect_error 64 '\-\-port: .70000. is not a whole number' "no port" "$MTPS" serve --bundle bundles --port 70000
-expect_error 73 '10.255.255.1, port' "an address of another machine" "$MTPS" serve --port 0 --bundle bundles --listen 10.255.255.1
+expect_error 73 '10.255.255.1, port' "an address of another machine" "$MTPS" serve --port 0 --bundle bundles --listen 10.255.255.1 --no-token
 expect_error 73 'localhost, port' "a name for an address" "$MTPS" serve --port 0 --bundle bundles --listen localhost
 start --bundle bundles
 expect_error 73 "127.0.0.1, port $port: " "a port that is taken" "$MTPS" serve --bundle bundles --port "$port"

@@ -55,8 +55,8 @@ static void token_files_have_limits(void **state UNUSED)
 
 static void foreign_sites_are_recognised(void **state UNUSED)
 {
-    assert_true(sites_is_loopback("127.0.1.1") && sites_is_loopback("::ffff:127.0.0.1"));
-    assert_false(sites_is_loopback("0.0.0.0") || sites_is_loopback("::"));
+    assert_false(sites_is_exposed("127.0.1.1") || sites_is_exposed("::ffff:127.0.0.1"));
+    assert_true(sites_is_exposed("0.0.0.0") && sites_is_exposed("::") && sites_is_exposed("fe80::1%1"));
     assert_false(sites_is_foreign("http://localhost:3000", "127.0.0.1:8080"));
     assert_false(sites_is_foreign("http://[::1]:8080", NULL));
     assert_false(sites_is_foreign("http://192.0.2.1:8080", "192.0.2.1:8080"));
