@@ -10,6 +10,7 @@
 #include "cli/ckpt/ckpt_table.h"
 #include "common/base/mem.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/ckpt/ckpt_merge.h"
@@ -428,6 +429,7 @@ static enum status merge(void *arg, struct ckpt *c, struct error *err)
         return error_hint(err, ST_USAGE, "usage: mtps ckpt merge PATH -o RUN, where RUN is a run "
                                          "directory without checkpoints");
     }
+    privacy_guard_folder(a->table.output);
     int n = snprintf(dir, sizeof dir, "%s/checkpoints", a->table.output);
     if (n < 0 || (size_t)n >= sizeof dir)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", a->table.output);

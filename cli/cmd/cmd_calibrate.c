@@ -11,9 +11,11 @@
 #include "cli/job/scoring.h"
 #include "cli/report/run_page.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "common/store/ckpt/state_parts.h"
 #include "common/store/run_dir.h"
+#include "data/raw/convert/foreign_command.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
 #include "worker/learnt/fitted_files.h"
@@ -324,6 +326,8 @@ int cmd_calibrate(int argc, char **argv)
     if (st == ST_OK) st = checkpoints_dir(a.output, dir, &err);
     if (st == ST_OK) st = load_settings(&a.scoring, &own.from, &own.settings, &err);
     if (st == ST_OK) st = choose_data(&a, &own, &err);
+    if (st == ST_OK) st = foreign_command_adopt(own.settings, &err);
+    privacy_guard_folder(a.output);
     st = job_open(&job, own.settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = calibrate(&a, &job, &own, &err);
     if (st == ST_OK && own.settings && own.settings->holdout) {

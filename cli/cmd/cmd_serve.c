@@ -17,6 +17,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/http/access/sites.h"
@@ -193,7 +194,11 @@ static enum status parse_all(int argc, char **argv, struct args *a, struct error
     TRY(check_access(&a->spec, err));
     if (a->skip_big_checks) a->spec.open_flags |= MTPS_SKIP_BIG_CHECKS;
     if (a->mmap) a->spec.open_flags |= MTPS_MMAP;
-    for (size_t i = 0; i < a->spec.n_places; i++) TRY(split_place((char *)a->given[i], &a->places[i], err));
+    for (size_t i = 0; i < a->spec.n_places; i++) {
+        TRY(split_place((char *)a->given[i], &a->places[i], err));
+        privacy_note_folder(a->places[i].path);
+    }
+    privacy_guard_folder(a->spec.log_lists);
     return ST_OK;
 }
 

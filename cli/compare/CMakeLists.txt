@@ -5,5 +5,5 @@ mtps_library(compare
     compare_stats.c compare_summary.c compare_svg.c compare_train.c compare_vary.c compare_verdict.c
     compare_memory.c compare_widths.c compare_write.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
-  PRIVATE mtps::cli mtps::from_rows mtps::job mtps::report mtps::worker mtps::model mtps::store mtps::math)
+  PRIVATE mtps::cli mtps::from_rows mtps::job mtps::report mtps::worker mtps::model mtps::raw mtps::store mtps::math)
 add_dependencies(mtps_compare mtps_build_id)

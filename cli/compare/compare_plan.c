@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
@@ -21,6 +22,7 @@
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
 #include "common/store/unfinished_run.h"
+#include "data/raw/listing/private_logs.h"
 #include "model/assemble/describe.h"
 #include "worker/resume_changes.h"
 #include "worker/session/session.h"
@@ -710,6 +712,8 @@ static enum status read_base(struct planner *p)
     c->first_seed = s->seed;
     c->name = arena_strdup(c->arena, s->name);
     c->out = args->out ? args->out : arena_printf(c->arena, "runs/%s-compare", s->name);
+    private_logs_note(s);
+    privacy_guard_folder(c->out);
     memcpy(c->on, args->on, sizeof c->on);
     c->n_on = args->n_on;
     if (!args->on_given) {

@@ -26,6 +26,8 @@
 #include "common/net/open_mpi.h"
 #include "common/net/sleepers.h"
 #include "common/store/sha256.h"
+#include "data/raw/convert/foreign_command.h"
+#include "data/raw/listing/private_logs.h"
 #include "worker/learnt/held_out.h"
 #include "worker/publish/server_files.h"
 #include "worker/session/kernels.h"
@@ -260,11 +262,13 @@ static enum status open_job(struct job *j, struct settings *settings, size_t n_s
     TRY(check_launcher(err));
     const struct binding binding = binding_remove_default();
     TRY(join_ranks(j, err));
+    if (mine == ST_OK && trains) mine = foreign_command_adopt(settings, err);
     TRY(job_agree(j, mine, "configuration", err));
     if (n_servers == SIZE_MAX) n_servers = settings->cluster.servers;
     TRY(open_ranks(j, n_servers, err));
     job_log_level(j, (enum log_level)settings->log.level);
     log_quiet_terminal(!j->leader);
+    if (!j->is_server) private_logs_guard(settings);
     TRY(settle_binding(j, &binding, err));
     if (trains && j->net) TRY(drop_surplus_ranks(j, n_servers, err));
     TRY(job_agree(j, setup(j, err), "starting", err));

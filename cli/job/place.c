@@ -1,6 +1,7 @@
 #include "cli/job/place.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "build_id.h"
@@ -12,6 +13,7 @@
 #include "cli/report/run_page.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/shell_quote.h"
 #include "common/net/end_cause.h"
@@ -44,9 +46,21 @@ void place_open_log(const struct job *j)
     if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened, so this rank writes no log file", path);
 }
 
+/* Whether the folder was only prepared for a run, by the user or by the Python package. */
+static bool is_unused(const char *run_dir)
+{
+    const char **names;
+    size_t n;
+    if (file_list(run_dir, &names, &n, NULL) != ST_OK) return false;
+    const bool is = !n || (n == 1 && !strcmp(names[0], "call.id"));
+    mem_free(names);
+    return is;
+}
+
 enum status place_lock(const struct settings *s, struct place *p, struct error *err)
 {
     TRY(file_mkdirs(s->run_dir, err));
+    if (is_unused(s->run_dir)) privacy_limit_folder(s->run_dir);
     enum status locked = lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err);
     /* A mounted bucket may refuse even the lock's file. */
     if (locked != ST_BUSY && locked != ST_STOPPED) TRY(ckpt_rehearse(s->run_dir, err));

@@ -22,6 +22,7 @@
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/learnt/stand_in.h"
 #include "data/raw/listing/present_paths.h"
+#include "data/raw/listing/private_logs.h"
 #include "data/raw/raw.h"
 #include "model/assemble/describe.h"
 #include "model/metrics/metric_parts.h"
@@ -176,6 +177,7 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
     source.where = (struct text_cfg){.values = source.values};
     if (!source_command_takes_file(&source)) source.command = (struct list_cfg){0};
     input_format_adapt(&source);
+    private_logs_note_source(&source);
     return source;
 }
 

@@ -25,10 +25,13 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
+#include "common/config/sources.h"
 #include "common/net/transport.h"
 #include "common/base/os/file.h"
 #include "common/store/lock.h"
 #include "common/store/run_log.h"
+#include "data/raw/convert/foreign_command.h"
+#include "data/raw/listing/private_logs.h"
 #include "worker/report/report.h"
 
 enum { MAX_RANKS = 4096, MAX_RETRIES = 1000000, MAX_WAIT_S = 86400 };
@@ -341,12 +344,22 @@ static enum status check_single_instance(struct error *err)
                       "'srun ... mtps train ...'");
 }
 
-static bool runs_command(const struct settings *s)
+static enum status choose_variables(const struct launch *l, struct error *err)
 {
-    const struct data_cfg *d = &s->data;
-    for (size_t j = 0; j < d->n_joins; j++)
-        if (d->joins[j].source.command.n) return true;
-    return d->train.command.n || d->eval.command.n || d->valid.source.command.n || s->pretrain.data.command.n;
+    const struct settings *s = l->settings;
+    const char *const places[] = {s->hot_start.from, s->checkpoint.mirror, s->follow.publish, l->retrain.options.test,
+                                  l->retrain.options.publish};
+    const struct source_cfg *source;
+    bool runs_command = false;
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++) rank_variables_use_place(places[i]);
+    for (size_t i = 0; (source = settings_source(s, i)); i++) {
+        runs_command |= source->command.n > 0;
+        for (size_t k = 0; k < source->files.n; k++) rank_variables_use_place(source->files.v[k]);
+    }
+    if (runs_command) return rank_variables_send_all(err);
+    if (l->hosts.remote && (l->mpirun.kind == LAUNCHER_HYDRA || remote_shell_is_srun()))
+        rank_variables_drop_unused_keys();
+    return ST_OK;
 }
 
 static enum status make_watch(struct launch *l, struct error *err)
@@ -391,14 +404,16 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     }
     TRY(make_command(l, argc, argv, err));
     TRY((strcmp(*argv, "retrain") ? read_train : read_retrain)(l, argc, argv, err));
+    TRY(foreign_command_adopt(l->settings, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(make_watch(l, err));
     if (l->train.fresh) name_command(l);
     long_wait_begin(&l->storage, PROBE_STORAGE_WAIT, l->folder);
+    private_logs_guard(l->settings);
     TRY(file_mkdirs(l->folder, err));
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries, .step = l->train.fresh ? 0 : progress_of(l, &none)};
-    if (runs_command(l->settings)) TRY(rank_variables_send_all(err));
+    TRY(choose_variables(l, err));
     attempt_signals();
     remote_shell_prepare_srun();
     return run_attempts(l, err);

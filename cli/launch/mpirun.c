@@ -12,6 +12,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "cli/launch/loopback.h"
 #include "cli/launch/rank_variables.h"
 #include "cli/launch/remote_shell.h"
 #include "cli/launch/temporary_folder.h"
@@ -332,6 +333,15 @@ static void hydra_options(const struct mpirun *m, const struct mpirun_job *job, 
     setenv("HYDRA_LAUNCHER_AUTOFORK", "0", 1);
 }
 
+/* Whether mpirun starts all ranks itself. In an allocation, it may have the scheduler start daemons that connect to it. */
+static bool starts_no_daemon(const struct mpirun *m, const struct mpirun_job *job)
+{
+    const char *launcher = getenv("OMPI_MCA_plm");
+    const bool in_allocation = getenv("SLURM_JOBID") || getenv("SLURM_JOB_ID") || getenv("PBS_JOBID") ||
+                               getenv("LSB_JOBID") || getenv("PE_HOSTFILE");
+    return !job->remote && m->kind != LAUNCHER_HYDRA && (!in_allocation || (launcher && !strcmp(launcher, "rsh")));
+}
+
 enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, pid_t *pid, struct error *err)
 {
     size_t words = 0;
@@ -363,8 +373,10 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
                               .death_signal = SIGKILL,
                               .mask = &blocked,
                               .ignored = {SIGUSR1, SIGUSR2}};
+    if (starts_no_daemon(m, job)) loopback_preload(&spec, &line.arena);
     enum status st = arena_status(&line.arena, "mpirun's command line", err);
     if (st == ST_OK) st = child_start(&spec, pid, err);
+    if (spec.keep_fd) close(spec.keep_fd);
     arena_close(&line.arena);
     return st;
 }

@@ -43,9 +43,31 @@ struct planned_hosts rank_variables_plan(void)
     return (struct planned_hosts){get_count(PLAN "HOSTS"), get_count(PLAN "RANKS_PER_HOST")};
 }
 
+/* Those that the job uses, as remote_variable_stores() gives them. */
+static unsigned used_stores;
+
+void rank_variables_use_place(const char *place)
+{
+    struct address_parts parts;
+    if (address_is(place) && address_parse(place, &parts, NULL) == ST_OK) used_stores |= 1U << parts.store;
+}
+
+/* Proxies and certificates stay, because they are no keys of a store, and the way to other hosts may need them. */
+void rank_variables_drop_unused_keys(void)
+{
+    for (size_t i = 0; environ[i];) {
+        const char *entry = environ[i];
+        const unsigned stores = remote_variable_stores(entry);
+        char name[1024];
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(entry, "="), entry);
+        if (stores && stores != REMOTE_ALL_STORES && !(stores & used_stores)) unsetenv(name);
+        i += environ[i] == entry;
+    }
+}
+
 static bool is_needed(const char *entry)
 {
-    return remote_needs_variable(entry) || raw_text_begins_with(entry, PLAN) ||
+    return (remote_variable_stores(entry) & used_stores) || raw_text_begins_with(entry, PLAN) ||
            raw_text_begins_with(entry, "MTPS_LANE_SHARES=") || raw_text_begins_with(entry, "MTPS_PYTHON=") ||
            raw_text_begins_with(entry, TERMINAL_VARIABLES) || raw_text_begins_with(entry, LOG_VERBOSE_VARIABLE "=");
 }
@@ -83,6 +105,7 @@ static enum status send_chosen(bool (*is_chosen)(const char *entry), struct erro
 
 enum status rank_variables_send_all(struct error *err)
 {
+    used_stores = REMOTE_ALL_STORES;
     return send_chosen(holds_on_any_host, err);
 }
 

@@ -1,8 +1,9 @@
-/* The environment variables that `mtps launch` gives its ranks: those that lead to object stores
+/* The environment variables that `mtps launch` gives its ranks: those that lead to the job's object stores
  * (common/remote/environment.h), MTPS_PYTHON, and the hosts that it was asked to use. A command that makes rows
  * may read any variable, so its job gets all that do not describe a host or a login.
  *
- * MPICH passes on all variables. Over ssh, Open MPI passes on only those that begin with OMPI_,
+ * MPICH and srun pass on all variables, so launch drops the keys of other stores from its own.
+ * Over ssh, Open MPI passes on only those that begin with OMPI_,
  * and refuses its option -x wherever a site has set mca_base_env_list. So each variable travels
  * under such a name. It goes over MPI's own connection, and no key is on a command line. */
 #ifndef MTPS_CLI_LAUNCH_RANK_VARIABLES_H
@@ -17,7 +18,9 @@ struct planned_hosts {
 };
 
 /* For launch, in this order. They change its own environment. */
+void rank_variables_use_place(const char *place); /* a path or an address of the job, or NULL */
 enum status rank_variables_send_all(struct error *err) MUST_USE;
+void rank_variables_drop_unused_keys(void);
 void rank_variables_set_plan(struct planned_hosts plan);
 enum status rank_variables_send(struct error *err) MUST_USE;
 

@@ -13,6 +13,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/scratch.h"
 #include "common/config/config.h"
 #include "common/math/funnel.h"
@@ -106,6 +107,7 @@ static enum status open_path(const char *path, unsigned flags, const struct comm
 {
     char *text;
     TRY(loaded_open_to_score(path, flags | LOADED_ALL_TASKS, NULL, model, err));
+    privacy_note_folder(path);
     if (flags & MTPS_BF16) cli_say_bf16();
     if (mtps_model_warning(*model)) log_line(LOG_WARN, "data", "%s", mtps_model_warning(*model));
     enum status st = settings_print((*model)->settings, false, &text, err);

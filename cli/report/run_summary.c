@@ -6,6 +6,7 @@
 
 #include "cli/report/run_importance.h"
 #include "common/base/mem.h"
+#include "common/base/os/privacy.h"
 #include "common/config/print/flat.h"
 #include "common/base/os/file.h"
 #include "common/store/codec.h"
@@ -97,9 +98,11 @@ static enum status read_config(const char *run_dir, json_t *config, json_t *warn
         return ST_OK;
     }
     enum status st = flat_make(&arena, s, &flat, err);
-    for (size_t i = 0; st == ST_OK && i < flat.n; i++)
-        json_array_append_new(config,
-                              json_pack("[o, o]", codec_text(flat.lines[i].key), codec_text(flat.lines[i].value)));
+    for (size_t i = 0; st == ST_OK && i < flat.n; i++) {
+        const struct flat_line *line = &flat.lines[i];
+        const char *value = flat_public_value(&arena, line, line->value);
+        json_array_append_new(config, json_pack("[o, o]", codec_text(line->key), codec_text(value)));
+    }
     arena_close(&arena);
     settings_destroy(s);
     return st;
@@ -249,6 +252,7 @@ static enum status check_dir(const char *run_dir, struct error *err)
 enum status run_summary(const char *run_dir, json_t **out, struct error *err)
 {
     TRY(check_dir(run_dir, err));
+    privacy_note_folder(run_dir);
     json_t *warnings = json_array(), *lines = json_array(), *config = json_array(), *checkpoints = json_array(),
            *passes = json_array(), *findings = json_array();
     enum status st = read_logs(run_dir, warnings, err);

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/os/privacy.h"
 #include "common/config/config.h"
 
 enum { MOST_OWN_SETS = 9 };
@@ -104,6 +105,8 @@ enum status retrain_config_read(int argc, char **argv, struct retrain_config *ou
     *out = (struct retrain_config){.options = {.runs = "runs/retrain", .keep = 3, .servers = SIZE_MAX}};
     TRY(cli_parse(&command_line, argc, argv, &out->options, &out->options.common, err));
     TRY(load_written(out, err));
+    privacy_guard_folder(out->options.runs);
+    privacy_guard_folder(out->options.publish);
     cli_verbosity(&out->options.common, out->written);
     if (!out->written->follow.enabled) return ST_OK;
     out->replaces_following = out->written->follow.stops_when_idle;

@@ -12,6 +12,7 @@
 #include "cli/weights/picture.h"
 #include "cli/weights/result.h"
 #include "common/base/log.h"
+#include "common/base/os/privacy.h"
 #include "common/base/text/number.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/run_dir.h"
@@ -115,6 +116,7 @@ static enum status make_folder(struct weights *w, struct error *err)
     w->picture = arena_printf(&w->arena, "%s/%s.svg", dir, score);
     for (size_t i = 0; i < N_SPLITS; i++) w->files[i] = arena_printf(&w->arena, "%s/%s.scores", dir, split_names[i]);
     TRY(arena_status(&w->arena, "--output", err));
+    privacy_guard_folder(dir);
     enum status st = file_mkdirs(dir, err);
     return st == ST_OK ? st : error_hint(err, st, "choose another folder with --output");
 }

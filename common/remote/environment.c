@@ -31,11 +31,24 @@ static const char *const back_ends[] = {
     "SEAFILE_", "SFTP_", "SHADE_", "SHAREFILE_", "SIA_", "SMB_", "STORJ_", "SUGARSYNC_", "SWIFT_",
     "TARDIGRADE_", "ULOZTO_", "UNION_", "WEBDAV_", "YANDEX_", "ZOHO_", NULL};
 
-/* What mtps and the stores' libraries read. */
-static const char *const of_stores[] = {
-    "AWS_", "AZURE_", "GOOGLE_", "OSS_ENDPOINT=", "HADOOP_USER_NAME=", "MTPS_RCLONE=",
-    "MTPS_STORE_PATIENCE=", "SSL_CERT_FILE=", "SSL_CERT_DIR=", "HTTP_PROXY=", "HTTPS_PROXY=",
-    "NO_PROXY=", "http_proxy=", "https_proxy=", "no_proxy=", NULL};
+/* What mtps and the stores' libraries read, and for which stores. The first entry that fits decides. */
+enum {
+    FOR_S3 = 1U << ADDRESS_S3 | 1U << ADDRESS_OSS | 1U << ADDRESS_RCLONE,
+    FOR_GCS = 1U << ADDRESS_GCS | 1U << ADDRESS_RCLONE,
+    FOR_AZURE = 1U << ADDRESS_AZURE | 1U << ADDRESS_RCLONE,
+    FOR_HDFS = 1U << ADDRESS_HDFS | 1U << ADDRESS_RCLONE
+};
+static const struct {
+    unsigned stores;
+    const char *entries[16];
+} readers[] = {
+    {FOR_S3, {"AWS_", "OSS_ENDPOINT=", "RCLONE_S3_"}},
+    {FOR_GCS, {"GOOGLE_", "RCLONE_GCS_"}},
+    {FOR_AZURE, {"AZURE_", "RCLONE_AZUREBLOB_"}},
+    {FOR_HDFS, {"HADOOP_USER_NAME=", "RCLONE_HDFS_"}},
+    {REMOTE_ALL_STORES, {"MTPS_RCLONE=", "MTPS_STORE_PATIENCE=", "SSL_CERT_FILE=", "SSL_CERT_DIR=",
+                         "HTTP_PROXY=", "HTTPS_PROXY=", "NO_PROXY=", "http_proxy=", "https_proxy=", "no_proxy=",
+                         "RCLONE_CONFIG=", "RCLONE_CONFIG_PASS=", "RCLONE_PASSWORD_COMMAND="}}};
 // clang-format on
 
 const char *remote_variable(const char *name, const char *other_name)
@@ -58,10 +71,12 @@ static bool is_withheld(const char *entry)
     return !is_listed(option, configuration) && !is_listed(option, connection) && !is_listed(option, back_ends);
 }
 
-bool remote_needs_variable(const char *entry)
+unsigned remote_variable_stores(const char *entry)
 {
-    if (raw_text_begins_with(entry, RCLONE_PREFIX)) return !is_withheld(entry);
-    return is_listed(entry, of_stores);
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
+        if (is_listed(entry, readers[i].entries)) return readers[i].stores;
+    if (!raw_text_begins_with(entry, RCLONE_PREFIX) || is_withheld(entry)) return 0;
+    return is_listed(entry + strlen(RCLONE_PREFIX), connection) ? REMOTE_ALL_STORES : 1U << ADDRESS_RCLONE;
 }
 
 static size_t count_entries(const char *const *entries)

@@ -10,12 +10,14 @@
 #include <stdbool.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
 
 /* The value of the first of two variables that is not empty, or NULL. other_name may be NULL. */
 const char *remote_variable(const char *name, const char *other_name);
 
-/* Whether a process on another host needs this entry of `environ` to reach the same stores. */
-bool remote_needs_variable(const char *entry);
+/* The stores that need this entry of `environ`, with a bit for each address_store. */
+enum { REMOTE_ALL_STORES = (2U << ADDRESS_RCLONE) - 1 };
+unsigned remote_variable_stores(const char *entry);
 
 /* The environment for rclone: this process's, without the other RCLONE_ variables, and with the
  * entries of `more`. Both lists end with NULL. Gives NULL when memory is short. */

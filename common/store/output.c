@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/terminal.h"
 
 struct output {
@@ -113,6 +114,7 @@ static enum status open_temp(struct output *o, const char *target, const struct 
     atomic_file_sweep_beside(target); /* a killed command may have left a large one */
     if (atomic_file_open_unnamed(target, old ? 0600 : 0666, &o->atomic, NULL) != ST_OK)
         return refuse(o->name, strerror(errno), err);
+    if (!old) privacy_limit(o->atomic.fd);
     int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
     if (fd >= 0 && (!old || fchmod(fd, old->st_mode & 0777) == 0) && (o->file = fdopen(fd, "wb"))) return ST_OK;
     enum status st = refuse(o->name, strerror(errno), err);

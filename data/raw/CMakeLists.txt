@@ -14,7 +14,7 @@ mtps_library(raw
   SOURCES
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
     later_columns.c raw_path.c raw_range.c raw_reader.c row_rounds.c row_sample.c schema_check.c
-    convert/command_files.c convert/raw_command.c convert/raw_convert.c convert/raw_items.c
+    convert/command_files.c convert/foreign_command.c convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     format/named_columns.c format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c format/table_start.c
@@ -23,7 +23,7 @@ mtps_library(raw
     io/source_readahead.c
     join/events.c join/join_warnings.c join/list_stats.c join/moments.c join/raw_join.c join/replace_rule.c join/row_time.c
     join/side_ahead.c join/side_index.c join/side_reader.c join/stored_stats.c join/stretches.c
-    listing/former_paths.c listing/left_out.c listing/listing.c listing/names.c listing/present_paths.c listing/storage.c listing/table_log.c listing/tables.c
+    listing/former_paths.c listing/left_out.c listing/listing.c listing/names.c listing/present_paths.c listing/private_logs.c listing/storage.c listing/table_log.c listing/tables.c
     listing/storage_changes.c listing/storage_objects.c
     objects/name_guess.c objects/object_patience.c objects/object_reader.c objects/object_tree.c
     objects/prefix_plan.c objects/prefix_watch.c

@@ -1,8 +1,10 @@
 /* Describes a model, writes its bundle or ONNX file into a temporary folder, and commits that folder
  * as a version. A running job uses the same description and the same writer (serve/publish). */
+#include "common/base/os/privacy.h"
 #include "common/config/seen.h"
 #include "common/upgrade/misread_counters.h"
 #include "data/raw/listing/present_paths.h"
+#include "data/raw/listing/private_logs.h"
 #include "serve/export/export_impl.h"
 
 #include <limits.h>
@@ -208,6 +210,8 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
         for (size_t j = 0; spec->later_joins && j < e->settings->data.n_joins; j++)
             e->settings->data.joins[j].source = spec->later_joins[j].source;
     }
+    private_logs_note(e->settings);
+    privacy_guard_folder(spec->dir);
     TRY(ckpt_read_state(e->ckpt, err));
     warn_uncalibrated(e);
     TRY(export_columns(e, err));
@@ -501,11 +505,12 @@ static enum status write_folder(struct export *e, struct export_result *out, str
     return buffer_take(&path, &out->path, err);
 }
 
-/* Whether KEY=VALUE changes only how the bundle ranks and makes its lists. */
+/* Whether KEY=VALUE changes only how the bundle ranks and makes its lists, or gives a source's command. */
 static bool is_serving_key(const char *set)
 {
     static const char *const patterns[] = {"ranking", "ranking.*", "tasks.*.retrieve.keep_seen",
-                                           "tasks.*.retrieve.candidates", "tasks.*.retrieve.draw_new"};
+                                           "tasks.*.retrieve.candidates", "tasks.*.retrieve.draw_new",
+                                           "data.*command"};
     char key[512];
     snprintf(key, sizeof key, "%.*s", (int)strcspn(set, "="), set);
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)

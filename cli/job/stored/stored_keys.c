@@ -8,6 +8,7 @@
 #include "common/config/check/splits.h"
 #include "common/config/config.h"
 #include "data/prepared/identity/log_file.h"
+#include "data/raw/convert/foreign_command.h"
 
 bool stored_keys_is_relative(const char *path)
 {
@@ -62,7 +63,8 @@ static void anchor_source(const struct anchor *a, const char *key, const struct 
 {
     if (!key) return;
     anchor_list(a, key, "files", &source->files, anchor_pattern);
-    anchor_list(a, key, "command", &source->command, anchor_word);
+    /* A key that is set here counts as given by the user. */
+    if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, anchor_word);
 }
 
 static void anchor_sources(const struct anchor *a, const struct settings *s)

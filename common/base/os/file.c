@@ -16,6 +16,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/full_io.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/shared_file.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
@@ -177,6 +178,7 @@ static enum status make_dir(const char *path, struct error *err)
         errno = why;
         return file_error(ST_CANTCREATE, err, "cannot make the folder", path);
     }
+    privacy_folder_created(path);
     return file_fsync_parent(path, err);
 }
 

@@ -8,8 +8,6 @@
 
 #include "common/config/config.h"
 
-#define PLACEHOLDER "{file}"
-
 enum { MAX_SHOWN = 40 };
 
 /* ---- splitting a string into arguments ---- */
@@ -80,7 +78,7 @@ enum status command_split(struct arena *a, const char *text, struct origin at, c
 bool source_command_takes_file(const struct source_cfg *source)
 {
     for (size_t i = 0; i < source->command.n; i++)
-        if (strstr(source->command.v[i], PLACEHOLDER)) return true;
+        if (strstr(source->command.v[i], COMMAND_FILE)) return true;
     return false;
 }
 
@@ -113,11 +111,11 @@ static bool is_script(const struct list_cfg *command, size_t i)
  * of an awk or Python program, a file name would be run as code. */
 static bool is_argument(const char *text)
 {
-    const char *found = strstr(text, PLACEHOLDER);
+    const char *found = strstr(text, COMMAND_FILE);
     assert(found);
     for (const char *c = text; c < found; c++)
         if (!isalnum((unsigned char)*c) && !strchr("-_=:@,./+", *c)) return false;
-    return !found[strlen(PLACEHOLDER)];
+    return !found[strlen(COMMAND_FILE)];
 }
 
 enum status command_check(const struct source_cfg *source, const char *name, struct error *err)
@@ -127,16 +125,17 @@ enum status command_check(const struct source_cfg *source, const char *name, str
     if (!command->v[0][0]) return config_fail(err, command->at, "%s: the command's program name is empty", name);
     for (size_t i = 0; i < command->n; i++) {
         const char *text = command->v[i];
-        if (!strstr(text, PLACEHOLDER) || (i && is_argument(text) && !is_script(command, i))) continue;
-        config_fail(err, command->at, "%s: command: " PLACEHOLDER " cannot be embedded in '%.*s'", name, MAX_SHOWN,
+        if (!strstr(text, COMMAND_FILE) || (i && is_argument(text) && !is_script(command, i))) continue;
+        config_fail(err, command->at, "%s: command: " COMMAND_FILE " cannot be embedded in '%.*s'", name, MAX_SHOWN,
                     text);
         return error_hint(err, ST_USAGE,
-                          "write " PLACEHOLDER " as an argument of its own, or as in --input=" PLACEHOLDER
-                          "; pass it to a shell script as $1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACEHOLDER "\"]");
+                          "write " COMMAND_FILE " as an argument of its own, or as in --input=" COMMAND_FILE
+                          "; pass it to a shell script as $1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" COMMAND_FILE
+                          "\"]");
     }
     if (source_command_takes_file(source) || source_is_command(source)) return ST_OK;
-    config_fail(err, command->at, "%s: the command has no " PLACEHOLDER ", so it cannot read the files", name);
+    config_fail(err, command->at, "%s: the command has no " COMMAND_FILE ", so it cannot read the files", name);
     return error_hint(err, ST_USAGE,
-                      "add \"" PLACEHOLDER "\" where the file name belongs, or set `command: []` "
+                      "add \"" COMMAND_FILE "\" where the file name belongs, or set `command: []` "
                       "next to `files` to read them directly");
 }

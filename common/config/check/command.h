@@ -7,6 +7,8 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
+#define COMMAND_FILE "{file}"
+
 /* Splits a string into arguments at whitespace. '...' is literal. In "..." a backslash escapes
  * " and \; outside quotes it escapes any character. Unquoted shell syntax (| & ; < > $ `) is
  * an error. `key` names the setting in messages. */

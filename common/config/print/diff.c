@@ -231,9 +231,10 @@ static size_t compare(const struct diff_side *one, const struct diff_side *two,
             continue;
         if (value && !new_only && leaves_weight_open(line, value)) continue;
         if (!value && follows(from, other, line->key)) continue;
-        (compared == is_rate ? put_change : put_difference)(
-            out, line->key, new_only ? value : line->value,
-            new_only ? line->value : value);
+        const char *own = flat_public_value(one->lines.arena, line, line->value);
+        value = flat_public_value(one->lines.arena, line, value);
+        (compared == is_rate ? put_change : put_difference)(out, line->key, new_only ? value : own,
+                                                            new_only ? own : value);
         *features_differ |= !strncmp(line->key, "features.", strlen("features."));
         n++;
     }

@@ -424,6 +424,14 @@ static enum status make(struct arena *a, const struct settings *s, enum flat_sty
     return st;
 }
 
+const char *flat_public_value(struct arena *a, const struct flat_line *line, const char *value)
+{
+    const char *arguments = value && line->option && line->option->flags & OPTION_COMMAND ? strstr(value, ", ") : NULL;
+    if (!arguments) return value;
+    const char *shown = arena_printf(a, "%.*s, ...", (int)(arguments - value), value);
+    return shown ? shown : "...";
+}
+
 enum status flat_make(struct arena *a, const struct settings *s, struct flat *out,
                       struct error *err)
 {

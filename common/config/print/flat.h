@@ -27,6 +27,10 @@ enum status flat_make(struct arena *a, const struct settings *s, struct flat *ou
 enum status flat_make_changed(struct arena *a, const struct settings *s, struct flat *out,
                               struct error *err) MUST_USE;
 
+/* Gives a value of the line's key as others may see it. A command keeps only its program, because its arguments may
+ * hold a password. NULL stays NULL. */
+const char *flat_public_value(struct arena *a, const struct flat_line *line, const char *value);
+
 /* Appends a line for each key that shapes any of `shapes` (enum option_shapes). Two settings
  * give the same text only if they agree on all these keys: unlike the lines above, it tells
  * an empty list from a list that is not given. The text may change between releases. */

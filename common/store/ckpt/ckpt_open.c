@@ -3,6 +3,7 @@
 #include "common/base/cpu_account.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/ckpt/ckpt_copies.h"
@@ -10,6 +11,7 @@
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/ckpt/ckpt_team.h"
 #include "common/store/ckpt/state_names.h"
+#include "common/store/run_dir.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -181,10 +183,19 @@ static enum status open_bases(struct ckpt *c, enum hashes hashes, struct error *
     return ST_OK;
 }
 
+/* What is made from a checkpoint is as private as its run. */
+static void note_run(const char *path)
+{
+    char run[CKPT_PATH];
+    snprintf(run, sizeof run, "%s/../..", path);
+    if (strstr(path, RUN_CHECKPOINTS "/step-")) privacy_note_folder(run);
+}
+
 static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
 {
     struct ckpt *c;
     TRY(open_one(path, hashes, &c, err));
+    note_run(path);
     enum status st = open_bases(c, hashes, err);
     if (st == ST_OK)
         *out = c;

@@ -13,6 +13,7 @@
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 
@@ -99,7 +100,9 @@ enum status state_writer_open(const char *folder, bool is_named, struct state_wr
     if (!is_named) return open_unnamed(folder, &out->file.fd, err);
     state_file_name_in(&unfinished, folder);
     shared_file_refresh(unfinished.path);
-    return atomic_file_open_unnamed(unfinished.path, 0666, &out->file, err);
+    TRY(atomic_file_open_unnamed(unfinished.path, 0666, &out->file, err));
+    privacy_limit(out->file.fd);
+    return ST_OK;
 }
 
 static uint64_t take_place(struct state_writer *w, struct text bytes)

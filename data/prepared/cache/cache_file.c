@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 
 void cache_path(const char *folder, struct source_hash name, const char *suffix, char out[PATH_MAX])
 {
@@ -36,6 +37,7 @@ static enum status write_file(const char *path, const struct buffer *contents, s
     const uint64_t sum = hash_bytes(contents->text, contents->n, 0);
     struct atomic_file f;
     TRY(atomic_file_open(path, 0666, &f, err));
+    privacy_limit(f.fd);
     enum status st = file_write_all(f.fd, path, contents->text, contents->n, err);
     if (st == ST_OK) st = file_write_all(f.fd, path, &sum, sizeof sum, err);
     return atomic_file_close(&f, st, ATOMIC_SYNC_NONE, err);

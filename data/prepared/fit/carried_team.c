@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/config/config.h"
@@ -76,6 +77,7 @@ static enum status give_name(struct state_file *f, const char *folder, struct er
     f->is_temporary = true;
     TRY(file_mkdirs(folder, err));
     TRY(atomic_file_open_unnamed(f->path, 0666, &copy, err));
+    privacy_limit(copy.fd);
     TRY(atomic_file_close(&copy, ckpt_copy_file(f->fd, f->bytes, copy.fd, f->path, err), ATOMIC_SYNC_NONE, err));
     const int fd = open(f->path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return file_error(ST_IO, err, "cannot open it", f->path);

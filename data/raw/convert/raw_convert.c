@@ -18,9 +18,11 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/mem.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 #include "data/raw/convert/command_files.h"
+#include "data/raw/convert/foreign_command.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/io/source_compress.h"
@@ -240,6 +242,7 @@ static enum status run_command(const struct source_cfg *source, const char *file
     static const char placeholder[] = "{file}";
     const struct list_cfg *command = &source->command;
     char dashed[PATH_MAX + 8];
+    TRY(foreign_command_check(source, err));
     const char *name = safe_name(path, dashed, sizeof dashed);
     struct arena arena = {0};
     const char **argv = arena_take(&arena, command->n + 1, sizeof *argv);
@@ -377,6 +380,7 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
     if (file_mkdirs(source->cache, NULL) != ST_OK || atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)
         return convert_to_scratch(source, kind, file, m, err);
+    privacy_limit(text.fd);
     struct stat s = {0};
     struct buffer note = {0};
     command_files_note(source, &note);

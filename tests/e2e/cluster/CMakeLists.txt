@@ -1,5 +1,6 @@
 mtps_e2e(many_cores many_cores)
 mtps_e2e(team team COST 10 ROOMS cli common/store data/prepared serve)
+mtps_e2e(private private ROOMS cli common/base data/raw serve)
 mtps_e2e(bad_input_mpi bad_input_mpi COST 15 ROOMS cli worker)
 mtps_e2e(scaling scaling COST 20 THOROUGH)
 mtps_e2e(scoring_shares scoring_shares COST 6 ROOMS worker model)

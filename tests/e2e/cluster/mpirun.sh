@@ -24,6 +24,11 @@ same "and trains the model of one process" "$want" "$(digest runs/local)"
     MTPS_MPIRUN="$mpirun_path" "$MTPS" launch --local 1 /bin/true
 expect_exit 0 "ranks get a HOME, without which Open MPI 5 fails" env -u HOME "$MTPS" launch --local 1 printenv HOME
 same "ranks keep the user's PATH" "$PATH" "$(ranks 1 printenv PATH)"
+same "and the user's LD_PRELOAD" libm.so.6 "$(env LD_PRELOAD=libm.so.6 "$MTPS" launch --local 1 printenv LD_PRELOAD)"
+if [ "$mpi" != mpich ] && have ss; then
+    same "the mpirun of a job on one host listens only on loopback" closed "$(ranks 1 sh -c 'ss -Hltnp | grep "pid=$PPID,"' |
+        awk '{ print $4 ~ /^127\.|^\[::1\]|%lo:/ ? "closed" : $4 }' | sort -u)"
+fi
 expect_error 64 "foreign/mpirun belongs to $other_name, but mtps was built with" "MTPS_MPIRUN must fit the program" \
     env MTPS_MPIRUN=foreign/mpirun "$MTPS" launch train "${common[@]}"
 expect_error 64 "MTPS_MPIRUN: 'absent' is not a program" "and exist" env MTPS_MPIRUN=absent "$MTPS" launch train "${common[@]}"
@@ -58,6 +63,10 @@ reaches_ranks() { # SENTENCE VARIABLE=VALUE...
 reaches_ranks "a job runs on another host"
 reaches_ranks "and one with a list of variables for Open MPI" OMPI_MCA_mca_base_env_list=OWN=1
 [ "$mpi" = mpich ] || check "  and those of the list" grep -qx OWN=1 rank.env
+with_remote_shell "$PWD/bare-shell" expect_exit 64 "a job reads from S3" env MTPS_RCLONE="$PWD/noting-rclone" \
+    OMPI_MCA_oob_tcp_if_include=lo AWS_SECRET_ACCESS_KEY=dummy-s3 AZURE_STORAGE_KEY=dummy RCLONE_CONFIG_DISK_PASS=dummy \
+    "$MTPS" launch --hosts 127.0.0.2:2 train "${common[@]}" --set data.train=s3://bucket/log --run-dir runs/remote
+same "  and its ranks get the key of no other store" dummy-s3 "$(sed -n 's/.*=dummy/dummy/p' rank.env | sort -u)"
 same "no key is on a command line" 0 "$(grep -c dummy remote.commands)"
 
 # ---- binding

@@ -1,0 +1,29 @@
+/* Keeps what a process makes as private as the strictest of its inputs.
+ *
+ * The process notes its inputs, and names the folders that it may create for their rows or ids. Such a
+ * folder is closed to whoever cannot read all inputs. A folder that exists keeps its permissions, and files
+ * within a folder get those of the umask, so one private input cannot lock out the readers of a folder.
+ *
+ * Only permission bits count, and nothing is ever opened wider than the umask allows. Thread-safe. */
+#ifndef MTPS_BASE_OS_PRIVACY_H
+#define MTPS_BASE_OS_PRIVACY_H
+
+#include <stddef.h>
+
+/* Notes who may read each file, which includes the folders that lead to it from the working directory.
+ * Addresses, streams and missing files impose nothing. */
+void privacy_note_files(const char *const *paths, size_t n);
+/* Notes who may enter a folder. */
+void privacy_note_folder(const char *path);
+
+/* Has file_mkdirs() limit this folder if it creates it. The path is copied, and may be NULL or an address. */
+void privacy_guard_folder(const char *path);
+/* For file_mkdirs(), which has just created this folder. */
+void privacy_folder_created(const char *path);
+
+/* Closes a new file or folder to whoever cannot read the inputs. It gets the inputs' group if only that may
+ * read them. A file system without permissions leaves it as it is. */
+void privacy_limit(int fd);
+void privacy_limit_folder(const char *path);
+
+#endif

@@ -1,0 +1,19 @@
+/* Refuses a command that is stored in another user's run or checkpoint, since it would run with the rights of
+ * somebody who has never seen it. The user allows it by giving it, in a configuration or with --set. */
+#ifndef MTPS_DATA_RAW_CONVERT_FOREIGN_COMMAND_H
+#define MTPS_DATA_RAW_CONVERT_FOREIGN_COMMAND_H
+
+#include <stdbool.h>
+
+#include "common/config/settings.h"
+
+/* Whether the source has such a command, which foreign_command_adopt() has not allowed. */
+bool foreign_command_is(const struct source_cfg *source);
+/* ST_USAGE if it has. The message shows the command. */
+enum status foreign_command_check(const struct source_cfg *source, struct error *err) MUST_USE;
+
+/* For a command that stores these settings in a run of its own. It allows the commands that the user has given in
+ * them, wherever they are stored too, and checks all others. Call it before threads read data. */
+enum status foreign_command_adopt(const struct settings *s, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,43 @@
+#include "data/raw/listing/private_logs.h"
+
+#include <fnmatch.h>
+
+#include "common/base/mem.h"
+#include "common/base/os/address.h"
+#include "common/base/os/privacy.h"
+#include "common/config/sources.h"
+#include "data/raw/raw.h"
+
+static void note_pattern(const struct source_cfg *source, const char **pattern)
+{
+    struct source_cfg one = *source;
+    const char **files;
+    size_t n;
+    one.files.v = pattern;
+    one.files.n = 1;
+    if (raw_expand(&one, &files, &n, NULL) != ST_OK) return;
+    privacy_note_files(files, n);
+    mem_free((void *)files);
+}
+
+void private_logs_note_source(const struct source_cfg *source)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!address_is(source->files.v[i]) && fnmatch("*.frame", source->files.v[i], 0) != 0)
+            note_pattern(source, &source->files.v[i]);
+}
+
+void private_logs_note(const struct settings *s)
+{
+    const struct source_cfg *source;
+    for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
+    if (s->hot_start.from) privacy_note_folder(s->hot_start.from);
+}
+
+void private_logs_guard(const struct settings *s)
+{
+    private_logs_note(s);
+    privacy_guard_folder(s->run_dir);
+    privacy_guard_folder(s->data.cache);
+    privacy_guard_folder(s->follow.publish);
+}
