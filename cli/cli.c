@@ -8,6 +8,7 @@
 
 #include "cli/config/from_rows.h"
 #include "cli/config/idle_keys.h"
+#include "cli/job/stored_config.h"
 #include "common/base/log.h"
 #include "common/base/log_cause.h"
 #include "common/base/os/launcher.h"
@@ -70,7 +71,7 @@ enum status cli_settings(const struct common_args *args, struct settings **out, 
         return error_hint(err, ST_USAGE, "name one with -c FILE");
     }
     struct settings *s;
-    TRY(settings_load(args->config, args->sets, args->n_sets, &s, err));
+    TRY(stored_config_load(args, &s, err));
     enum status st = settings_check_paths(s, err);
     if (st == ST_OK) st = from_rows_settle(s, is_first_rank(), err);
     if (st == ST_OK) st = assemble_check(s, err);

@@ -4,7 +4,7 @@
 # which does not mean worse rankings (docs/reference/metrics.md).
 #
 #   mtps train -c configs/kuairand-rates.yaml
-#   mtps export runs/kuairand-rates -o bundles/rates --with-joins --with-counters
+#   mtps export runs/kuairand-rates -o bundles/rates
 name: kuairand-rates
 include: kuairand-best.yaml
 

@@ -449,6 +449,7 @@ components:
       additionalProperties:
         anyOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]
     RequestId: {type: string, description: "The id of the list's rows in the log, if the server runs with --log-lists"}
+    AbsentInputs: {type: array, items: {type: string}, description: "The inputs that some row did not name, and that were scored as missing"}
     WithFeatures: {type: boolean, nullable: true, description: Adds the values of the features to the response}
     Features:
       type: object
@@ -760,6 +761,7 @@ components:
               model_name: {type: string}
               model_version: {type: string}
               id: {type: string}
+              parameters: {type: object, properties: {absent_inputs: {type: string, description: Their names with commas between them}}}
               outputs: {type: array, items: {$ref: "#/components/schemas/Tensor"}}
         application/octet-stream: {schema: {type: string, format: binary}}
     Predict:
@@ -771,6 +773,7 @@ components:
             type: object
             properties:
               features: {type: array, items: {$ref: "#/components/schemas/Features"}}
+              absent_inputs: {$ref: "#/components/schemas/AbsentInputs"}
               predictions:
                 type: array
                 items:
@@ -790,6 +793,7 @@ components:
             type: object
             properties:
               by: {type: string}
+              absent_inputs: {$ref: "#/components/schemas/AbsentInputs"}
               retrieved_by:
                 type: string
                 enum: [model, popularity]
@@ -813,6 +817,7 @@ components:
           schema:
             type: object
             properties:
+              absent_inputs: {$ref: "#/components/schemas/AbsentInputs"}
               vector: {type: array, items: {type: number, nullable: true}}
     Rank:
       description: The best candidates in order. Equal scores keep the request's order, and missing ones (null) come last.
@@ -824,6 +829,7 @@ components:
             properties:
               request_id: {$ref: "#/components/schemas/RequestId"}
               by: {type: string}
+              absent_inputs: {$ref: "#/components/schemas/AbsentInputs"}
               ranking:
                 type: array
                 items:

@@ -225,9 +225,9 @@ static enum status hint_at_change(const struct settings *then, const struct sett
                                   struct error *err)
 {
     struct needed_resize resize;
-    char remedy[256] = "undo the change";
+    char remedy[sizeof(struct shell_word) + 64] = "undo the change";
     if (calibrates_otherwise(&then->calibration, &now->calibration))
-        snprintf(remedy, sizeof remedy, "undo the change and run `mtps calibrate %.150s -o NEW`",
+        snprintf(remedy, sizeof remedy, "undo the change and run `mtps calibrate %s -o NEW`",
                  shell_word(now->run_dir).text);
     TRY(settings_needed_resize(then, now, now->hot_start.mode > HOT_SPARSE, &resize, err));
     const bool can_load = settings_may_share_tables(then, now) && !resize.is_mixed;

@@ -87,7 +87,7 @@ static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, siz
     struct keyed_ids list = {0};
     size_t n = 0, n_rows = (size_t)ckpt_table_rows(c, table);
     enum status st = find_ids(a, c, table, &list, err);
-    if (st == ST_OK) st = table_csv_write_ids(c, table, &list, out, &n, err);
+    if (st == ST_OK) st = table_csv_write_ids(c, table, &list, formula_options_mode(a->formulas), out, &n, err);
     if (st == ST_OK && list.column_is_unnamed) st = check_first_column(a, n, err);
     if (st == ST_OK && a->ids && n < list.ids.n)
         log_line(LOG_WARN, "ckpt", "%zu of the %zu ids have no row in table %s", list.ids.n - n, list.ids.n, a->table);

@@ -3,6 +3,7 @@
 #define MTPS_CLI_CMD_CKPT_TABLE_H
 
 #include "cli/cli.h"
+#include "cli/predict/formula_options.h"
 
 struct ckpt_table_args {
     const char *path; /* checkpoint or run directory; import: NULL, or what else is kept */
@@ -11,6 +12,7 @@ struct ckpt_table_args {
     const char *ids, *data[1024];
     size_t n_data;
     bool with_ids;
+    struct formula_options formulas;
     const struct common_args *common;
 };
 enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err) MUST_USE;

@@ -37,6 +37,7 @@ static enum status check_options(struct cli_parser *p)
 static const struct cli_option options[] = {
     {"table", 't', "T", AS_TEXT(table.table), .help = "dump, import: name of the embedding table"},
     {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
+    NO_ESCAPE_FORMULAS_OPTION(table.formulas),
     {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
      .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
     {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in this CSV file, in its order"},

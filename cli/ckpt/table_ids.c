@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "cli/job/stored/run_home.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
@@ -41,6 +42,7 @@ enum status table_model_open(const struct common_args *common, struct ckpt *c, c
     } else {
         if (!c || !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID)) return ST_OK;
         TRY(present_paths_parse(ckpt_meta(c)->config, ckpt_path(c), common->sets, common->n_sets, &out->settings, err));
+        TRY(run_home_anchor(out->settings, ckpt_path(c), err));
         TRY(ckpt_read_state(c, err));
         names = ckpt_find_state(c, "columns");
     }

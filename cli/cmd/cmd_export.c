@@ -10,6 +10,7 @@
 #include "build_id.h"
 #include "cli/cli.h"
 #include "cli/config/cancelled_keys.h"
+#include "cli/job/stored/run_home.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/terminal.h"
@@ -24,7 +25,7 @@ struct args {
     struct export_spec spec;
     const char *item_files[MAX_FILES], *shared[MAX_SHARED], *sets[MAX_SETS];
     enum { TO_BUNDLE, TO_ONNX, TO_TRITON } to;
-    bool without_counters;
+    bool without_joins, without_counters;
 };
 
 #define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors"), .address = true
@@ -45,9 +46,15 @@ static enum status check_options(struct cli_parser *p)
     if (run_is_last) s->ckpt = a->item_files[--s->n_item_files];
     s->onnx = a->to != TO_BUNDLE;
     s->triton = a->to == TO_TRITON;
-    s->may_add_counters = !s->with_counters && !a->without_counters && !s->onnx;
+    if (s->with_joins && a->without_joins) return cli_refuse(p, "give only one of --with-joins and --without-joins");
     if (s->with_counters && a->without_counters)
         return cli_refuse(p, "give only one of --with-counters and --without-counters");
+    s->prefers_side_files = !s->with_joins && !a->without_joins && !s->onnx;
+    s->recounts_early_rows = !s->with_counters && !a->without_counters && !s->onnx;
+    s->with_joins |= s->prefers_side_files;
+    s->with_counters |= s->recounts_early_rows;
+    if (s->recount && !s->with_joins) return cli_refuse(p, "--recount requires a bundle with side tables");
+    if (s->counters_before && !s->with_counters) return cli_refuse(p, "--counters-before requires a bundle with counters");
     if (!s->ckpt) return cli_refuse(p, "--ckpt is missing: name a checkpoint or a run directory");
     if (!s->dir)
         return cli_refuse(p, "-o is missing: name the output folder, which gets one "
@@ -86,20 +93,23 @@ static const struct cli_option options[] = {
      .help = "drop ids that occurred fewer than N times in training"},
     {"max-age", 0, "STEPS", AS_WHOLE(spec.max_age, 1, INT64_MAX),
      .help = "drop ids that did not occur in the last STEPS training steps"},
-    {"with-joins", AS_FLAG(spec.with_joins),
-     .help = "include the side tables of data.joins in the bundle, so that requests do not have to send "
-             "their columns"},
-    {"with-counters", AS_FLAG(spec.with_counters),
-     .help = "include the states of data.counters in the bundle, so that requests do not have to send their "
-             "values. The bundle then holds the histories of users. A finished run's files are read again"},
+    {"without-joins", AS_FLAG(without_joins),
+     .help = "leave out the side tables of data.joins; each request must then send their columns"},
     {"without-counters", AS_FLAG(without_counters),
-     .help = "leave those states out, although the run has publish.with_counters: always"},
-    {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before), .needs = "with-counters",
-     .help = "with --with-counters: count only the rows before this time, for example to compare served "
-             "scores with those of later rows (finished runs only)"},
-    {"recount", AS_FLAG(spec.recount), .needs = "with-joins",
-     .help = "with --with-joins: recompute the statistics of list columns from the current files (default: "
-             "keep those from training)"},
+     .help = "leave out the states of data.counters, which are the histories of users; each request must then "
+             "send the counters' values"},
+    {"with-joins", AS_FLAG(spec.with_joins),
+     .help = "make 'mtps predict' and 'mtps eval' use the bundle's side tables, as a server does (default: they "
+             "read the run's files while those exist)"},
+    {"with-counters", AS_FLAG(spec.with_counters),
+     .help = "make 'mtps predict' use the bundle's counters for every row, as a server does (default: it counts "
+             "again if the counters may hold a row's own label)"},
+    {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before),
+     .help = "count only the rows before this time, for example to compare served scores with those of later "
+             "rows (finished runs only)"},
+    {"recount", AS_FLAG(spec.recount),
+     .help = "recompute the statistics of the side tables' list columns from the current files (default: keep "
+             "those from training)"},
     {"mmap", AS_FLAG(spec.mmap), .needs = "delta-from", .help = "with --delta-from: " CLI_MMAP_HELP},
     {"project", AS_FLAG(spec.project),
      .help = "also store the embedding rows premultiplied by the first layer; scoring gets faster, the file "
@@ -151,30 +161,26 @@ static void print_counters(const struct export_result *r, const char *before, co
 /* For a user who has not asked for them on the command line. */
 static void tell_of_histories(const struct args *a)
 {
-    const char *text = "The bundle holds users' histories, because the run has publish.with_counters: always; "
-                       "--without-counters leaves them out.";
+    const char *text = "The bundle holds users' histories in its counters; --without-counters leaves them out.";
     if (a->common.json)
-        log_line(LOG_WARN, "export", "%s", text);
+        log_line(LOG_INFO, "export", "%s", text);
     else
         terminal_say("%s", text);
 }
 
-/* Says who must supply the columns of the side tables. The line goes to the log, because scripts read stdout. */
-static void tell_of_side_tables(const struct args *a, const struct export_result *r)
+/* Says who must supply what was left out. The line goes to the log, because scripts read stdout. */
+static void tell_of_left_out(const struct args *a, const struct export_result *r)
 {
     if (a->spec.onnx)
-        log_line(LOG_INFO, "export", "the graph has no side tables, so its caller must supply their columns: %s", r->left_out);
+        log_line(LOG_INFO, "export", "the graph has no side tables or counters, so its caller must supply their columns: %s", r->left_out);
     else
-        log_line(LOG_INFO, "export",
-                 "the bundle lacks side tables, so each request must send their columns, or they count as missing: %s; "
-                 "--with-joins includes the tables",
-                 r->left_out);
+        log_line(LOG_INFO, "export", "each request must send the inputs that the bundle lacks: %s", r->left_out);
 }
 
 static void print_result(const struct args *a, const struct export_result *r)
 {
-    if (*r->left_out) tell_of_side_tables(a, r);
-    if (r->has_counters && !a->spec.with_counters) tell_of_histories(a);
+    if (*r->left_out) tell_of_left_out(a, r);
+    if (r->has_counters && a->spec.recounts_early_rows) tell_of_histories(a);
     if (!a->common.json && terminal_is_watched(STDOUT_FILENO)) {
         printf("embeddings    %llu of %llu rows\n", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
         if (r->has_counters) print_counters(r, "counters      ", "\n");
@@ -202,7 +208,9 @@ static void warn(void *unused, const char *text)
 
 int cmd_export(int argc, char **argv)
 {
+    static char home[PATH_MAX];
     static struct args a = {.spec = {.rows = SECTION_F32,
+                                     .home = home,
                                      .onnx_rows = 2000000,
                                      .item_files = a.item_files,
                                      .shared.v = a.shared,
@@ -213,6 +221,7 @@ int cmd_export(int argc, char **argv)
     struct error err;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
+    if (st == ST_OK) st = run_home_of_checkpoint(a.spec.ckpt, home, &err);
     if (st == ST_OK) st = export_bundle(&a.spec, &result, &err);
     if (st == ST_OK) print_result(&a, &result);
     mem_free(result.path);

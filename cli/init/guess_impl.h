@@ -278,6 +278,8 @@ const char *guess_both(struct guess *g, const char *a, const char *b);
 const char *guess_take(struct guess *g, struct buffer *b);
 /* A column name for use in an expression, in backticks if it needs them. */
 const char *guess_quoted(struct guess *g, const char *name);
+/* The option --label with the rule that a column equals a text, ready to paste into a shell. */
+const char *guess_label_option(struct guess *g, const char *column, const char *text);
 /* The shortest text that reads back as x. */
 const char *guess_number(struct guess *g, double x);
 /* The text as a string literal of the expression language. */

@@ -14,6 +14,7 @@
 #include "common/base/text/number.h"
 #include "common/base/containers/key_sort.h"
 #include "common/base/os/control_group.h"
+#include "common/base/text/shell_quote.h"
 #include "data/feature/task_boost.h"
 
 const char *const guess_encodings[] = {
@@ -107,6 +108,19 @@ const char *guess_quoted(struct guess *g, const char *name)
     for (const char *c = name; *c; c++) buffer_printf(&b, *c == '`' ? "%c`" : "%c", *c);
     buffer_puts(&b, "`");
     return guess_take(g, &b);
+}
+
+const char *guess_label_option(struct guess *g, const char *column, const char *text)
+{
+    struct buffer rule = {0};
+    buffer_printf(&rule, "%s == \"", guess_quoted(g, column));
+    for (const char *c = text; *c; c++)
+        if (*c == '\n' || *c == '\t')
+            buffer_puts(&rule, *c == '\n' ? "\\n" : "\\t");
+        else
+            buffer_printf(&rule, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+    buffer_puts(&rule, "\"");
+    return guess_print(g, "--label %s", shell_word(guess_take(g, &rule)).text);
 }
 
 const char *guess_number(struct guess *g, double x)

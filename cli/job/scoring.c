@@ -9,6 +9,7 @@
 #include "cli/job/edited_inputs.h"
 #include "cli/job/holdout.h"
 #include "cli/job/input_format.h"
+#include "cli/job/stored/run_home.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
@@ -131,6 +132,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
     TRY(ckpt_open(*path, false, &ckpt, err));
     enum status st =
         settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), ckpt, out, err);
+    if (st == ST_OK && !a->common.config) st = run_home_anchor(*out, *path, err);
     if (st == ST_OK) st = trained_model_attach_features(*out, ckpt, err);
     if (st == ST_OK) st = stand_in_attach(*out, ckpt, err);
     ckpt_close(ckpt);

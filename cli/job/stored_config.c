@@ -16,8 +16,10 @@
 #include "common/base/text/shell_quote.h"
 #include "common/config/config.h"
 #include "common/config/print/diff.h"
+#include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
+#include "common/upgrade/stored_counters.h"
 
 static bool has_state(const char *folder)
 {
@@ -34,6 +36,32 @@ static bool find_own_run(const char *config, char out[PATH_MAX])
     *name = '\0';
     run_dir_path(decisions, out, RUN_DECISIONS);
     return file_exists(decisions) || has_state(out);
+}
+
+static bool has_old_default(const struct settings *s, const char *config)
+{
+    char run[PATH_MAX];
+    struct ckpt *ckpt;
+    if (s->publish.with_counters || !find_own_run(config, run) ||
+        ckpt_peek_state(run, &ckpt, &(struct error){0}) != ST_OK)
+        return false;
+    const bool has = stored_counters_were_opt_in(ckpt_meta(ckpt)->build);
+    ckpt_close(ckpt);
+    return has;
+}
+
+enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err)
+{
+    TRY(settings_load(args->config, args->sets, args->n_sets, out, err));
+    if (!has_old_default(*out, args->config)) return ST_OK;
+    settings_destroy(*out);
+    struct arena arena = {0};
+    struct key_changes keys = {.arena = &arena};
+    key_changes_put_text(&keys, "publish.with_counters", "always");
+    key_changes_add(&keys, args->sets, args->n_sets);
+    const enum status st = key_changes_load(&keys, args->config, out, err);
+    arena_close(&arena);
+    return st;
 }
 
 /* NULL if the file cannot be loaded. */

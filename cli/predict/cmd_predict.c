@@ -4,6 +4,7 @@
 
 #include "cli/config/idle_keys.h"
 #include "cli/job/scoring.h"
+#include "cli/predict/formula_options.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/from_checkpoint.h"
 #include "cli/predict/one_rank.h"
@@ -24,7 +25,8 @@ struct args {
     enum score_format format;
     enum model_side vectors; /* N_SIDES: scores */
     unsigned precision;
-    bool escape_formulas, mmap;
+    struct formula_options formulas;
+    bool mmap;
 };
 
 #define INPUT_FILES AS_LIST(input, n_input, "input files"), .address = true
@@ -43,9 +45,7 @@ static enum status check_options(struct cli_parser *p)
     const struct args *a = p->args;
     if (!a->scoring.ckpt == !a->bundle)
         return cli_refuse(p, "give exactly one of --ckpt (a checkpoint or a run directory) and --bundle");
-    if (a->escape_formulas && a->format == SCORE_JSONL)
-        return cli_refuse(p, "--escape-formulas requires --format csv or tsv");
-    return ST_OK;
+    return formula_options_check(p, a->formulas, a->format == SCORE_JSONL);
 }
 
 static const struct cli_option options[] = {
@@ -61,9 +61,8 @@ static const struct cli_option options[] = {
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns to copy to the output, before the scores; put a name that contains commas in "
              "double quotes; a column with the name of a task is written as NAME_input"},
-    {"escape-formulas", AS_FLAG(escape_formulas),
-     .help = "for spreadsheets: put an apostrophe before text that begins with =, +, -, @, a tab or a CR; "
-             "negative numbers are not changed"},
+    ESCAPE_FORMULAS_OPTION(formulas),
+    NO_ESCAPE_FORMULAS_OPTION(formulas),
     {"output", 'o', "FILE", AS_TEXT(output), .help = "file to write (default: standard output)"},
     {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(format), .help = "output format (default: csv)"},
     {"precision", 0, "f32|bf16", AS_CHOICE(precision), .codes = cli_precisions, .needs = "bundle",
@@ -113,7 +112,7 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
     *file = (struct score_file_spec){.settings = s,
                                      .path = a->output,
                                      .format = a->format,
-                                     .escape_formulas = a->escape_formulas,
+                                     .quoting = formula_options_mode(a->formulas),
                                      .keep = a->keep,
                                      .n_keep = a->n_keep,
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
@@ -148,7 +147,7 @@ static enum status refuse_untimed_lists(const struct args *a, const struct setti
         const struct counter_cfg *c = counter_named(&s->data, a->keep[i]);
         if (!c || !counter_is_untimed(c)) continue;
         error_set(err, ST_USAGE, "--keep %s: a list without times cannot be kept from a checkpoint", c->name);
-        return error_hint(err, ST_USAGE, "export with --with-counters, and predict with --bundle");
+        return error_hint(err, ST_USAGE, "export the run, and predict with --bundle");
     }
     return ST_OK;
 }

@@ -9,6 +9,7 @@
 
 #include "cli/job/edited_inputs.h"
 #include "cli/job/scoring.h"
+#include "cli/predict/like_its_run.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
@@ -67,9 +68,11 @@ static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, 
     return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
 }
 
-/* Gives the model the keys that -c and --set may change. */
-static enum status adopt_keys(const struct settings *now, unsigned flags, struct mtps_model **model, struct error *err)
+/* Gives the model the keys that -c and --set may change, and the settings their paths. */
+static enum status adopt_keys(const struct common_args *common, struct settings *now, unsigned flags,
+                              struct mtps_model **model, struct error *err)
 {
+    if (!common->config) TRY(like_its_run_anchor(*model, now, err));
     TRY(adopt_ranking(&now->ranking, flags, model, err));
     return loaded_set_missing(*model, &now->data, err);
 }
@@ -118,7 +121,7 @@ static enum status open_path(const char *path, unsigned flags, const struct comm
         mem_free(text);
     }
     if (st == ST_OK) edited_inputs_warn_of_bundle(common, (*model)->schema, *settings);
-    if (st == ST_OK && (st = adopt_keys(*settings, flags, model, err)) != ST_OK) {
+    if (st == ST_OK && (st = adopt_keys(common, *settings, flags, model, err)) != ST_OK) {
         settings_destroy(*settings);
         *settings = NULL;
     }
@@ -239,6 +242,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .what = spec->what,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
+                                         .refuses_early_rows = like_its_run_recounts(spec->model),
                                          .joins_files = spec->joins_files,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
@@ -368,8 +372,11 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     const struct score_source source = {spec->model->model, NULL, give_rows, &p, 1};
     *metrics = NULL;
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
-    warn_of_own_tables(spec->model, spec->settings);
-    TRY(continue_counters(spec, &settings, err));
+    continued.joins_files |= like_its_run_joins_files(spec->model, &settings);
+    if (!continued.joins_files) warn_of_own_tables(spec->model, spec->settings);
+    if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model))
+        continued.as_requests = !like_its_run_has_early_rows(spec->model, &settings, spec->source);
+    TRY(continue_counters(&continued, &settings, err));
     enum status st = open_predicting(&p, err);
     if (st == ST_OK) st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);
     if (st == ST_OK) warn_bad_rows(&p.bad);

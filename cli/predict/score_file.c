@@ -226,7 +226,7 @@ static enum status warn_not_utf8(struct score_file *f, struct error *err)
 
 static enum status open_file(struct score_file *f, size_t n_threads, struct error *err)
 {
-    const struct score_text empty = score_text_for(f->spec->path, f->spec->format, f->spec->escape_formulas);
+    const struct score_text empty = score_text_for(f->spec->path, f->spec->format, f->spec->quoting);
     size_t width = score_file_width(f);
     ARENA_ARRAY(&f->arena, f->no_values, width);
     ARENA_ARRAY(&f->arena, f->keep_as, f->spec->n_keep + 1);

@@ -18,7 +18,7 @@ struct score_file_spec {
     const struct settings *settings;
     const char *path; /* common/store/output.h; "-" is stdout */
     enum score_format format;
-    bool escape_formulas;
+    enum csv_quote_mode quoting;
     const char *const *keep;
     size_t n_keep;
     const enum model_side *vectors; /* this side's vectors in place of scores; or NULL */

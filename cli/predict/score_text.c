@@ -4,18 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/text/csv_quote.h"
 #include "common/base/text/float_text.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_gzip.h"
 
-struct score_text score_text_for(const char *path, enum score_format format, bool escape_formulas)
+struct score_text score_text_for(const char *path, enum score_format format, enum csv_quote_mode quoting)
 {
     const char *suffix = strrchr(path, '.');
     return (struct score_text){.gzip = suffix && !strcmp(suffix, ".gz"),
                                .format = format,
-                               .escape_formulas = escape_formulas};
+                               .quoting = quoting};
 }
 
 void score_text_close(struct score_text *t)
@@ -51,8 +50,7 @@ static void put_char(struct score_text *t, char c)
 
 static void put_quoted(struct score_text *t, struct text v)
 {
-    csv_quote(v, separator_of(t), t->escape_formulas ? CSV_QUOTE_NO_FORMULA : CSV_QUOTE_EXACT,
-              put_bytes, &t->lines);
+    csv_quote(v, separator_of(t), t->quoting, put_bytes, &t->lines);
     if (v.n) t->empty = false;
 }
 

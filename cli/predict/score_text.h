@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "common/base/containers/buffer.h"
+#include "common/base/text/csv_quote.h"
 #include "common/base/text/text.h"
 
 enum score_format { SCORE_CSV, SCORE_TSV, SCORE_JSONL };
@@ -19,14 +20,14 @@ struct score_text {
     struct buffer bytes; /* of the file; the caller takes them and clears it */
     bool gzip;
     enum score_format format;
-    bool escape_formulas; /* csv, tsv: see CSV_QUOTE_NO_FORMULA */
+    enum csv_quote_mode quoting; /* of csv and tsv */
     bool not_utf8; /* set when a byte was replaced */
     bool begun;    /* the line has a field */
     bool empty;    /* but no byte yet */
 };
 
 /* Output to a path that ends in .gz is compressed. */
-struct score_text score_text_for(const char *path, enum score_format format, bool escape_formulas);
+struct score_text score_text_for(const char *path, enum score_format format, enum csv_quote_mode quoting);
 void score_text_close(struct score_text *t);
 /* Moves the lines to `bytes`. With gzip they become one member, so the flushed bytes of
  * several workers can be joined. A lack of memory shows in bytes.failed. */

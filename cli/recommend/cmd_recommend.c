@@ -8,6 +8,7 @@
 #include "build_id.h"
 #include "cli/config/idle_keys.h"
 #include "cli/job/scoring.h"
+#include "cli/predict/formula_options.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/one_rank.h"
 #include "cli/recommend/list_file.h"
@@ -21,6 +22,7 @@ enum { MAX_NAMES = 4096, MAX_TOP_K = 1 << 20 };
 
 struct args {
     struct scoring_args scoring;
+    struct formula_options formulas;
     const char *bundle, *input[MAX_NAMES], *keep[MAX_NAMES];
     size_t n_input, n_keep;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
@@ -81,13 +83,12 @@ static enum status read_new_share(struct cli_parser *p, char *value)
 
 static enum status check_options(struct cli_parser *p)
 {
-    const struct args *a = p->args;
+    struct args *a = p->args;
     if (!a->scoring.ckpt == !a->bundle)
         return cli_refuse(p, "name one model: a run directory, a checkpoint or a bundle");
     if (!a->n_input) return cli_refuse(p, "-i is missing: name the file of users");
-    if (a->file.escape_formulas && a->file.format == SCORE_JSONL)
-        return cli_refuse(p, "--escape-formulas requires --format csv or tsv");
-    return ST_OK;
+    a->file.quoting = formula_options_mode(a->formulas);
+    return formula_options_check(p, a->formulas, a->file.format == SCORE_JSONL);
 }
 
 static const struct cli_option options[] = {
@@ -128,8 +129,8 @@ static const struct cli_option options[] = {
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns that begin each line (default: that of data.user, or with "
              "--similar the item's)"},
-    {"escape-formulas", AS_FLAG(file.escape_formulas),
-     .help = "for spreadsheets: put an apostrophe before text that could be read as a formula"},
+    ESCAPE_FORMULAS_OPTION(formulas),
+    NO_ESCAPE_FORMULAS_OPTION(formulas),
     {"output", 'o', "FILE", AS_TEXT(file.path), .help = "file to write (default: standard output)"},
     {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(file.format), .help = "output format (default: csv)"},
     {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},
@@ -168,7 +169,7 @@ static enum status open_bundle(struct args *a, struct settings **settings, struc
     if (needs_seen && m->settings->retrieve->seen.text && !m->history.n_counters)
         log_line(LOG_WARN, "recommend",
                  "the bundle lacks the users' histories, so it does not know which items "
-                 "they have seen; export it with --with-counters");
+                 "they have seen; export it with its counters");
     return ST_OK;
 }
 
@@ -239,7 +240,7 @@ static void warn_of_partial_lists(const struct mtps_model *m)
     if (!m->history.n_counters)
         log_line(LOG_WARN, "recommend",
                  "--drop-seen: the bundle lacks the users' histories, so it leaves out only the items "
-                 "that the input lists; export it with --with-counters");
+                 "that the input lists; export it with its counters");
     else if (!seen_items(&m->settings->data))
         log_line(LOG_WARN, "recommend",
                  "--drop-seen: the model knows only the items in its list counters, so others may be repeated; "

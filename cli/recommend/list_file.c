@@ -204,25 +204,24 @@ static void warn(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "data", "%s", text);
 }
 
-static bool is_of_side_table(const struct mtps_model *m, const char *column)
-{
-    const struct schema_plan *p = m->schema->plan;
-    for (size_t c = 0; c < p->n_columns; c++)
-        if (p->columns[c].owner >= 0 && !strcmp(p->columns[c].name, column)) return true;
-    return false;
-}
-
-/* The user's side needs its columns, but those that only ranking reads may be absent. */
-static void warn_of_context(const struct listing *l)
+/* The user's side needs its columns. Those that only ranking reads may be absent, unless the export has left them out. */
+static enum status check_context(const struct listing *l, struct error *err)
 {
     const struct mtps_model *m = l->spec->model;
     for (size_t i = 0; i < m->inputs.first_time; i++) {
         if (l->has_value[i] || m->catalogue.is_item_input[i]) continue;
         const char *name = m->inputs.v[i].name;
-        log_line(LOG_WARN, "data", "--data has no column '%s', so it is missing when the items are ranked; %s", name,
-                 is_of_side_table(m, name) ? "export the bundle with --with-joins to include its side table"
-                                           : "add it to the file, or to retrieve.columns if it belongs to the item");
+        if (m->inputs.is_left_out[i]) {
+            error_set(err, ST_USAGE,
+                      "--data has no column '%s', whose side table or counter was left out of the bundle", name);
+            return error_hint(err, ST_USAGE, "add the column to the file, or export a whole bundle");
+        }
+        log_line(LOG_WARN, "data",
+                 "--data has no column '%s', so it is missing when the items are ranked; "
+                 "add it to the file, or to retrieve.columns if it belongs to the item",
+                 name);
     }
+    return ST_OK;
 }
 
 static void warn_of_stale_counters(const struct listing *l)
@@ -272,7 +271,7 @@ static enum status list_users(struct listing *l, struct error *err)
     TRY(score_rows(&rows, &bad, &n_users, err));
     warn_bad_rows(&bad);
     warn_of_stale_counters(l);
-    if (n_users && !spec->is_similar) warn_of_context(l);
+    if (n_users && !spec->is_similar) TRY(check_context(l, err));
     if (!n_users) score_text_flush(&l->slices[0].text);
     return write_text(l, &l->slices[0].text, err);
 }
@@ -280,8 +279,7 @@ static enum status list_users(struct listing *l, struct error *err)
 enum status list_file_write(const struct list_file_spec *spec, struct list_counts *counts, struct error *err)
 {
     struct listing l = {.spec = spec};
-    for (size_t i = 0; i < MAX_SLICES; i++)
-        l.slices[i].text = score_text_for(spec->path, spec->format, spec->escape_formulas);
+    for (size_t i = 0; i < MAX_SLICES; i++) l.slices[i].text = score_text_for(spec->path, spec->format, spec->quoting);
     enum status st = name_columns(&l, err);
     if (st == ST_OK) st = open_threads(&l, err);
     if (st == ST_OK) st = check_query(&l, err);

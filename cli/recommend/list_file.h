@@ -19,7 +19,7 @@ struct list_file_spec {
     bool is_similar;
     const char *path; /* common/store/output.h; "-" is stdout */
     enum score_format format;
-    bool escape_formulas;
+    enum csv_quote_mode quoting;
 };
 
 struct list_counts {

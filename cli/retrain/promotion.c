@@ -368,7 +368,7 @@ static void warn_of_missing_states(const struct work *w)
         s->data.eval_counters == EVAL_COUNTERS_CONTINUED)
         log_line(LOG_WARN, "retrain",
                  "the version has no states of counters, so the comparison counts only the files "
-                 "of data.train; if these lack earlier days, set publish.with_counters: true");
+                 "of data.train; if these lack earlier days, remove publish.with_counters");
 }
 
 /* Leader. `compared` is the outcome of compare(). */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/job/scoring.h"
+#include "cli/job/stored/run_home.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/from_checkpoint.h"
 #include "cli/verify_export/verify_lists.h"
@@ -278,8 +279,10 @@ static enum status score_with_library(struct verifying *v, const struct settings
 static enum status compare_counters(struct verifying *v, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
+    char home[PATH_MAX];
+    TRY(run_home_of_checkpoint(path, home, err));
     TRY(ckpt_open(path, false, &ckpt, err));
-    enum status st = export_compare_counters(ckpt, v->model, &v->counters, err);
+    enum status st = export_compare_counters(ckpt, home, v->model, &v->counters, err);
     ckpt_close(ckpt);
     return st;
 }

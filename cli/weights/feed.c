@@ -4,6 +4,7 @@
 
 #include "cli/job/holdout.h"
 #include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 #include "serve/export/export.h"
 #include "serve/score/blend/blend_fit.h"
 #include "worker/learnt/held_out.h"
@@ -156,7 +157,8 @@ static void print_result(const struct feed *f)
            f->fit.fitted - f->fit.configured, f->fit.error, f->settings->metrics.top_k.v[0], f->fit.configured,
            f->fit.n_users);
     for (size_t j = 0; j < b->n; j++)
-        if (b->params[j] != SIZE_MAX) printf(" --set ranking.params.%s=%.3g", names[b->params[j]], f->fit.weights[j]);
+        if (b->params[j] != SIZE_MAX)
+            printf(" --set %s", shell_wordf("ranking.params.%s=%.3g", names[b->params[j]], f->fit.weights[j]).text);
     puts(is_worse(&f->fit) ? "\nThe configured weights did better, so keep them."
                            : "\nThese weights know the test rows, so judge them on later rows.");
 }

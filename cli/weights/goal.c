@@ -5,6 +5,7 @@
 #include "common/base/smaller.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/number.h"
+#include "common/base/text/shell_quote.h"
 #include "common/kinds/loss.h"
 
 enum {
@@ -258,7 +259,7 @@ enum status goal_find_score(const struct settings *s, const char *name, size_t *
     TRY(require_score(s, err));
     if (!name && scores->n > 1) {
         error_set(err, ST_USAGE, "--score is missing: ranking.scores has %zu scores", scores->n);
-        return error_hint(err, ST_USAGE, "choose one, as in --score %s", scores->key[0]);
+        return error_hint(err, ST_USAGE, "choose one, as in --score %s", shell_word(scores->key[0]).text);
     }
     *out = name ? index_of(scores, name) : 0;
     if (*out != SIZE_MAX) return ST_OK;

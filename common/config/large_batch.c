@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/shell_quote.h"
 #include "common/config/auto_epochs.h"
 #include "common/config/config.h"
 #include "common/kinds/optimizer.h"
@@ -25,11 +26,7 @@ static bool writes_key(const struct settings *s, size_t table, const char *key)
 /* The name of a table comes from a column, so a shell may need quotes. */
 static void set_in_table(struct large_batch *b, const char *table, const char *assignment)
 {
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
-    const char *quote = table[strspn(table, plain)] ? "'" : "";
-    buffer_printf(&b->options, " --set %stables.", quote);
-    for (const char *c = table; *c; c++) buffer_printf(&b->options, "%s%c", *c == '\'' ? "'\\'" : "", *c);
-    buffer_printf(&b->options, ".%s%s", assignment, quote);
+    buffer_printf(&b->options, " --set %s", shell_wordf("tables.%s.%s", table, assignment).text);
 }
 
 static void check_batch(const struct settings *s, struct large_batch *b)

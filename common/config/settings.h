@@ -26,6 +26,7 @@ struct settings {
     const char *name;
     uint64_t seed;
     const char *run_dir; /* default runs/NAME */
+    const char *home;    /* of a stored run that a command reads (present_paths_anchor()); else NULL */
     const struct pretrain_cfg *made_of; /* in the settings of a pretraining; else NULL */
     /* The first training of data.holdout, in RUN_DIR/holdout. Owned by these settings. NULL without
      * that key, with --follow, and in bundles. */

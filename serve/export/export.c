@@ -3,6 +3,7 @@
 #include "common/base/os/privacy.h"
 #include "common/config/seen.h"
 #include "common/upgrade/misread_counters.h"
+#include "common/upgrade/stored_counters.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
 #include "serve/export/export_impl.h"
@@ -39,7 +40,8 @@ struct export_spec export_spec_of_published(const struct settings *s)
     return (struct export_spec){.writer = WRITER_REISSUE,
                                 .rows = row_types[cfg->rows],
                                 .with_joins = cfg->with_joins && s->data.n_joins,
-                                .with_counters = cfg->with_counters,
+                                .with_counters = cfg->with_counters && s->data.n_counters,
+                                .recounts_early_rows = cfg->recounts,
                                 .shared = cfg->shared,
                                 .min_count = cfg->min_count,
                                 .max_age = cfg->max_age,
@@ -202,8 +204,13 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
 {
     TRY(present_paths_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
                        err));
-    if (spec->may_add_counters && e->settings->publish.exports_counters && e->settings->data.n_counters)
-        spec->with_counters = true;
+    TRY(present_paths_anchor(e->settings, spec->home, err));
+    if (spec->skips_newer_files && !spec->with_counters && stored_counters_were_opt_in(ckpt_meta(e->ckpt)->build))
+        spec->with_counters = spec->recounts_early_rows = true;
+    if (!spec->onnx) {
+        spec->with_joins &= e->settings->data.n_joins > 0;
+        spec->with_counters &= e->settings->data.n_counters > 0;
+    }
     if (spec->later_rows) {
         e->settings->data.eval = *spec->later_rows;
         e->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
@@ -349,6 +356,7 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
     put_log_columns(e, &h);
     export_put_counters(e, &h);
     export_put_joins(e, &h);
+    export_put_left_out(e, &h);
     if (e->catalogue.n_columns) members_set(&h, CATALOGUE_MEMBER, json_deep_copy(e->catalogue.member));
     members_set(&h, "settings", json_string(settings));
     put_columns(e, &h);
@@ -597,6 +605,7 @@ static enum status compare_counters(struct export *e, const struct mtps_model *m
                                     struct error *err)
 {
     TRY(present_paths_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
+    TRY(present_paths_anchor(e->settings, e->spec->home, err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
     e->settings->ranking = m->settings->ranking; /* the export may have set other named scores */
@@ -610,10 +619,10 @@ static enum status compare_counters(struct export *e, const struct mtps_model *m
     return ST_OK;
 }
 
-enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
-                                    struct error *err)
+enum status export_compare_counters(struct ckpt *ckpt, const char *home, const struct mtps_model *m,
+                                    struct counters_compared *out, struct error *err)
 {
-    struct export_spec spec = {.rows = SECTION_F32, .with_counters = true};
+    struct export_spec spec = {.rows = SECTION_F32, .with_counters = true, .home = home};
     if (node_get(m->bundle->header, COUNTERS_BEFORE_MEMBER))
         TRY(bundle_text(m->bundle, COUNTERS_BEFORE_MEMBER, &spec.counters_before, err));
     struct export e = {.spec = &spec, .ckpt = ckpt};

@@ -35,7 +35,10 @@ struct export_spec {
     bool with_joins; /* side tables go into the bundle */
     bool
         with_counters; /* and the states of data.counters, which are all in memory meanwhile */
-    bool may_add_counters; /* publish.with_counters: always of the checkpoint sets with_counters */
+    /* These make `predict` and `eval` read files as the run does. Without them, a file's rows are scored like requests. */
+    bool prefers_side_files;  /* side tables come from their files in `home`, while those exist */
+    bool recounts_early_rows; /* rows from the period of the states are counted from the files */
+    const char *home;         /* the absolute folder at which the run's paths start; NULL: the current one */
     bool
         without_eval; /* counters leave out the rows of data.eval, so that these can test recommendations */
     const char *
@@ -74,7 +77,7 @@ struct export_result {
     bool has_counters;
     uint64_t counter_states; /* in this file */
     double counters_until;   /* the time of their latest row, or -INFINITY */
-    /* The columns that the model reads from side tables which were left out, as a list for a message. It may be empty. */
+    /* The inputs that requests must send, because their side tables or states were left out. A list for a message. */
     char left_out[512];
 };
 
@@ -104,7 +107,7 @@ struct counters_compared {
     uint64_t states, different;
 };
 struct ckpt;
-enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
-                                    struct error *err) MUST_USE;
+enum status export_compare_counters(struct ckpt *ckpt, const char *home, const struct mtps_model *m,
+                                    struct counters_compared *out, struct error *err) MUST_USE;
 
 #endif

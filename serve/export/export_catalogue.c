@@ -191,7 +191,7 @@ void export_warn_of_seen(const struct export *e)
     if (!export_recommends(e) || !e->spec->warn) return;
     if (e->settings->retrieve->candidates.n && !e->spec->with_counters)
         e->spec->warn(NULL, "the bundle lacks the counters' states, so retrieve.candidates adds no "
-                            "items to its lists; set publish.with_counters: always, or export with --with-counters");
+                            "items to its lists");
     if (!seen || e->settings->retrieve->keep_seen) return;
     if (e->spec->with_counters) {
         warn_of_held_out(e, seen);
@@ -200,6 +200,6 @@ void export_warn_of_seen(const struct export *e)
     snprintf(text, sizeof text,
              "the bundle lacks the users' histories (%.200s), so it will also recommend items "
              "that they have seen, unless requests name these; %s to include the histories",
-             seen, e->ckpt ? "add --with-counters" : "set publish.with_counters: true");
+             seen, e->ckpt ? "remove --without-counters" : "remove publish.with_counters");
     e->spec->warn(NULL, text);
 }

@@ -31,7 +31,7 @@ enum { PACKED_BYTES = 32 << 20 };
 
 static const char *option_name(const struct export *e)
 {
-    return e->ckpt ? "--with-counters" : "publish.with_counters";
+    return e->ckpt ? "the states of counters" : "publish.with_counters";
 }
 
 static void warn(const struct export *e, const char *before, const char *name, const char *after)
@@ -58,24 +58,6 @@ static bool filters_may_read(const struct export *e, const struct counter_cfg *c
     return c->of.n > 0 && owner_in_training(e, c->name) == COLUMN_OF_COUNTER;
 }
 
-/* A request to recommend usually has only the user's id, and cannot send the counters of items. */
-static void warn_of_missing_states(const struct export *e)
-{
-    const struct data_cfg *data = &e->settings->data;
-    for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
-        if (!export_model_reads(e, c->name)) continue;
-        if (owner_in_training(e, c->name) != COLUMN_OF_COUNTER) continue;
-        char text[768];
-        snprintf(text, sizeof text,
-                 "the model reads counters such as %.255s, whose states the bundle lacks, so "
-                 "it cannot recommend from a user's id alone: requests must send their "
-                 "values; %s to include the states",
-                 c->name, e->ckpt ? "add --with-counters" : "set publish.with_counters: true");
-        e->spec->warn(NULL, text);
-        return;
-    }
-}
-
 /* If the files had a counter's column, training has read that, and mtps cannot vouch that it would
  * compute the same values. */
 static void choose_counters(struct export *e)
@@ -88,7 +70,7 @@ static void choose_counters(struct export *e)
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
-        } else {
+        } else if (!e->spec->recounts_early_rows) { /* the user has asked for its states */
             warn(e, "the training files had a column ", name,
                  ", so the counter of that name has no states, and requests must send it");
         }
@@ -126,7 +108,6 @@ enum status export_make_counters(struct export *e, struct error *err)
 {
     struct export_counters *c = &e->counters;
     size_t most = e->settings->data.n_counters;
-    if (!e->spec->with_counters && export_recommends(e) && e->spec->warn) warn_of_missing_states(e);
     if (!e->spec->with_counters) return ST_OK;
     c->before = INFINITY;
     c->split = NAN;
@@ -137,9 +118,7 @@ enum status export_make_counters(struct export *e, struct error *err)
     choose_counters(e);
     e->shape.n_counters = c->n;
     e->shape.counters = c->v;
-    if (c->n) return find_columns(e, err);
-    warn(e, "the model reads no counter that mtps computes, so the bundle has no states", "", "");
-    return ST_OK;
+    return c->n ? find_columns(e, err) : ST_OK;
 }
 
 void export_close_counters(struct export *e)
@@ -181,6 +160,7 @@ void export_put_counters(const struct export *e, struct members *h)
     const struct export_counters *c = &e->counters;
     put_computed(e, h);
     if (!c->n) return;
+    if (e->spec->recounts_early_rows) members_set(h, BUNDLE_RECOUNTS, json_integer(1));
     if (e->spec->counters_before) members_set(h, COUNTERS_BEFORE_MEMBER, json_string(e->spec->counters_before));
     for (size_t i = 0; i < c->n; i++) members_add(h, COUNTERS_MEMBER, json_string(c->v[i]->name));
     json_t *columns = members_list(h, COUNTERS_COLUMNS_MEMBER);
@@ -278,8 +258,7 @@ static void warn_of_rows_ahead(const struct export *e, double usual_end)
     if (!strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts)) return;
     warn(e,
          "a few rows lie far ahead of the rest of the log, so the counters of their "
-         "groups have faded; if their times are wrong, export with --with-counters "
-         "--counters-before ",
+         "groups have faded; if their times are wrong, export with --counters-before ",
          text, "");
 }
 

@@ -113,6 +113,8 @@ enum status export_read_joins(struct export *e, struct error *err) MUST_USE;
 void export_close_joins(struct export *e);
 /* Writes export_result.left_out. It names the first columns, and counts the others. */
 void export_name_left_out(const struct export *e, char *out, size_t size);
+/* Writes all of them into the header. */
+void export_put_left_out(const struct export *e, struct members *h);
 /* One of them, into sides[join]; cfg is borrowed until export_drop_join(). *used: bytes of side tables in memory. */
 enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
                              uint64_t *used, struct error *err) MUST_USE;

@@ -69,50 +69,6 @@ static void add_item_tables(struct export *e)
     }
 }
 
-/* Whether the model reads this column of e->columns from a side table that the export leaves out. */
-static bool is_left_out(const struct export *e, size_t column)
-{
-    const int join = e->columns.owner[column];
-    const char *name = e->columns.names[column];
-    return !e->spec->with_joins && join >= 0 && !e->settings->data.joins[join].events.given &&
-           !export_is_item_table(e, (size_t)join) && export_model_reads(e, name) && !export_is_item_column(e, name);
-}
-
-void export_name_left_out(const struct export *e, char *out, size_t size)
-{
-    enum { MOST_NAMED = 4 };
-    size_t n = 0;
-    *out = '\0';
-    if (export_recommends(e)) return; /* warn_of_left_out() has named them */
-    for (size_t i = 0; i < e->columns.n; i++) {
-        if (!is_left_out(e, i) || ++n > MOST_NAMED) continue;
-        const size_t at = strlen(out);
-        snprintf(out + at, size - at, "%s%.100s", n > 1 ? ", " : "", e->columns.names[i]);
-    }
-    const size_t at = strlen(out);
-    if (n > MOST_NAMED) snprintf(out + at, size - at, " and %zu more", n - MOST_NAMED);
-}
-
-/* Training has measured lists with these columns, and a request for a list seldom has them. */
-static void warn_of_left_out(const struct export *e, size_t join)
-{
-    const struct join_cfg *cfg = &e->settings->data.joins[join];
-    if (!export_recommends(e) || !e->spec->warn) return;
-    for (size_t i = 0; i < e->columns.n; i++) {
-        const char *name = e->columns.names[i];
-        if (e->columns.owner[i] != (int)join || !is_left_out(e, i)) continue;
-        char text[1024];
-        snprintf(text, sizeof text,
-                 "the bundle lacks the side table joined on %.255s, so recommendations "
-                 "miss its columns, such as "
-                 "%.255s, unless requests send them; %s to include the table",
-                 cfg->key.text, name,
-                 e->ckpt ? "add --with-joins" : "set publish.with_joins: true");
-        e->spec->warn(NULL, text);
-        return;
-    }
-}
-
 enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
@@ -129,10 +85,7 @@ enum status export_make_joins(struct export *e, struct error *err)
         if (!x->names || !x->is_plain) return mem_error(err, "side tables", most);
     }
     add_item_tables(e);
-    if (!e->spec->with_joins) {
-        for (size_t j = 0; j < n; j++) warn_of_left_out(e, j);
-        return ST_OK;
-    }
+    if (!e->spec->with_joins) return ST_OK;
     for (size_t c = 0; c < p->n_columns; c++)
         if (e->used[c] && p->columns[c].owner >= 0)
             add_reader(&e->joins[p->columns[c].owner], p->columns[c].name, p->columns[c].missing);
@@ -171,9 +124,8 @@ static enum status recount(struct settings *s, struct error *err)
 static void warn_empty_table(const struct export *e, const struct join_cfg *join)
 {
     char text[1024];
-    snprintf(text, sizeof text, "%s: the side table joined on %s has no rows, so all of its columns "
-                                "are missing for every request",
-             e->ckpt ? "--with-joins" : "publish.with_joins", join->key.text);
+    snprintf(text, sizeof text, "the side table joined on %s has no rows, so all of its columns "
+                                "are missing for every request", join->key.text);
     if (e->spec->warn) e->spec->warn(NULL, text);
 }
 
@@ -298,7 +250,10 @@ enum status export_read_joins(struct export *e, struct error *err)
     else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     for (size_t j = 0; j < d->n_joins; j++) {
         if (take_given_table(e, j)) continue;
-        TRY(export_read_join(e, d, j, &d->joins[j], &used, err));
+        const enum status st = export_read_join(e, d, j, &d->joins[j], &used, err);
+        if (st == ST_NOINPUT && e->spec->prefers_side_files && !export_is_item_table(e, j))
+            return error_hint(err, st, "restore the side table; or add --without-joins, and send its columns with each request");
+        TRY(st);
         if (e->spec->warn && export_has_join(e, j)) replace_rule_warn(&d->joins[j]);
         if (e->base) leave_to_base(e, &e->sides[j]);
     }
@@ -330,6 +285,8 @@ void export_put_joins(const struct export *e, struct members *h)
         has_joins |= export_has_join(e, j);
     put_score_columns(e, h);
     if (!has_joins) return;
+    if (e->spec->with_joins && e->spec->prefers_side_files && raw_text_is_utf8(raw_text_of(e->spec->home)))
+        members_set(h, BUNDLE_HOME, json_string(e->spec->home));
     json_t *joins = members_list(h, "joins");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         json_t *names = json_array();

@@ -215,8 +215,8 @@ static enum status check_name(const struct models *m, const struct models_item *
 {
     if (!model_name_is_valid(name)) {
         error_set(err, ST_USAGE, "%s: the model name \"%s\" cannot be used in a URL", item->path, name);
-        return error_hint(err, ST_USAGE, "choose a name of letters, digits, '.', '_' and '-' with --bundle NAME=%s",
-                                         item->path);
+        return error_hint(err, ST_USAGE, "choose a name of letters, digits, '.', '_' and '-' with --bundle %s",
+                                         model_name_argument("NAME", item->path).text);
     }
     for (size_t i = 0; i < m->n_items; i++) {
         const struct models_item *other = &m->items[i];

@@ -23,6 +23,11 @@
 #include "common/base/parallel.h"
 #include "common/config/tree/node.h"
 
+/* Members of the header (docs/spec/bundle-format.md). */
+#define BUNDLE_LEFT_OUT "left_out"
+#define BUNDLE_HOME "home"
+#define BUNDLE_RECOUNTS "recounts"
+
 #define BUNDLE_FILE "model.mtps"
 /* In a folder of versions: rows that a version must be able to score before it is served. */
 #define BUNDLE_WARM_UP "warm_up.jsonl"

@@ -272,7 +272,7 @@ enum status loaded_history_check_events(const struct mtps_model *m, struct error
                           "send no events, or train with a counter whose `of` has the column of data.user");
     }
     error_set(err, ST_USAGE, "events: the model cannot use them, because it was exported without its counters");
-    return error_hint(err, ST_USAGE, "export it with --with-counters, or set publish.with_counters");
+    return error_hint(err, ST_USAGE, "export or publish it with its counters");
 }
 
 /* ---- the whole ---- */

@@ -461,6 +461,18 @@ static enum status add_optional_inputs(struct mtps_model *m, struct error *err)
     return st;
 }
 
+static enum status find_left_out(struct mtps_model *m, struct error *err)
+{
+    const struct node *names = node_get(m->bundle->header, BUNDLE_LEFT_OUT);
+    m->inputs.is_left_out = arena_take(m->arena, m->inputs.n + 1, sizeof *m->inputs.is_left_out);
+    if (!m->inputs.is_left_out) return loaded_no_memory(err);
+    for (size_t i = 0; names && names->kind == NODE_LIST && i < names->n; i++) {
+        const size_t c = names->items[i]->kind == NODE_SCALAR ? first_column(m, names->items[i]->text) : SIZE_MAX;
+        if (c != SIZE_MAX && m->inputs.columns[c].sent < m->inputs.n) m->inputs.is_left_out[m->inputs.columns[c].sent] = true;
+    }
+    return ST_OK;
+}
+
 /* ---- what is shown ---- */
 
 enum status loaded_open_sources(struct mtps_model *m, struct error *err)
@@ -514,6 +526,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     TRY(find_sides(m, check, err));
     add_time_inputs(m);
     TRY(add_optional_inputs(m, err));
+    TRY(find_left_out(m, err));
     loaded_choose_groups(m, m->named.is_column);
     loaded_choose_clocks(m, m->named.is_column);
     return loaded_history_list_events(m, err);

@@ -60,6 +60,7 @@ struct loaded_inputs {
     size_t n, n_wide;     /* without and with the optional ones */
     size_t n_places;
     size_t first_time;             /* the inputs from here on are only read for the row's time */
+    bool *is_left_out;             /* [n] the export has left out its side table or its states */
     struct loaded_column *columns; /* [columns of the schema] */
     size_t *vector_of;             /* [n_features] the column that may replace its row, or SIZE_MAX */
     struct loaded_join *joins;     /* [data.n_joins]; NULL: requests carry their columns */

@@ -124,7 +124,7 @@ static enum status compute(struct row_history *h, const struct loaded_counter *c
     TRY(counter_walk_value(&r->walk, time, r->prior_value, &value, err));
     TRY(counter_cell_set(&r->cell, &value, c->use, &r->field, err));
     if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
-    h->has_early_row |= c->clock != SIZE_MAX && time <= h->model->counters.until;
+    h->has_early_row |= c->clock != SIZE_MAX && time < h->model->counters.until;
     r->key = key;
     r->time = asked_time(h, c);
     return ST_OK;
@@ -253,7 +253,7 @@ static void note_groups(struct row_history *h, const struct loaded_counter *c, s
 {
     enum { GROUP_STEPS = 150 };
     meter_note(h->meter, METER_VALUES, n * GROUP_STEPS);
-    h->has_early_row |= time_of(h, c) <= h->model->counters.until;
+    h->has_early_row |= time_of(h, c) < h->model->counters.until;
     counter_ages_note(&h->ages, c, h->times);
 }
 

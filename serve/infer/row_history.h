@@ -27,7 +27,7 @@ struct row_history {
     double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
     /* At these times, the row would get the same from dated tables and steady counters. */
     struct valid_times span;
-    bool has_early_row; /* some row so far was no later than the bundle's latest */
+    bool has_early_row; /* some row so far was earlier than the bundle's latest */
     struct counter_ages ages;
     struct request_events events;
     /* Those of them that some counter has left out, because they lack a value of its `of`. */

@@ -372,7 +372,8 @@ static size_t row_bytes(const struct row_parser *s, const struct mtps_value *val
 }
 
 /* Fills the chosen columns for which the row has values. Leaves in s->unsent[*n] the others that
- * the bundle can fill. An empty text says that a counter is missing, whatever its state. */
+ * the bundle can fill. An empty text says that a counter is missing, whatever its state, and a text of NULL says
+ * so of a side table's column. */
 static enum status fill_sent(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
                              size_t *n, struct error *err)
 {
@@ -381,7 +382,7 @@ static enum status fill_sent(struct row_parser *s, const struct mtps_value *valu
         const struct loaded_column *c = &s->model->inputs.columns[i];
         s->fields[i] = (struct raw_field){0};
         const struct mtps_value *sent = sent_value(s, values, c);
-        if (sent && c->counter && sent->kind == MTPS_TEXT && !sent->n) continue;
+        if (sent && sent->kind == MTPS_TEXT && !sent->n && (c->counter || (c->join && !sent->u.text))) continue;
         if (sent)
             TRY(fill_field(s, i, sent, err));
         else if (c->join || c->counter)

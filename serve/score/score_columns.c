@@ -81,7 +81,7 @@ static enum status check_side_tables(const struct score_columns *c, const struct
         error_set(err, ST_USAGE, "%s: this side table has no column '%s', which the model reads", side->files.v[0],
                   column->name);
         return error_hint(err, ST_USAGE, "check that the file has the separator and the header line that it had in "
-                                         "training, or export the bundle with --with-joins");
+                                         "training");
     }
     return ST_OK;
 }
@@ -237,13 +237,24 @@ static enum status lacks(const struct score_columns *c, const char *name, struct
     return error_hint(err, ST_USAGE, "add the column, and leave it empty where values are unknown");
 }
 
+bool score_columns_need_no_time(const struct score_columns *c, const struct mtps_model *m, size_t input)
+{
+    bool is_idle = mtps_is_time_input(m, input) && !m->history.has_dated_table && !score_columns_have(c, m->inputs.v[input].name);
+    for (size_t k = 0; is_idle && k < m->history.n_counters; k++) {
+        const size_t i = name_index_find(&c->index, m->history.counters[k].cfg->name);
+        is_idle = i != SIZE_MAX && c->columns.owner[i] != COLUMN_OF_COUNTER;
+    }
+    return is_idle;
+}
+
 enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec,
                                 struct error *err)
 {
     const struct mtps_model *m = spec->model;
     if (source_is_sparse(spec->settings->data.train.format)) return ST_OK; /* any name may come */
     for (size_t i = 0; i < m->inputs.n; i++)
-        if (score_columns_need(c, i) && !sent_vectors_is_stored(m, i) && !score_columns_have(c, m->inputs.v[i].name))
+        if (score_columns_need(c, i) && !sent_vectors_is_stored(m, i) && !score_columns_have(c, m->inputs.v[i].name) &&
+            !score_columns_need_no_time(c, m, i))
             return lacks(c, m->inputs.v[i].name, err);
     return ST_OK;
 }

@@ -48,4 +48,7 @@ enum status score_columns_fault(const struct score_columns *c, enum status st, s
 void score_columns_warn(const struct score_columns *c, const struct score_rows_spec *spec,
                         const struct schema *schema);
 
+/* Whether the input is a time that the files lack, and can do without because they bring the values of all counters. */
+bool score_columns_need_no_time(const struct score_columns *c, const struct mtps_model *m, size_t input);
+
 #endif

@@ -109,7 +109,7 @@ static bool is_sent(const struct row_scoring *s, size_t place)
     for (size_t i = 0; i < s->model->catalogue.n_lists; i++)
         if (lists[i].is_unscored && s->model->inputs.columns[lists[i].column].sent == place) return false;
     if (!score_columns_need(&s->files, place)) return place < s->model->inputs.n && can_be_joined(s, name);
-    if (place < s->model->inputs.n) return true;
+    if (place < s->model->inputs.n) return !score_columns_need_no_time(&s->files, s->model, place);
     if (!loaded_history_counter(&s->model->history, name)) return false;
     return !takes_states(s, name);
 }
@@ -120,7 +120,7 @@ static enum status check_untimed(const struct row_scoring *s, struct error *err)
         const char *name = s->model->inputs.v[i].name;
         if (!is_untimed(s, name) || !is_counted(s, name) || !is_sent(s, i)) continue;
         error_set(err, ST_USAGE, "the model reads the list %s, which neither the bundle nor the files have", name);
-        return error_hint(err, ST_USAGE, "export the bundle with --with-counters");
+        return error_hint(err, ST_USAGE, "export the bundle with its counters");
     }
     return ST_OK;
 }

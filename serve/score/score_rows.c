@@ -175,7 +175,7 @@ static struct mtps_value number_of(const struct value *v)
     return v->kind == VALUE_INT ? mtps_integer(v->i) : mtps_real(v->f);
 }
 
-/* A counter that the files leave missing is sent as an empty text, so that no state fills it. */
+/* An optional input that the files leave missing is sent without a text, so that the bundle does not fill it. */
 static enum status fill_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
@@ -193,7 +193,7 @@ static enum status fill_row(struct row_scoring *s, const struct raw_row *row, st
         if (f->n <= 1 && !counter_field_is_list(f)) {
             s->row[i] = f->typed ? number_of(&f->typed->number)
                         : f->n   ? value_of(f->v[0])
-                                 : mtps_text(i < s->model->inputs.n ? NULL : "");
+                                 : (struct mtps_value){.kind = i < s->model->inputs.n ? MTPS_MISSING : MTPS_TEXT};
             continue;
         }
         for (size_t j = 0; j < f->n; j++) next[j] = value_of(f->v[j]);
@@ -434,6 +434,13 @@ static enum status add_terms(struct row_scoring *s, struct error *err)
     return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader), terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
 }
 
+static enum status refuse_early_row(const struct row_scoring *s, struct error *err)
+{
+    error_set(err, ST_DATA, "%s: some rows are older than the bundle's counters, which may hold their own labels", s->spec->what);
+    return error_hint(err, ST_DATA, "give the rows as a file with all columns of the log, so that they can be counted again; "
+                                    "to score them like requests, export with --with-counters");
+}
+
 static enum status next_row(struct row_scoring *s, const struct raw_row *row, struct error *err)
 {
     bool selected;
@@ -449,6 +456,7 @@ static enum status next_row(struct row_scoring *s, const struct raw_row *row, st
         return st;
     }
     if (!selected) return ST_OK;
+    if (s->spec->refuses_early_rows && !s->spec->vectors && s->reader->parser.history.has_early_row) return refuse_early_row(s, err);
     TRY(add_terms(s, err));
     TRY(keep_row(s, row, err));
     score_warnings_add_row(&s->warnings, s->reader, s->row);

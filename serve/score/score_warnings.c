@@ -144,7 +144,7 @@ void score_warnings_log_join(const struct score_warnings *w, size_t join, const 
 
 void score_warnings_log_gaps(const struct score_warnings *w, size_t join, const char *what)
 {
-    const uint64_t lacking = has_join(w->model, join) ? w->asked[join] - w->matched[join] : w->not_in_files[join];
+    const uint64_t lacking = w->asked[join] ? w->asked[join] - w->matched[join] : w->not_in_files[join];
     const struct side_gaps g = {.join = join, .rows = w->rows, .lacking = lacking};
     char text[SIDE_GAPS_TEXT];
     if (training_profile_gaps_warning(w->model, g, text, sizeof text)) log_line(LOG_WARN, "data", "%s: %s", what, text);
@@ -156,6 +156,6 @@ void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what
     log_line(LOG_WARN, "data",
              "%s: some rows are from a time that the bundle's counters already cover, "
              "so their counters may include later rows and their own outcomes; "
-             "score such rows with the checkpoint, or with a bundle without counters",
+             "score such rows with the checkpoint, or with a default bundle",
              what);
 }

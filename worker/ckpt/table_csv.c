@@ -128,14 +128,14 @@ static void put_bytes(void *file, const char *bytes, size_t n)
 }
 
 /* Blanks around an id count only between quotes when the file is read again. */
-static void write_id(struct text id, FILE *out)
+static void write_id(struct text id, enum csv_quote_mode quoting, FILE *out)
 {
     bool is_padded = id.n && (id.s[0] == ' ' || id.s[id.n - 1] == ' ');
-    csv_quote(id, is_padded ? ' ' : ',', CSV_QUOTE_EXACT, put_bytes, out);
+    csv_quote(id, is_padded ? ' ' : ',', quoting, put_bytes, out);
 }
 
-enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids, FILE *out,
-                                size_t *n_written, struct error *err)
+enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids,
+                                enum csv_quote_mode quoting, FILE *out, size_t *n_written, struct error *err)
 {
     const struct writing w = {out, ckpt_table(c, table)->dim};
     struct chosen chosen = {.rows.dim = w.dim};
@@ -148,7 +148,7 @@ enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed
     for (size_t i = 0; st == ST_OK && i < ids->ids.n; i++) {
         size_t at = key_set_find(&chosen.keys, ids->keys[i]);
         if (!chosen.found[at]) continue;
-        write_id(text_set_get(&ids->ids, i), out);
+        write_id(text_set_get(&ids->ids, i), quoting, out);
         st = write_values(&w, &rows, at, err);
         ++*n_written;
     }
@@ -332,7 +332,7 @@ static enum status read_row(struct reading *r, struct text record)
     struct text first = cell(r, record, 0);
     t->count[t->n] = t->last_step[t->n] = 0;
     if (t->ids)
-        TRY(read_id(r, first, &t->keys[t->n]));
+        TRY(read_id(r, csv_unescape(first), &t->keys[t->n]));
     else if (!number_of(first, &t->keys[t->n]))
         return BAD(r, "'%.*s' is not a valid key: expected a whole number below 2^64%s",
                    (int)(first.n < 60 ? first.n : 60), first.s,
@@ -521,7 +521,7 @@ static enum status read_ids(struct reading *r, const char *header, struct keyed_
     while (!end) {
         uint64_t key;
         if (column >= r->split.n) return BAD(r, "the line ends before column %zu, which has the ids", column + 1);
-        const struct text id = cell(r, record, column);
+        const struct text id = csv_unescape(cell(r, record, column));
         TRY(read_id(r, id, &key));
         TRY(keyed_ids_add(out, id, key, r->err));
         TRY(next_record(r, &record, &end));

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "common/base/containers/sets.h"
+#include "common/base/text/csv_quote.h"
 #include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
 
@@ -39,8 +40,8 @@ enum status keyed_ids_read(const char *path, const char *header, struct id_rule 
                          struct error *err) MUST_USE;
 void keyed_ids_close(struct keyed_ids *l);
 /* Leaves out the ids that have no row, and gives the number of the others. */
-enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids, FILE *out,
-                                size_t *n_written, struct error *err) MUST_USE;
+enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids,
+                                enum csv_quote_mode quoting, FILE *out, size_t *n_written, struct error *err) MUST_USE;
 
 struct table_csv {
     uint64_t *keys, *count, *last_step; /* [n] in (bucket, key) order */

@@ -24,13 +24,13 @@ static bool is_same_text(const char *a, const char *b)
     return a && b ? !strcmp(a, b) : a == b;
 }
 
-static enum status read_settings(const char *path, struct settings **out, struct error *err)
+static enum status read_settings(const char *path, const char *home, struct settings **out, struct error *err)
 {
     struct ckpt *ckpt;
     TRY(ckpt_open(path, false, &ckpt, err));
     enum status st = present_paths_parse(ckpt_meta(ckpt)->config, path, NULL, 0, out, err);
     ckpt_close(ckpt);
-    return st;
+    return st == ST_OK ? present_paths_anchor(*out, home, err) : st;
 }
 
 /* A bundle can leave out only those rows of the training files that the run itself has held out. */
@@ -46,7 +46,7 @@ static enum status check_held_out(const struct source_cfg *eval, const struct da
 enum status served_recall_check_rows(const struct settings *s, const char *ckpt, struct error *err)
 {
     struct settings *trained = NULL;
-    enum status st = read_settings(ckpt, &trained, err);
+    enum status st = read_settings(ckpt, s->home, &trained, err);
     if (st == ST_OK) st = check_held_out(&s->data.eval, &trained->data, err);
     settings_destroy(trained);
     return st;
@@ -123,7 +123,7 @@ static enum status measure(const struct session *s, const char *ckpt, struct met
     const struct export_opening bundle = {ckpt, settings, .mmap = true, .build = "evaluation"};
     struct settings *trained = NULL;
     if (!ckpt) return error_set(err, ST_NOINPUT, "the run has no checkpoint");
-    TRY(read_settings(ckpt, &trained, err));
+    TRY(read_settings(ckpt, s->spec.settings->home, &trained, err));
     struct list_recall_spec spec = {.settings = settings,
                                     .task = settings->n_ranking_tasks,
                                     .source = &settings->data.eval,

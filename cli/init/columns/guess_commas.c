@@ -4,6 +4,7 @@
 
 #include "cli/init/guess_impl.h"
 #include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 
 static unsigned __int128 bit_of(const char *digits)
 {
@@ -67,7 +68,7 @@ static bool is_whole_label(const struct guess *g, const struct guess_column *c)
     return false;
 }
 
-void commas_warn_of_labels(const struct guess *g)
+void commas_warn_of_labels(struct guess *g)
 {
     if (g->data.train.format < SOURCE_LIBSVM) return;
     for (size_t i = 0; i < g->n_columns; i++) {
@@ -75,7 +76,7 @@ void commas_warn_of_labels(const struct guess *g)
         if (!c->profile || !c->profile->commas.cells || !is_whole_label(g, c)) continue;
         log_line(LOG_WARN, "init",
                  "label '%s' has commas, and the draft reads labels such as 1,3 as one value; "
-                 "if these are several labels, name each, as in --label \"has_item(%s, ',', 3)\"",
-                 c->name, c->name);
+                 "if these are several labels, name each, as in --label %s",
+                 c->name, shell_wordf("has_item(%s, \",\", 3)", guess_quoted(g, c->name)).text);
     }
 }

@@ -24,6 +24,6 @@ void commas_add(struct comma_profile *p, struct text cell, bool may_be_number);
 /* COMMAS_NONE unless the column has such cells, and hardly any words. */
 enum comma_meaning commas_meaning(const struct guess_column *c);
 /* Warns of a task that reads several labels of a sparse format, such as 1,3, as one value. */
-void commas_warn_of_labels(const struct guess *g);
+void commas_warn_of_labels(struct guess *g);
 
 #endif

@@ -9,6 +9,7 @@
 #include "cli/init/columns/guess_boolean.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/shell_quote.h"
 #include "data/feature/values/values.h"
 
 /* The distinct values of a label column. */
@@ -162,8 +163,10 @@ static void add_spellings(struct label_values *all, bool *yes)
     }
 }
 
-static enum status ambiguous_label(const struct guess_column *c, const struct label_values *all, struct error *err)
+static enum status ambiguous_label(struct guess *g, const struct guess_column *c, const struct label_values *all,
+                                   struct error *err)
 {
+    const char *option = guess_label_option(g, c->name, c->profile->texts[0]);
     char list[512] = "";
     size_t at = 0;
     for (size_t i = 0; i < SHOWN_TEXTS && c->profile->texts[i] && at < 400; i++)
@@ -173,13 +176,12 @@ static enum status ambiguous_label(const struct guess_column *c, const struct la
                   all->incomplete ? ", ..." : "");
         return error_hint(err, ST_USAGE,
                           "use --each-class for one task per class, or predict one class "
-                          "with --label '%s == \"%s\"'",
-                          c->name, c->profile->texts[0]);
+                          "with %s",
+                          option);
     }
     error_set(err, ST_USAGE, "label '%s' has the values %s, and it is unclear which one is the positive class", c->name,
               list);
-    return error_hint(err, ST_USAGE, "name the positive class, for example --label '%s == \"%s\"'", c->name,
-                      c->profile->texts[0]);
+    return error_hint(err, ST_USAGE, "name the positive class, for example %s", option);
 }
 
 /* Marks the values that mean 1. Returns false if that is unclear. */
@@ -235,7 +237,7 @@ static enum status label_of_strings(struct guess *g, const struct guess_column *
     bool yes[SHOWN_TEXTS] = {false};
     struct label_values train = *all;
     train.n = n_train;
-    if (!find_positives(&train, yes)) return ambiguous_label(c, &train, err);
+    if (!find_positives(&train, yes)) return ambiguous_label(g, c, &train, err);
     for (size_t i = n_train; i < all->n; i++) yes[i] = boolean_of(all->v[i]) == BOOLEAN_YES;
     warn_of_eval_values(c, all);
     bool all_yes = true;
@@ -325,8 +327,9 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
     if (p->texts[0] && p->texts[0][0] == '[' && raw_text_ends_with(p->texts[0], "]"))
         return error_set(err, ST_USAGE,
                          "label '%s' holds JSON arrays such as '%.40s', but needs one value; "
-                         "compare one of its items, as in --label 'item(%s, \",\", 0) == \"1\"'",
-                         c->name, p->texts[0], c->name);
+                         "compare one of its items, as in --label %s",
+                         c->name, p->texts[0],
+                         shell_wordf("item(%s, \",\", 0) == \"1\"", guess_quoted(g, c->name)).text);
     struct label_values *all = &(struct label_values){0};
     const char *strays = add_classes(g, p, all);
     all->incomplete |= p->tally.n > SHOWN_TEXTS || p->tally.n_more > 0;

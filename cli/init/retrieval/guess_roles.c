@@ -7,6 +7,7 @@
 #include "cli/init/retrieval/feed_popularity.h"
 #include "cli/init/retrieval/guess_retrieval.h"
 #include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 
 /* ---- labels ---- */
 
@@ -91,10 +92,9 @@ static enum status find_label(struct log_reading *l, bool *found, struct error *
     error_set(err, ST_USAGE,
               "column '%s' has two values, and it is unclear whether they are a label or kinds of events",
               unclear->name);
-    return error_hint(
-        err, ST_USAGE,
-        "give --label '%s == \"%s\"' for a label, --event %s for kinds of events, or --user %s for neither",
-        unclear->name, unclear->profile->texts[0], unclear->name, l->user.c->column->name);
+    return error_hint(err, ST_USAGE, "give %s for a label, --event %s for kinds of events, or --user %s for neither",
+                      guess_label_option(l->g, unclear->name, unclear->profile->texts[0]),
+                      shell_word(unclear->name).text, shell_word(l->user.c->column->name).text);
 }
 
 /* ---- roles ---- */

@@ -257,10 +257,18 @@ static bool is_named(const char *option, struct text name)
     return option && name.n > 1 && raw_text_equal(raw_text_of(option), name);
 }
 
+/* Whether a label has the form COLUMN == VALUE, as the hints of init write it. */
+static bool compares(const char *label, struct text name)
+{
+    const char *end = strstr(label, " == ");
+    const size_t ticks = *label == '`';
+    return end && name.n > 1 && (size_t)(end - label) == name.n + 2 * ticks && !memcmp(label + ticks, name.s, name.n);
+}
+
 bool guess_request_names(const struct guess_request *q, struct text name)
 {
     for (size_t i = 0; i < q->labels.n; i++)
-        if (is_named(q->labels.v[i], name)) return true;
+        if (is_named(q->labels.v[i], name) || compares(q->labels.v[i], name)) return true;
     for (size_t i = 0; i < q->ids.n; i++)
         if (is_named(q->ids.v[i], name)) return true;
     return is_named(q->user, name) || is_named(q->item, name) || is_named(q->session, name) ||

@@ -20,6 +20,7 @@
 #include "cli/init/write/guess_features.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
 enum { MAX_NAME = 230, RUN_LEAST = 3 };
@@ -265,13 +266,10 @@ void guess_warn_of_versions(const struct guess *g)
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         if (!is_named_version(c->name) || !is_dense(g, c)) continue;
-        /* Other values of --ids need more quotes. Python recognises only these two forms. */
-        const bool is_plain = !strpbrk(c->name, "'\",");
-        const char *quote = is_plain ? "'" : "";
         log_line(LOG_WARN, "init",
                  "the draft reads '%s' as a number, so a later version such as 11.0.1 would fail in "
-                 "training and serving; --ids %s%s%s makes it an id",
-                 c->name, quote, is_plain ? c->name : "COLUMN", quote);
+                 "training and serving; --ids %s makes it an id",
+                 c->name, shell_word(strpbrk(c->name, "\",") ? "COLUMN" : c->name).text);
     }
 }
 

@@ -17,6 +17,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
+#include "data/raw/listing/present_paths.h"
 
 /* ---- what a folder is ---- */
 
@@ -154,7 +155,7 @@ static enum status check_outputs(const struct named_run *r, const struct setting
         if (original)
             error_set(err, ST_USAGE, "%s would write to %s, which is the %s of the run in %s", r->folder, place, key,
                       original);
-        else if (home->is_guess && stored_keys_is_relative(place))
+        else if (home->is_guess && present_paths_is_relative(place))
             error_set(err, ST_USAGE, "%s: %s is %s, but the folder at which that path starts is unknown", r->folder,
                       key, place);
         else
@@ -198,7 +199,7 @@ static void warn_of_guess(const struct opening *o)
     const struct named_run *r = o->run;
     const struct list_cfg *files = &o->wanted->data.train.files;
     if (!r->tells || !o->home.is_guess || (has_state(r->folder) && !r->options->fresh) || !files->n ||
-        !stored_keys_is_relative(files->v[0]) || key_changes_typed(o->typed, "data.train.files"))
+        !present_paths_is_relative(files->v[0]) || key_changes_typed(o->typed, "data.train.files"))
         return;
     log_line(LOG_WARN, "job", "the folder in which %s began is unknown, so it reads %s in the current one", r->folder,
              files->v[0]);

@@ -8,6 +8,7 @@
 #include "cli/config/from_rows.h"
 #include "cli/config/queries.h"
 #include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 #include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
 #include "common/config/load/open_keys.h"
@@ -178,8 +179,8 @@ static enum status check_absent(const struct settling *x, const struct settings 
                   x->spec->caller, column, task);
         return error_hint(err, ST_DATA,
                           "add the old labels to the rows, use --load all, or drop the "
-                          "task with --set tasks.%s=null",
-                          task);
+                          "task with --set %s",
+                          shell_wordf("tasks.%s=null", task).text);
     }
     if (!s->calibration.given) return ST_OK;
     error_set(err, ST_DATA,

@@ -16,6 +16,7 @@
 #include "common/config/config.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
+#include "data/raw/listing/present_paths.h"
 
 /* ---- what is inherited ---- */
 
@@ -219,7 +220,7 @@ static void tell_of_inherited(const struct opening *o, const char *run, const ch
                  "the new model is not published, although the old run has published to %s; "
                  "to publish it there, add --publish %s",
                  unpublished, shell_word(unpublished).text);
-    if (is_guess && !o->next.n_files && files->n && stored_keys_is_relative(files->v[0]) &&
+    if (is_guess && !o->next.n_files && files->n && present_paths_is_relative(files->v[0]) &&
         !key_changes_typed(o->typed, "data.train.files"))
         log_line(LOG_WARN, "job",
                  "the folder in which %s began is unknown, so the new run reads %s in the "

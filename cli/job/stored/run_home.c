@@ -10,9 +10,11 @@
 #include "cli/job/run_files.h"
 #include "cli/job/stored/stored_keys.h"
 #include "common/base/os/file.h"
+#include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/journal.h"
 #include "common/store/run_dir.h"
+#include "data/raw/listing/present_paths.h"
 
 struct search {
     const struct run_home_spec *spec;
@@ -93,7 +95,7 @@ static bool open_checkpoint(struct search *x)
     struct error ignored;
     const struct list_cfg *files = &x->spec->stored->data.train.files;
     for (size_t i = 0; i < files->n; i++)
-        if (!stored_keys_is_relative(files->v[i])) return false;
+        if (!present_paths_is_relative(files->v[i])) return false;
     run_dir_path(first, x->run, RUN_HOLDOUT);
     return ckpt_peek_state(x->run, &x->ckpt, &ignored) == ST_OK || ckpt_peek_state(first, &x->ckpt, &ignored) == ST_OK;
 }
@@ -140,6 +142,39 @@ enum status run_home_find(const struct run_home_spec *spec, struct run_home *out
     if (!realpath(folder, real)) snprintf(real, sizeof real, "%s", folder);
     memcpy(out->path, real, sizeof real);
     return ST_OK;
+}
+
+/* Finds the run directory at or above `path`. The first training of data.holdout belongs to its run. */
+static bool find_run(const char *path, char run[PATH_MAX], char config[PATH_MAX])
+{
+    if (!realpath(path, run)) return false;
+    char *below = NULL;
+    for (char *at = run; (at = strstr(at, "/" RUN_CHECKPOINTS)); at++) below = at;
+    if (below && !file_exists(run_dir_path(config, run, RUN_CONFIG))) *below = '\0';
+    if (raw_text_ends_with(run, "/" RUN_HOLDOUT) && file_exists(run_dir_path(config, run, "../" RUN_CONFIG)))
+        *strrchr(run, '/') = '\0';
+    return file_exists(run_dir_path(config, run, RUN_CONFIG));
+}
+
+enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err)
+{
+    char run[PATH_MAX], config[PATH_MAX];
+    struct settings *stored;
+    struct run_home home = {0};
+    if (!getcwd(out, PATH_MAX)) return error_set(err, ST_NOINPUT, "the current folder: %s", strerror(errno));
+    if (!find_run(path, run, config) || settings_load(config, NULL, 0, &stored, &(struct error){0}) != ST_OK)
+        return ST_OK;
+    const enum status st = run_home_find(&(struct run_home_spec){run, config, stored, NULL}, &home, err);
+    if (st == ST_OK) memcpy(out, home.path, PATH_MAX);
+    settings_destroy(stored);
+    return st;
+}
+
+enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err)
+{
+    char home[PATH_MAX];
+    TRY(run_home_of_checkpoint(checkpoint, home, err));
+    return present_paths_anchor(s, home, err);
 }
 
 /* ---- a followed job ---- */

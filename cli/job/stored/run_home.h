@@ -21,6 +21,11 @@ struct run_home_spec {
 
 enum status run_home_find(const struct run_home_spec *spec, struct run_home *out, struct error *err) MUST_USE;
 
+/* The home of a run, or of the run that has this checkpoint. For any other path it is the current folder. */
+enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err) MUST_USE;
+/* Makes the paths of that checkpoint's settings start there. */
+enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err) MUST_USE;
+
 /* The folder in which a followed job was started last. It is empty if the journal names none. */
 enum status run_home_of_journal(const char *run, char out[PATH_MAX], struct error *err) MUST_USE;
 

@@ -1,19 +1,11 @@
 #include "cli/job/stored/stored_keys.h"
 
-#include <limits.h>
 #include <string.h>
 
-#include "common/base/os/address.h"
-#include "common/base/os/file.h"
 #include "common/config/check/splits.h"
 #include "common/config/config.h"
-#include "data/prepared/identity/log_file.h"
 #include "data/raw/convert/foreign_command.h"
-
-bool stored_keys_is_relative(const char *path)
-{
-    return path && *path != '/' && !address_is(path) && strcmp(path, SOURCE_STREAM) != 0;
-}
+#include "data/raw/listing/present_paths.h"
 
 static bool is_typed(struct origin at)
 {
@@ -26,34 +18,15 @@ struct anchor {
     struct key_changes *out;
 };
 
-/* Gives an item of a list as it must be written in another folder. */
-typedef const char *anchor_item(const struct anchor *a, const char *item, size_t place);
-
-static const char *anchor_pattern(const struct anchor *a, const char *pattern, UNUSED size_t place)
-{
-    char folder[2 * PATH_MAX];
-    if (!stored_keys_is_relative(pattern)) return pattern;
-    log_file_pattern(a->folder, folder);
-    return arena_printf(a->out->arena, "%s/%s", folder, pattern);
-}
-
-/* A program without a slash comes from PATH. Any other word is a path if it names a file. */
-static const char *anchor_word(const struct anchor *a, const char *word, size_t place)
-{
-    if (!stored_keys_is_relative(word) || (!place && !strchr(word, '/'))) return word;
-    const char *path = arena_printf(a->out->arena, "%s/%s", a->folder, word);
-    return path && (!file_exists(path) || file_is_dir(path)) ? word : path;
-}
-
 static void anchor_list(const struct anchor *a, const char *source, const char *name, const struct list_cfg *list,
-                        anchor_item *anchor)
+                        present_paths_item *anchor)
 {
     struct arena *arena = a->out->arena;
     const char **items = arena_take(arena, list->n + 1, sizeof *items);
     bool has_changed = false;
     if (!items || (a->only_typed && !is_typed(list->at))) return;
     for (size_t i = 0; i < list->n; i++) {
-        items[i] = anchor(a, list->v[i], i);
+        items[i] = anchor(arena, a->folder, list->v[i], i);
         has_changed |= items[i] != list->v[i];
     }
     if (has_changed) key_changes_put_texts(a->out, arena_printf(arena, "%s.%s", source, name), items, list->n);
@@ -62,9 +35,9 @@ static void anchor_list(const struct anchor *a, const char *source, const char *
 static void anchor_source(const struct anchor *a, const char *key, const struct source_cfg *source)
 {
     if (!key) return;
-    anchor_list(a, key, "files", &source->files, anchor_pattern);
+    anchor_list(a, key, "files", &source->files, present_paths_pattern);
     /* A key that is set here counts as given by the user. */
-    if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, anchor_word);
+    if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, present_paths_word);
 }
 
 static void anchor_sources(const struct anchor *a, const struct settings *s)
@@ -91,7 +64,7 @@ void stored_keys_anchor_typed(const struct settings *s, const char *folder, stru
     anchor_sources(&(struct anchor){folder, true, out}, s);
     for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
         const struct node *value = config_node(s, places[i].key);
-        if (value && is_typed(value->at) && stored_keys_is_relative(places[i].path))
+        if (value && is_typed(value->at) && present_paths_is_relative(places[i].path))
             key_changes_put_text(out, places[i].key, arena_printf(out->arena, "%s/%s", folder, places[i].path));
     }
 }

@@ -4,9 +4,6 @@
 
 #include "cli/job/stored/key_changes.h"
 
-/* Whether a path or a pattern depends on the current folder. It may be NULL, an address or standard input. */
-bool stored_keys_is_relative(const char *path);
-
 /* Makes the relative patterns of all sources start at `folder`, and likewise the scripts of their commands. */
 void stored_keys_anchor_sources(const struct settings *s, const char *folder, struct key_changes *out);
 /* Makes the relative paths that the command line has given start at `folder`. */

@@ -32,6 +32,26 @@ static bool is_negative_number(struct text t)
     return digits && i == t.n;
 }
 
+bool csv_could_run(struct text t)
+{
+    size_t i = 0;
+    while (is_one_of(t, i, "' \t\r\n")) i++;
+    if (!is_one_of(t, i, "+-@")) return is_one_of(t, i, "=");
+    while (i < t.n && !is_one_of(t, i, "(!|")) i++;
+    return i < t.n;
+}
+
+struct text csv_unescape(struct text t)
+{
+    return is_one_of(t, 0, "'") && csv_could_run(t) ? (struct text){t.s + 1, t.n - 1} : t;
+}
+
+static bool needs_apostrophe(struct text t, enum csv_quote_mode mode)
+{
+    if (mode == CSV_QUOTE_NO_FORMULA) return is_one_of(t, 0, "=+-@\t\r") && !is_negative_number(t);
+    return mode == CSV_QUOTE_SAFE && csv_could_run(t);
+}
+
 static bool needs_quotes(struct text t, char separator)
 {
     for (size_t i = 0; i < t.n; i++)
@@ -45,7 +65,7 @@ void csv_quote(struct text t, char separator, enum csv_quote_mode mode,
     if (!t.n) return;
     bool quoted = needs_quotes(t, separator);
     if (quoted) put(arg, "\"", 1);
-    if (mode == CSV_QUOTE_NO_FORMULA && is_one_of(t, 0, "=+-@\t\r") && !is_negative_number(t)) put(arg, "'", 1);
+    if (needs_apostrophe(t, mode)) put(arg, "'", 1);
     size_t from = 0;
     if (quoted)
         for (size_t i = 0; i < t.n; i++) {

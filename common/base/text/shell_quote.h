@@ -14,4 +14,7 @@ struct shell_word {
 };
 struct shell_word shell_word(const char *word);
 
+/* Like shell_word(), for a word that is put together as by printf. */
+struct shell_word shell_wordf(const char *format, ...) PRINTF_LIKE(1, 2);
+
 #endif

@@ -50,7 +50,7 @@ struct publish_cfg {
     size_t keep; /* versions */
     enum publish_rows rows;
     bool with_joins, with_counters;
-    bool exports_counters;  /* with_counters: always */
+    bool recounts;          /* with_counters: always (export_spec.recounts_early_rows) */
     struct list_cfg shared; /* names and patterns of features */
     size_t min_count;
     size_t max_age; /* steps; 0: any age */

@@ -220,14 +220,14 @@ static const struct option publish_rows[] = {
      .needs = {NEED_JOINS, NEED_VERSIONS},
      .help = "Includes the side tables that features read, so that requests need only their "
              "keys. false: requests must send those columns."},
-    {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters),
-     .word = "always", FLAG(publish_cfg, exports_counters),
+    {"with_counters", OPTION_BOOL, .def = "always", AT(publish_cfg, with_counters),
+     .word = "always", FLAG(publish_cfg, recounts),
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE,
      .needs = {NEED_COUNTERS},
      .help = "Includes the states of data.counters, so that requests need only ids, context "
              "and time. Such versions hold users' histories (docs/serve/follow.md). "
-             "always: `mtps export` includes the states too, unless --without-counters "
-             "is given."},
+             "true: as `mtps export --with-counters`. false: requests must send the "
+             "counters' values."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
      .needs = {NEED_VERSIONS},
      .help = "Features that have the same value in all rows of a ranking request, as "

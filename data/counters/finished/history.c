@@ -7,6 +7,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/listing/former_paths.h"
+#include "data/raw/listing/present_paths.h"
 #include "data/raw/same_stream.h"
 
 bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
@@ -23,6 +24,7 @@ bool counter_lists_stored_files(const struct source_cfg *given, const struct sou
 {
     struct source_cfg respelt = *given;
     respelt.files = stored->files;
+    if (present_paths_are_anchored(&given->files, &stored->files)) return counter_lists_same_files(&respelt, stored);
     return former_patterns_name_same(&given->files, &stored->files) && counter_lists_same_files(&respelt, stored);
 }
 

@@ -256,14 +256,6 @@ uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file 
     return repeated - smaller(repeated, lines - known->next.row);
 }
 
-void log_file_pattern(const char *path, char out[2 * PATH_MAX])
-{
-    bool escapes = strpbrk(path, "*?[") != NULL;
-    for (const char *c = path; *c && c < path + PATH_MAX - 1; *out++ = *c++)
-        if (escapes && strchr("*?[\\", *c)) *out++ = '\\';
-    *out = '\0';
-}
-
 struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row)
 {
     return (struct file_entry){.path = f->path,

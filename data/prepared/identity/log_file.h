@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "common/store/records.h"
+#include "data/raw/listing/present_paths.h"
 
 /* A position in a file, counted in accepted rows. The range in which it lies saves
  * parsing the ranges before it (data/raw/raw_range.h). */
@@ -61,9 +62,6 @@ enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], siz
  * first rows that are certainly such repeats, for formats with a row on each line. `known` was read to its end.
  * It is 0 if f has nothing else, if either file cannot be read, or above 64 MiB of known text. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header);
-
-/* A source takes patterns, in which a name's own glob signs must be escaped. */
-void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 
 /* Describes the rows from first_row up to f->next. The path is borrowed, here and in reverse. */
 struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row);

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/print/diff.h"
 #include "common/store/run_dir.h"
@@ -80,4 +82,67 @@ enum status present_paths_parse(const char *config, const char *path, const char
     settings_destroy(then);
     settings_destroy(run);
     return st;
+}
+
+/* ---- from another folder ---- */
+
+void log_file_pattern(const char *path, char out[2 * PATH_MAX])
+{
+    bool escapes = strpbrk(path, "*?[") != NULL;
+    for (const char *c = path; *c && c < path + PATH_MAX - 1; *out++ = *c++)
+        if (escapes && strchr("*?[\\", *c)) *out++ = '\\';
+    *out = '\0';
+}
+
+bool present_paths_is_relative(const char *path)
+{
+    return path && *path != '/' && !address_is(path) && strcmp(path, SOURCE_STREAM) != 0;
+}
+
+const char *present_paths_pattern(struct arena *arena, const char *folder, const char *item, UNUSED size_t place)
+{
+    char escaped[2 * PATH_MAX];
+    if (!present_paths_is_relative(item)) return item;
+    log_file_pattern(folder, escaped);
+    return arena_printf(arena, "%s/%s", escaped, item);
+}
+
+/* A program without a slash comes from PATH. Any other word is a path if it names a file. */
+const char *present_paths_word(struct arena *arena, const char *folder, const char *item, size_t place)
+{
+    if (!present_paths_is_relative(item) || (!place && !strchr(item, '/'))) return item;
+    const char *path = arena_printf(arena, "%s/%s", folder, item);
+    return path && (!file_exists(path) || file_is_dir(path)) ? item : path;
+}
+
+static void anchor_list(struct settings *s, struct list_cfg *list, present_paths_item *anchor)
+{
+    if (!list->n || (list->at.file && !strcmp(list->at.file, "--set"))) return;
+    const char **items = arena_take(s->arena, list->n + 1, sizeof *items);
+    for (size_t i = 0; items && i < list->n; i++) items[i] = anchor(s->arena, s->home, list->v[i], i);
+    if (items) list->v = items;
+}
+
+static void anchor_source(struct settings *s, struct source_cfg *source)
+{
+    anchor_list(s, &source->files, present_paths_pattern);
+    anchor_list(s, &source->command, present_paths_word);
+}
+
+enum status present_paths_anchor(struct settings *s, const char *home, struct error *err)
+{
+    if (!home || file_is_same(home, ".")) return ST_OK;
+    if (!(s->home = arena_strdup(s->arena, home))) return config_no_memory(err);
+    anchor_source(s, &s->data.train);
+    anchor_source(s, &s->data.valid.source);
+    anchor_source(s, &s->data.eval);
+    for (size_t j = 0; j < s->data.n_joins; j++) anchor_source(s, &s->data.joins[j].source);
+    return arena_status(s->arena, "the paths of a run", err);
+}
+
+bool present_paths_are_anchored(const struct list_cfg *now, const struct list_cfg *stored)
+{
+    bool are = now->n == stored->n && now->at.file && stored->at.file && !strcmp(now->at.file, stored->at.file);
+    for (size_t i = 0; are && i < now->n; i++) are = raw_text_ends_with(now->v[i], stored->v[i]);
+    return are;
 }

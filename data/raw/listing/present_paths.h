@@ -3,11 +3,28 @@
 #ifndef MTPS_DATA_RAW_LISTING_PRESENT_PATHS_H
 #define MTPS_DATA_RAW_LISTING_PRESENT_PATHS_H
 
+#include <limits.h>
+
 #include "common/config/settings.h"
 
 /* Like settings_parse(), for the configuration of the checkpoint at `path`. Sources that have moved since get their
  * new patterns, if those still find files. Outside a run directory, nothing changes. */
 enum status present_paths_parse(const char *config, const char *path, const char *const *sets, size_t n_sets,
                                 struct settings **out, struct error *err) MUST_USE;
+
+/* A source takes patterns, in which a name's own glob signs must be escaped. */
+void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
+/* Whether a path or a pattern depends on the current folder. It may be NULL, an address or standard input. */
+bool present_paths_is_relative(const char *path);
+/* These give a source's pattern, or the word at `place` of its command, so that it means in any folder what it means in
+ * `folder`. They return the item itself if it needs no change, and NULL without memory. */
+typedef const char *present_paths_item(struct arena *arena, const char *folder, const char *item, size_t place);
+present_paths_item present_paths_pattern, present_paths_word;
+
+/* Makes the stored paths of all sources start at `home`, which is absolute or NULL. Those of --set stay as they are,
+ * and so does the printed configuration. */
+enum status present_paths_anchor(struct settings *s, const char *home, struct error *err) MUST_USE;
+/* Whether present_paths_anchor() has made `now` of `stored`. */
+bool present_paths_are_anchored(const struct list_cfg *now, const struct list_cfg *stored);
 
 #endif

@@ -7,6 +7,7 @@
  * With one task h is 1 and is left out. With more it says how the factors that they share count for
  * each of them, and is learnt from 1 on. dp_j/dv_ij = s_j - v_ij with s_j = sum_i v_ij. */
 #include "common/base/compiler.h"
+#include "common/base/text/shell_quote.h"
 #include "model/blocks/graph.h"
 #include "model/plan/plan.h"
 
@@ -39,8 +40,8 @@ static enum status dims_differ(const struct shaping *s, const struct shape_field
                "%s has dim %zu",
                other->name, other->width, first->name, first->width);
     if (!f || !f->table) return ST_USAGE;
-    return error_hint(s->err, ST_USAGE, "give their tables the same dim, for example --set tables.%s.dim=%zu", f->table,
-                      first->width);
+    return error_hint(s->err, ST_USAGE, "give their tables the same dim, for example --set %s",
+                      shell_wordf("tables.%s.dim=%zu", f->table, first->width).text);
 }
 
 static enum status shape(struct shaping *s)

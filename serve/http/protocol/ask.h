@@ -32,7 +32,10 @@ struct ask {
     size_t n_events;
     struct ask_column *logged; /* [n_logged] the members of "log" (log_json.h) */
     size_t n_logged;
+    size_t *given; /* [n_inputs] how many rows name each input, or NULL for none (absent.h) */
     /* of the answer */
+    const char **absent; /* [n_absent] names of inputs */
+    size_t n_absent;
     const char *request_id; /* NULL unless its list is logged */
     bool with_features;
     struct text *features; /* JSON for each row, or each ranked candidate (features_json.h) */

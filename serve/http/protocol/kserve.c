@@ -7,6 +7,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "data/feature/number_lists.h"
+#include "serve/http/protocol/absent.h"
 #include "serve/http/protocol/cells.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/tensor.h"
@@ -233,6 +234,7 @@ static enum ask_status place_tensor(struct reading *in, struct tensor *t, struct
     ASK_TRY(ask_make_place(in->a, input, err));
     struct tensor **to = lengths ? &in->columns[input].lengths : &in->columns[input].values;
     if (*to) return tensor_bad(t, err, "is given twice");
+    absent_given_on_all(in->a, input);
     *to = t;
     *last = input;
     return ASK_OK;
@@ -472,12 +474,14 @@ enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct e
     jsonin_open(&r, body->bytes, body->json);
     ASK_TRY(read_members(&in, &r, err));
     choose_outputs(&in);
+    ASK_TRY(absent_begin(a, err));
     ASK_TRY(place_tensors(&in, err));
     ASK_TRY(count_rows(&in, err));
     body->bytes[body->json] = behind;
     ASK_TRY(place_bytes(&in, body, err));
     ASK_TRY(fill(&in, err));
-    return read_events(&in, err);
+    ASK_TRY(read_events(&in, err));
+    return absent_check(a, MTPS_TO_SCORE, err);
 }
 
 static void write_tensor(const struct ask *a, size_t i, struct jsonout *out)
@@ -531,6 +535,7 @@ size_t kserve_write(const struct ask *a, const char *model, uint64_t version, st
         jsonout_key(out, "id");
         jsonout_string(out, a->id);
     }
+    absent_write_parameter(a, out);
     jsonout_key(out, "outputs");
     jsonout_begin(out, '[');
     for (size_t i = 0; i < a->n_outputs; i++) write_tensor(a, i, out);

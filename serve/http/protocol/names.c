@@ -65,6 +65,16 @@ static enum status open_events(struct names *n, struct error *err)
     return ST_OK;
 }
 
+static enum status find_needs(struct names *n, struct error *err)
+{
+    for (enum mtps_request_kind kind = MTPS_TO_SCORE; kind <= MTPS_FOR_USER_VECTOR; kind++) {
+        n->needs[kind] = mem_array(n->n_inputs + 1, sizeof **n->needs);
+        if (!n->needs[kind] || mtps_input_needs(n->model, kind, n->needs[kind], NULL) != MTPS_OK)
+            return mem_error(err, "input names", n->n_inputs);
+    }
+    return ST_OK;
+}
+
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err)
 {
     *n = (struct names){.model = model, .n_inputs = mtps_n_inputs(model), .n_tasks = mtps_n_tasks(model)};
@@ -72,7 +82,7 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
     n->n_wide = model->inputs.n_wide;
     n->forms = model->inputs.v;
     const struct data_cfg *data = &model->settings->data;
-    enum status st = ST_OK;
+    enum status st = find_needs(n, err);
     for (size_t i = 0; st == ST_OK && i < n->n_wide; i++)
         st = add_input(n, &n->inputs, n->forms[i].name, err);
     assert(st != ST_OK || n->inputs.n == n->n_wide); /* names are distinct, so indices agree */
@@ -90,6 +100,10 @@ void names_close(struct names *n)
     if (n->events) names_close(n->events);
     mem_free(n->events);
     n->events = NULL;
+    for (size_t kind = 0; kind <= MTPS_FOR_USER_VECTOR; kind++) {
+        mem_free(n->needs[kind]);
+        n->needs[kind] = NULL;
+    }
     text_set_close(&n->inputs);
     text_set_close(&n->outer);
     text_set_close(&n->ignored);

@@ -19,6 +19,7 @@ struct names {
     struct text_set inputs;         /* numbered like these */
     struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
+    enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] for each kind of request */
     /* The inputs of the model's events, in the same form; NULL if it takes none. The other columns
      * of the log are ignored there. */
     struct names *events;

@@ -6,6 +6,7 @@
 
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/absent.h"
 #include "serve/http/protocol/log_json.h"
 #include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
@@ -169,9 +170,11 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body, struc
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
     ASK_TRY(members_read_flag(&m, FEATURES, &a->with_features, err));
     if (m.name[LOG]) ASK_TRY(log_json_read(a, &m.at[LOG], err));
+    ASK_TRY(absent_begin(a, err));
     ASK_TRY(read_user(a, &m, err));
     if (m.name[EVENTS]) ASK_TRY(rows_json_events(a, &m.at[EVENTS], err));
     ASK_TRY(read_candidates(a, &m, err));
+    ASK_TRY(absent_check(a, MTPS_TO_SCORE, err));
     a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
     a->rank->order = pad_take(a->pad, a->rank->top_k + 1, sizeof *a->rank->order);
     return a->rank->order ? ASK_OK : ask_no_memory(err);
@@ -206,6 +209,7 @@ void rank_json_write(const struct ask *a, struct jsonout *out)
         jsonout_finish(out, '}');
     }
     jsonout_finish(out, ']');
+    absent_write(a, out);
     log_json_write_id(a, out);
     jsonout_finish(out, '}');
 }

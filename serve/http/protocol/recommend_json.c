@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/absent.h"
 #include "serve/http/protocol/log_json.h"
 #include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
@@ -90,6 +91,7 @@ static enum ask_status read_user_id(struct ask *a, struct jsonin *r, struct mtps
     }
     if (row[input].kind != MTPS_MISSING)
         return ask_bad(err, "\"context\" has the input %s too", a->names->forms[input].name);
+    absent_given_on_all(a, input);
     return ask_scalar(r, &row[input]) ? ASK_OK : ask_not_json(r, err);
 }
 
@@ -114,6 +116,7 @@ static enum ask_status read_user(struct ask *a, struct members *m, struct error 
     a->recommend = pad_take(a->pad, 1, sizeof *a->recommend);
     if (!row || !a->recommend) return ask_no_memory(err);
     *a->recommend = (struct ask_recommend){.query.user = row};
+    ASK_TRY(absent_begin(a, err));
     if (m->name[CONTEXT]) ASK_TRY(members_blame(rows_json_row(a, &m->at[CONTEXT], row, err), "context", err));
     if (m->name[USER]) {
         bool is_row = jsonin_peek(user) == JSONIN_OBJECT && !ask_is_coded(user);
@@ -292,6 +295,7 @@ static enum ask_status read_list(struct ask *a, const struct request_form *form,
     if (loaded_catalogue_check(a->names->model, err) != ST_OK) return ASK_BAD;
     ASK_TRY(members_find(form, body, &m, err));
     ASK_TRY(read_user(a, &m, err));
+    if (form != &similar_form || m.name[USER]) ASK_TRY(absent_check(a, MTPS_TO_RECOMMEND, err));
     if (form == &similar_form) ASK_TRY(read_related(a, &m, err));
     struct mtps_query *q = &a->recommend->query;
     ASK_TRY(read_sizes(a, &m, err));
@@ -324,6 +328,7 @@ enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body 
     if (model_check_vectors(a->names->model->model, err) != ST_OK) return ASK_BAD;
     ASK_TRY(members_find(&vector_form, body, &m, err));
     ASK_TRY(read_user(a, &m, err));
+    ASK_TRY(absent_check(a, MTPS_FOR_USER_VECTOR, err));
     a->recommend->vector = pad_take(a->pad, mtps_vector_width(a->names->model), sizeof(float));
     return a->recommend->vector ? ASK_OK : ask_no_memory(err);
 }
@@ -392,6 +397,7 @@ void recommend_json_write(const struct ask *a, struct jsonout *out)
 {
     jsonout_begin(out, '{');
     (a->recommend->vector ? write_vector : write_list)(a, out);
+    absent_write(a, out);
     log_json_write_id(a, out);
     jsonout_finish(out, '}');
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/absent.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/infer/loaded.h"
 
@@ -163,6 +164,7 @@ static enum ask_status read_members(struct ask *a, struct jsonin *r, struct row 
                 return ask_bad(err, "%s: is given twice", a->names->forms[input].name);
             row->seen[input / 64] |= UINT64_C(1) << input % 64;
             row->last = input;
+            (row->extra ? absent_given_on_all : absent_given_on_row)(a, input);
             ASK_TRY(ask_make_place(a, input, err));
             ASK_TRY(read_value(a, input, r, row->extra ? &row->extra[input] : ask_value(a, row->index, input), err));
         } else if (names_is_ignored(a->names, name)) {
@@ -195,6 +197,7 @@ enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value
 static enum ask_status read_instance(struct ask *a, struct jsonin *r, size_t bare, size_t row, struct error *err)
 {
     bool is_bare = bare != SIZE_MAX && (jsonin_peek(r) != JSONIN_OBJECT || ask_is_coded(r));
+    if (is_bare) absent_given_on_row(a, bare);
     return is_bare ? read_value(a, bare, r, ask_value(a, row, bare), err) : read_row(a, r, NULL, row, err);
 }
 
@@ -216,6 +219,7 @@ static enum ask_status read_column(struct ask *a, size_t input, struct jsonin *r
     size_t n;
     bool whole = count_items(r, &n);
     ASK_TRY(ask_make_place(a, input, err));
+    absent_given_on_all(a, input);
     if (first) ASK_TRY(ask_make_rows(a, n, err));
     if (n > a->n_rows || (whole && n != a->n_rows))
         return ask_bad(err, "%s: has %zu rows, but the previous inputs have %zu",
@@ -314,6 +318,7 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
     bool found = false;
     if (body->json != body->n) return ask_bad(err, "binary tensor data after the JSON is accepted only by the /infer "
                                                    "endpoint");
+    ASK_TRY(absent_begin(a, err));
     jsonin_open(&r, body->bytes, body->n);
     jsonin_object(&r);
     while (jsonin_key(&r, &key)) {
@@ -341,7 +346,8 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
     jsonin_end(&r);
     if (r.why) return ask_not_json(&r, err);
     if (!found) return ask_bad(err, "the request has neither \"instances\" nor \"inputs\"");
-    return context ? apply_context(a, context, err) : ASK_OK;
+    if (context) ASK_TRY(apply_context(a, context, err));
+    return absent_check(a, MTPS_TO_SCORE, err);
 }
 
 static void write_features(const struct ask *a, struct jsonout *out)
@@ -361,6 +367,7 @@ static void write_plain(const struct ask *a, struct jsonout *out)
     for (size_t i = 0; i < a->n_rows; i++) jsonout_float(out, a->scores[i]);
     jsonout_finish(out, ']');
     write_features(a, out);
+    absent_write(a, out);
     jsonout_finish(out, '}');
 }
 
@@ -390,5 +397,6 @@ void rows_json_write(const struct ask *a, struct jsonout *out)
     }
     jsonout_finish(out, a->columns ? '}' : ']');
     write_features(a, out);
+    absent_write(a, out);
     jsonout_finish(out, '}');
 }

@@ -121,6 +121,18 @@ MTPS_API const struct mtps_input *mtps_input(const struct mtps_model *model, siz
 /* Place of an input by name; -1 when there is none. */
 MTPS_API ptrdiff_t mtps_find_input(const struct mtps_model *model, const char *name);
 
+/* What a caller should do if its request has no such input at all. A row always has a place for every
+ * input, so the library cannot tell that from a value that is missing. */
+enum mtps_need {
+    MTPS_NOT_NEEDED, /* nothing: the bundle provides it, or this kind of request does not read it */
+    MTPS_EXPECTED,   /* score it as missing, and tell the client */
+    MTPS_REQUIRED    /* refuse: the export has left out its side table or its counter's states */
+};
+enum mtps_request_kind { MTPS_TO_SCORE, MTPS_TO_RECOMMEND, MTPS_FOR_USER_VECTOR };
+/* Writes needs[n_inputs]. A request to rank is one to score. */
+MTPS_API enum mtps_status mtps_input_needs(const struct mtps_model *model, enum mtps_request_kind kind,
+                                           enum mtps_need *needs, struct mtps_error *error);
+
 enum mtps_task_kind { MTPS_PROBABILITY, MTPS_NUMBER };
 struct mtps_task {
     const char *name;

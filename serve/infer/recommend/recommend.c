@@ -46,8 +46,7 @@ static enum status refuse_user_id(const struct mtps_model *m, struct error *err)
                   "the model knows a user only by counters such as %s, and the bundle "
                   "lacks their states",
                   counter);
-        return error_hint(err, ST_USAGE, "export it with --with-counters, set publish.with_counters, or %s",
-                          send_object);
+        return error_hint(err, ST_USAGE, "export or publish it with its counters, or %s", send_object);
     }
     if (column)
         error_set(err, ST_USAGE, "the model has no input for %s, the column of data.user", column);

@@ -184,7 +184,7 @@ static enum status refuse_dropping(const struct mtps_model *m, struct error *err
 {
     error_set(err, ST_USAGE, "drop_seen: the model has no list of the items that a user has seen");
     if (m->settings->retrieve->seen.text)
-        return error_hint(err, ST_USAGE, "export it with --with-counters, or send the ids as `exclude`");
+        return error_hint(err, ST_USAGE, "export it with its counters, or send the ids as `exclude`");
     return error_hint(err, ST_USAGE, "train it with %s, or send the ids as `exclude`",
                       m->settings->data.user.text ? "retrieve.keep_seen: true in place of seen: none" : "data.user");
 }

@@ -13,7 +13,8 @@ _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
-_OPTION = re.compile(r"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ([A-Z][A-Z=:]+\b|'[^']*'|(?:day|month)_first))?(:?)")
+_VALUE = r"[A-Z][A-Z=:]+\b|'[^']*'(?:\\''[^']*')*|(?:day|month)_first|(?<=--ids )\S+(?= makes)"
+_OPTION = re.compile(rf"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ({_VALUE}))?(:?)")
 _QUOTED_SOURCE = re.compile(r"(?<=--fresh --set hot_start\.from=)(?:'[^']*'|\\')+")  # as for a shell
 _NEXT_STEP = "next: save the draft with -o FILE"
 
@@ -119,8 +120,8 @@ def _with_arguments(text: str, own: Collection[str]) -> str:
             return name + colon
         if name in _FLAGS:
             value = "True"
-        elif value.endswith("_first") or (value[:1] != "'" and {*value} & {"=", ":"}):
-            value = repr(value)
+        elif value and not re.fullmatch("[A-Z]+", value):  # a plain placeholder stays bare
+            value = repr(shlex.split(value)[0])
         argument = f"{name}={value or '...'}"
         return (argument if name in own else f"mtps.init({argument})") + colon
 

@@ -24,6 +24,7 @@ from mtps_infer import _files
 if TYPE_CHECKING:
     import pandas
 
+_EXACT = "--no-escape-formulas"  # for files that only this package reads
 _PAGE = "report.html"
 _MISSING = 66  # exit code: an input is not there
 _OTHER_MODEL = 78  # exit code: the folder holds a checkpoint of another configuration
@@ -258,7 +259,7 @@ class Run:
         words += [flag for flag, is_set in (("--keep-seen", keep_seen), ("--drop-seen", drop_seen), ("--similar", similar)) if is_set]
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "lists.csv")
-            call([*words, "-o", path], progress, self._home)
+            call([*words, _EXACT, "-o", path], progress, self._home)
             names = list(import_pandas().read_csv(path, nrows=0).columns)
             n_scores = len(self._keys_under("tasks:")) + len(self._keys_under("ranking:\n  scores:"))
             lists = _read_scores(path, len(names) - n_scores - 1)
@@ -283,7 +284,7 @@ class Run:
         return self._model()
 
     def _model(self, *more: str) -> mtps_infer.Model:
-        options = ["--with-joins", *["--with-counters"] * bool(settings_of(self._config, "data.counters")), *more]
+        options = ["--with-joins", "--with-counters", *more]
         with _files.scratch() as folder:
             return mtps_infer.Model(self._export(os.path.join(folder, "bundle"), options))
 
@@ -318,8 +319,8 @@ class Run:
         The bundle becomes the highest version. If the newest version is this model already, its path is returned.
         folder: a path, or an address such as s3://bucket/models/my
         options: further arguments for `mtps export`
-        with_counters: include the states of counters, and so the users' histories; requests then need only ids.
-            By default they are included if the run has publish.with_counters: always."""
+        with_counters: False leaves out the states of counters, which are the users' histories. Requests must then
+            send the counters' values."""
         if with_counters is not None and "--with-counters" not in options:
             options = (*options, "--with-counters" if with_counters else "--without-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
@@ -392,7 +393,7 @@ def scores_of(
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "scores.csv")
         try:
-            call([*words, "-o", path], progress, home)
+            call([*words, _EXACT, "-o", path], progress, home)
         except Error as error:
             if left_out:  # the model may read one of these
                 hint = "these columns could not be converted and were left out: " + "; ".join(left_out)
@@ -416,7 +417,7 @@ def vectors_of(
                 csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
         path = os.path.join(folder, "vectors.csv")
         words += [] if ids is None else [f"--ids={absolute(ids)}"]
-        call([*words, "-o", path], home=home, reword=advice.for_embeddings)
+        call([*words, _EXACT, "-o", path], home=home, reword=advice.for_embeddings)
         vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
     if wanted is not None:
         vectors = vectors.reindex([_id_text(value) for value in wanted])

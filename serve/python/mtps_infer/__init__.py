@@ -266,6 +266,7 @@ def _load():
         ("mtps_n_optional_inputs", size, pointer),
         ("mtps_optional_input", ctypes.POINTER(_Input), pointer, size),
         ("mtps_scorer_set_wide_rows", None, pointer, ctypes.c_int),
+        ("mtps_input_needs", ctypes.c_int, pointer, ctypes.c_int, ctypes.POINTER(ctypes.c_int), error),
         ("mtps_is_time_input", ctypes.c_int, pointer, size),
         ("mtps_n_event_inputs", size, pointer),
         ("mtps_event_input", ctypes.POINTER(_Input), pointer, size),
@@ -366,6 +367,10 @@ class _Scorer:
             self.lib.mtps_scorer_destroy(self.pointer)
 
 
+_TO_SCORE, _TO_RECOMMEND, _FOR_USER_VECTOR = range(3)  # enum mtps_request_kind
+_REQUIRED = 2  # of enum mtps_need
+
+
 class _Layout:
     """The names of the values that a row has, in the library's order, and others that it may have."""
 
@@ -389,13 +394,15 @@ class Recommendations(list[dict[str, Any]]):
     """The items of Model.recommend() or Model.similar(), best first. `by` names the score that has ordered them.
     `retrieved_by` is "model", or "popularity" for a user whom the model does not know.
     `next` is the `after` of the next page, and `first_position` counts from 1 over all pages.
-    `seed` repeats an explored list, and is None for any other."""
+    `seed` repeats an explored list, and is None for any other.
+    `absent_inputs` names the inputs that the call has not given, and that were scored as missing."""
 
     by: str
     retrieved_by: str
     next: str
     first_position: int
     seed: Optional[int]
+    absent_inputs: list[str]
 
 
 class Model:
@@ -403,7 +410,8 @@ class Model:
     `mtps fetch` makes such a folder from an address in object storage.
 
     `inputs` are the columns that a row should have. `optional_inputs` are those that the bundle
-    provides; a value that a row has for one is used in place of the bundle's.
+    provides; a value that a row has for one is used in place of the bundle's. An input that a row does not name is
+    scored as missing, with a warning. It is an Error if the export has left out its side table or its counter.
 
     A bundle with counters takes `events`: the user's latest rows of the log, as rows or a table. They
     move that user's counters for one call. `event_inputs` are the columns that are read of them.
@@ -466,6 +474,7 @@ class Model:
         self._files: Optional[_files.Files] = _files.Files(self.info["path"], self.info["id"])
         self._describe_named_scores()
         self._describe_events()
+        self._needs = [self._needs_of(kind) for kind in (_TO_SCORE, _TO_RECOMMEND, _FOR_USER_VECTOR)]
         warning = lib.mtps_model_warning(self._model)
         if warning:
             warnings.warn(warning.decode("utf-8", "replace"), stacklevel=2)
@@ -525,6 +534,36 @@ class Model:
         self.event_inputs = list(self._events.names)
         self._times = {name for i, name in enumerate(self.inputs) if lib.mtps_is_time_input(model, i)}
 
+    def _needs_of(self, kind: int) -> dict[int, int]:
+        """The mtps_need of each place that such a request should fill."""
+        needs, error = (ctypes.c_int * max(len(self.inputs), 1))(), _Error()
+        _check(self._lib.mtps_input_needs(self._model, kind, needs, ctypes.byref(error)), error)
+        return {place: need for place, need in enumerate(needs) if need}
+
+    def _absent(self, kind: int, given: list[float], n_rows: int) -> list[str]:
+        """The inputs that fewer than n_rows rows have; a required one is an Error. given has that number for each place."""
+        absent = [place for place in self._needs[kind] if given[place] < n_rows]
+        for place in absent:
+            if self._needs[kind][place] == _REQUIRED:
+                text = f"{self.inputs[place]}: the request lacks this input, whose side table or counter was left out of the bundle"
+                raise Error(_DATA, text, "give it in every row, as None where it is unknown, or open a whole bundle")
+        return [self.inputs[place] for place in absent]
+
+    def _check_given(self, kind: int, given: list[float], n_rows: int, depth: int = 3) -> None:
+        """For results that cannot name the absent inputs themselves."""
+        if names := ", ".join(self._absent(kind, given, n_rows)):
+            warnings.warn(f"absent inputs are scored as missing: {names}; give None for an unknown value", stacklevel=depth)
+
+    def _new_counts(self) -> list[float]:
+        return [0] * len(self._wide.names)
+
+    def _read_whole(self, rows: Any) -> tuple[Any, int, bool, Any]:
+        """_read() for rows that should have all inputs."""
+        given = self._new_counts()
+        values, n_rows, wide, keep = self._read(rows, given=given)
+        self._check_given(_TO_SCORE, given, n_rows, depth=4)
+        return values, n_rows, wide, keep
+
     def _describe(self):
         info = _Info()
         self._lib.mtps_describe(self._model, ctypes.byref(info))
@@ -557,7 +596,7 @@ class Model:
         params maps some parameters of the named scores to other values. A missing named score is NaN.
         Raises Error if a value is not valid for its input, and TypeError if a row is not a mapping."""
         numbers = self._param_values(params)
-        values, n_rows, wide, _keep = self._read(rows)
+        values, n_rows, wide, _keep = self._read_whole(rows)
         scorer = self._scorer(wide, events)  # kept until the end: close() may come in another thread
         n = len(self.tasks)
         scores, error = (ctypes.c_float * max(n_rows * n, 1))(), _Error()
@@ -587,8 +626,11 @@ class Model:
         if top_k is not None and operator.index(top_k) < 0:
             raise ValueError(f"top_k: expected a whole number that is not negative, not {top_k}")
         place, numbers = self._score_place(by), self._param_values(params)
-        own, _keep_user = self._read_user({} if user is None else user)
-        inputs, values, n, _keep = self._read_candidates(candidates, own, item)
+        given = self._new_counts()
+        own, _keep_user = self._read_user({} if user is None else user, given)
+        given = [math.inf if count else 0 for count in given]  # all candidates share them
+        inputs, values, n, _keep = self._read_candidates(candidates, own, item, given)
+        self._check_given(_TO_SCORE, given, n)
         request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
         wide = any(i >= len(self.inputs) for i in inputs) or any(v.kind for v in own[len(self.inputs) :])
         k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer(wide, events)
@@ -646,7 +688,8 @@ class Model:
         candidates: Any, filter: Any, exclude: Any, max_per: Any, keeps_seen: int, after: Optional[str], explore: Any,
     ) -> Recommendations:
         options = _PageOptions(_name("after", after), None if explore is None else ctypes.pointer(_exploration(explore)))
-        own, wide, _keep_user = self._read_asking_user(user, context)
+        given = self._new_counts()
+        own, wide, _keep_user = self._read_asking_user(user, context, given)
         excluded, n_excluded, _keep_ids = _read_ids(exclude)
         if not isinstance(max_per or {}, Mapping):
             raise TypeError(f"max_per: a mapping from columns to numbers is expected, not {type(max_per).__name__}")
@@ -663,7 +706,9 @@ class Model:
         error.row = _NO_ROW
         _check(status, error)
         self._warn_of_stale_counters(scorer)
-        return self._last_list(scorer, found, options)
+        result = self._last_list(scorer, found, options)
+        result.absent_inputs = self._absent(_TO_RECOMMEND, given, 1) if related is None or user is not None else []
+        return result
 
     def _last_list(self, scorer: _Scorer, found: _Recommendations, options: _PageOptions) -> Recommendations:
         names, page = [*self.tasks, *self.named_scores], _Page()
@@ -685,15 +730,17 @@ class Model:
         """The user's vector, to search an index of those that `mtps export --item-vectors` writes.
 
         The arguments are those of recommend()."""
-        own, wide, _keep = self._read_asking_user(user, context)
+        given = self._new_counts()
+        own, wide, _keep = self._read_asking_user(user, context, given)
         scorer, vector, error = self._scorer(wide, events), (ctypes.c_float * max(self._vector_width, 1))(), _Error()
         status = self._lib.mtps_user_vector(scorer.pointer, own, vector, ctypes.byref(error))
         error.row = _NO_ROW
         _check(status, error)
+        self._check_given(_FOR_USER_VECTOR, given, 1)
         self._warn_of_stale_counters(scorer)
         return list(vector)
 
-    def _read_asking_user(self, user: Any, context: Any) -> tuple[Any, bool, Any]:
+    def _read_asking_user(self, user: Any, context: Any, given: list[float]) -> tuple[Any, bool, Any]:
         """The values of a user and a context as one row, whether it is wide, and what pointers lead to."""
         if user is not None and not hasattr(user, "items"):
             if self._user_place < 0:
@@ -707,7 +754,7 @@ class Model:
         row, more = ({} if part is None else dict(part.items()) for part in (user, context))
         for name in row.keys() & more.keys():
             raise Error(_DATA, f"user: the context has the input {name} too")
-        values, keep = self._read_user({**row, **more})
+        values, keep = self._read_user({**row, **more}, given)
         return values, any(v.kind for v in values[len(self.inputs) :]), keep
 
     def features(self, rows: Any, events: Any = None) -> list[dict[str, dict[str, Any]]]:
@@ -735,16 +782,16 @@ class Model:
             _check(self._lib.mtps_choose_score(self._model, name, ctypes.byref(place), ctypes.byref(error)), error)
         return place.value
 
-    def _read_user(self, user: Any) -> tuple[Any, Any]:
+    def _read_user(self, user: Any, given: list[float]) -> tuple[Any, Any]:
         if not hasattr(user, "items"):
             raise TypeError(f"user: a mapping from inputs to values is expected, not {type(user).__name__}")
         try:
-            values, _, _, keep = self._read([user], wide=True)
+            values, _, _, keep = self._read([user], wide=True, given=given)
         except Error as e:
             raise Error(e.status, f"user: {e.text.removeprefix('row 0: ')}", e.hint) from None
         return values, keep
 
-    def _read_candidates(self, candidates: Any, user: Any, item: Any) -> tuple[list[int], Any, int, Any]:
+    def _read_candidates(self, candidates: Any, user: Any, item: Any, given: list[float]) -> tuple[list[int], Any, int, Any]:
         """The inputs that they have, their values of these, their number, and what pointers lead to."""
         candidates = _collected(candidates)
         if isinstance(candidates, (str, bytes)) or not (isinstance(candidates, Iterable) or hasattr(candidates, "columns")):
@@ -756,11 +803,13 @@ class Model:
             if candidates and all(type(c) is int and -(2**63) <= c < 2**63 for c in candidates):
                 words = array.array("q", [_INTEGER, 0, 0]) * len(candidates)  # spares ctypes a call for each id
                 words[2::_WORDS] = array.array("q", candidates)
-                return [self._wide.place[self._item_input(user, item)]], _values_of(words), len(candidates), None
+                place = self._wide.place[self._item_input(user, item)]
+                given[place] = math.inf
+                return [place], _values_of(words), len(candidates), None
             if not all(hasattr(c, "items") for c in candidates):
                 name = self._item_input(user, item)
                 candidates = [c if hasattr(c, "items") else {name: c} for c in candidates]
-        values, n, wide, keep = self._read(candidates)
+        values, n, wide, keep = self._read(candidates, given=given)
         inputs, packed = _given_inputs(values, n, self._width(wide))
         return inputs, packed, n, keep
 
@@ -809,7 +858,7 @@ class Model:
         The columns that named scores read are columns/NAME, float64 [rows]."""
         import numpy as np
 
-        values, n_rows, wide, _keep = self._read(rows)
+        values, n_rows, wide, _keep = self._read_whole(rows)
         scorer = self._scorer(wide, events)
         columns, error = (_Column * max(len(self._features), 1))(), _Error()
         durations = np.zeros((n_rows, len(self.tasks)), np.float32)
@@ -840,7 +889,7 @@ class Model:
     def _width(self, wide: bool) -> int:
         return len(self._wide.names if wide else self.inputs)
 
-    def _read(self, rows, wide=False):
+    def _read(self, rows, wide=False, given=None):
         """Values of all rows and inputs, the number of rows, whether they are wide, and what pointers lead to."""
         if isinstance(rows, (Mapping, str, bytes)):
             raise TypeError(f"score() takes a list of rows, not {type(rows).__name__}: score([row])")
@@ -853,7 +902,7 @@ class Model:
         rows = [] if table else _mappings(rows, "row")
         if self._optional_names and not wide:
             wide = any(not self._optional_names.isdisjoint(row.keys()) for row in ([dict(table)] if table else rows))
-        values, n_rows, keep = _read_rows(self._wide, self._width(wide), table, rows)
+        values, n_rows, keep = _read_rows(self._wide, self._width(wide), table, rows, given)
         return values, n_rows, wide, keep
 
     def _read_events(self, events: Any) -> tuple[Any, int, Any]:
@@ -968,8 +1017,10 @@ def _mappings(rows: Any, what: str) -> list[Any]:
     return listed
 
 
-def _read_rows(layout: _Layout, width: int, table: Any, rows: list[Any]) -> tuple[Any, int, list[Any]]:
-    """The values of a table's columns or else of rows, the number of rows, and what pointers lead to."""
+def _read_rows(layout: _Layout, width: int, table: Any, rows: list[Any], given: Any = None) -> tuple[Any, int, list[Any]]:
+    """The values of a table's columns or else of rows, the number of rows, and what pointers lead to.
+
+    given, unless it is None, counts the rows that name each place."""
     n_rows = len(table[0][1]) if table else len(rows)
     values = (_Value * max(n_rows * width, 1))()
     keep: list[Any] = []
@@ -987,6 +1038,8 @@ def _read_rows(layout: _Layout, width: int, table: Any, rows: list[Any]) -> tupl
             return
         if place is None:
             raise Error(_DATA, f"{layout.row} {row}: {name}: {layout.unknown}", layout.nearest(name), row=row)
+        if given is not None:
+            given[place] += 1
         try:
             _fill(values[row * width + place], value, keep, 2 if name in layout.weighted else 1)
         except ValueError as why:

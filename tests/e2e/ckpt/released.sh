@@ -42,7 +42,7 @@
 checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
     same "$1: the digest is the same to the bit" "$(digest "$2")" "$(cat "$5")"
     scores "$1: the checkpoint gives the scores that it gave" "$4" --ckpt "$2" --input "$3"
-    expect_exit 0 "$1: a bundle is exported from it" "$MTPS" export --ckpt "$2" -o "$2.again"
+    expect_exit 0 "$1: a bundle is exported from it" "$MTPS" export --ckpt "$2" -o "$2.again" --without-counters
     scores "$1: and gives the same scores" "$4" --bundle "$2.again" --input "$3"
 }
 
@@ -184,7 +184,7 @@ run "$MTPS" eval runs/lists lists.csv --json
 check "0.6.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
 scores "  and gives the scores that it gave" scores/lists.csv --ckpt runs/lists --input lists-test.csv
 scores "  as does its bundle" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
-expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again
+expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again --without-counters
 scores "  gives the same scores" scores/bundle-lists.csv --bundle lists.again --input lists-test.csv
 expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
 same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"

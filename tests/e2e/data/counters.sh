@@ -55,7 +55,7 @@ same "have the same counters" "$(digest runs/once)" "$(digest runs/ab)"
 
 keep=(--keep "user,item,now,today,since")
 expect_exit 0 "scores of the checkpoint" "$MTPS" predict --ckpt runs/c "${keep[@]}" -o want.csv
-expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundles
+expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundles --without-counters
 check "whose card defines the counters" grep -qF '| `now` | number of earlier rows | `user` | `t` | 600 s |' bundles/*/MODEL_CARD.md
 expect_exit 0 "scores of the bundle" "$MTPS" predict --bundle bundles "${keep[@]}" -o got.csv
 check "are the same" cmp want.csv got.csv
@@ -112,7 +112,7 @@ same "counts in rows that lack another input" "$(today log.jsonl)" "$(today less
 printf 'user,age\n1,30\n2,30\n' >ages.csv
 expect_exit 0 "a counter by a side table's column" "$MTPS" "${later[@]}" --run-dir runs/age \
     --set 'data.joins=[{files: ages.csv, key: user}]' --set data.counters.now.of=age
-expect_exit 0 "a bundle with that table" "$MTPS" export --ckpt runs/age -o age --with-joins
+expect_exit 0 "a bundle with that table" "$MTPS" export --ckpt runs/age -o age --without-counters
 rm ages.csv
 expect_error 64 "no column 'age'" "cannot count without its file" "$MTPS" predict --bundle age -i log.csv
 check "and names it" grep -q '^hint: .*ages.csv, was not found' "$err"

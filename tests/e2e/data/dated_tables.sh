@@ -104,8 +104,8 @@ joins_alike "that counter in a followed log" counts "${counted[@]}" "${follow[@]
 scores() { "$MTPS" predict -q --bundle "$1" -i "$2" -o -; }
 expect_exit 0 "an export with the tables" "$MTPS" export "$trained" -o whole --with-joins
 check "  which asks requests for no column" test ! -s "$err"
-expect_exit 0 "and one without" "$MTPS" export "$trained" -o bare
-check "  which names the columns that requests must send" grep -q "each request must send .*: v, a;" "$err"
+expect_exit 0 "and one without" "$MTPS" export "$trained" -o bare --without-joins
+check "  which names the columns that requests must send" grep -q "each request must send .*: v, a$" "$err"
 check "the card of the second states the rule" grep -q 'is strictly before `t`. The caller must' bare/*/MODEL_CARD.md
 paste -d, <(cut -d, -f3 all.csv) prejoined.csv >sent.csv
 scores bare sent.csv >expected
@@ -114,7 +114,7 @@ timed() { paste -d, <(cut -d, -f3 all.csv) - | grep -v '^,'; }
 same_bytes "the checkpoint scores the rows that have a time likewise" \
     <(timed <expected) <("$MTPS" predict -q "$trained" -i all.csv -o - | timed)
 same_bytes "the bundle joins as pandas does" expected <(scores whole all.csv)
-expect_exit 0 "an export of the followed job" "$MTPS" export "$followed" -o followed
+expect_exit 0 "an export of the followed job" "$MTPS" export "$followed" -o followed --without-joins
 same_bytes "its published version does so, too" <(scores followed sent.csv) <(scores served all.csv)
 
 # Times go back and forth, so that cached items must be told apart by the rows that they were made of.

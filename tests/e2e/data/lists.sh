@@ -118,7 +118,7 @@ check "are counted anew" grep -q 'users.csv.*are recomputed' "$err"
 expect_exit 1 "to other values" cmp -s want.csv newer.csv
 scores newer.csv "for a bundle, too" "$MTPS" predict --bundle bare "${newer[@]}"
 expect_exit 0 "an export that counts anew" "$MTPS" export runs/log --with-joins --recount -o newer
-expect_exit 64 "needs --with-joins" "$MTPS" export runs/log --recount -o never
+expect_exit 64 "needs the side tables" "$MTPS" export runs/log --without-joins --recount -o never
 expect_exit 0 "other smoothing" "$MTPS" eval runs/log --set data.joins.0.items.smooth=1
 check "is counted anew" grep -q 'users.csv.*are recomputed' "$err"
 expect_exit 0 "a training on the newer lists" "$MTPS" train -c log.yaml --run-dir runs/newer

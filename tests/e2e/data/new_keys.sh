@@ -108,5 +108,5 @@ expect_exit 0 "Python warns once, unless the rows bring their own values" \
 LC_ALL=C sed 's/mtps_side_tables_warning/mtps_side_tables_unknown/g' "$library" >older.so
 expect_exit 0 "Python scores with a library that lacks the warning" \
     env MTPS_INFER_LIBRARY="$PWD/older.so" PYTHONPATH="$TOP/serve/python" "$python" -B -W error::UserWarning -c \
-    'import mtps_infer; assert len(mtps_infer.Model("whole").score([{"video": "v999"}] * 30)) == 30'
+    'import mtps_infer; assert len(mtps_infer.Model("whole").score([{"video": "v999", "user": None, "volume": None}] * 30)) == 30'
 finish

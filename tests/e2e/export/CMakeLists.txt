@@ -9,6 +9,8 @@ mtps_e2e(number_lists_runtime number_lists ARGS onnxruntime EXTENDED "needs ONNX
 mtps_e2e(delta delta)
 mtps_e2e(mapped mapped)
 mtps_e2e(side_keys side_keys)
+mtps_e2e(whole_model whole_model COST 3 ROOMS cli serve)
+mtps_e2e(pasted_text pasted_text ROOMS cli)
 mtps_e2e(verify_export verify_export)
 mtps_e2e(verify_export_runtime verify_export ARGS runtime EXTENDED "needs ONNX Runtime")
 mtps_e2e(publish publish)

@@ -16,7 +16,6 @@ expect_exit 0 "an export with counters" export_as out 1
 same "has a state for each group of each counter that the model reads" "$(groups log/*)" "$(states out/1 | counted)"
 check "and says how many" grep -q " $(states out/1 | wc -l) states of counters" "$out"
 same "it holds the log up to its last row" $((1700000000 + 60 * 1500)) "$(keys until out/1)"
-check "also in a key that release 0.3.0 refuses" grep -aq 'with_counters: true' out/1/model.mtps
 check "its card says that it holds histories" grep -q 'histories of users' out/1/MODEL_CARD.md
 check "and what a request needs" grep -qF 'it needs the columns `t`, `user`, `item`. Its latest events' out/1/MODEL_CARD.md
 expect_exit 0 "verify-export agrees" verify out/1
@@ -26,9 +25,8 @@ same "has the same states" "$(states out/1)" "$(states projected/1)"
 expect_exit 0 "an export from Python" env PATH="${MTPS%/*}:$PATH" PYTHONPATH="$TOP/serve/python" \
     python3 -B -c 'import mtps; mtps.Run("runs/m").export("python", "--version=1", with_counters=True)'
 same "has them too" "$(states out/1)" "$(states python/1)"
-expect_exit 0 "an export without the option" "$MTPS" export runs/m -o bare --version 1
-same "has no such key" 0 "$(grep -ac with_counters bare/1/model.mtps)"
-same "and no states" 0 "$(keys list bare/1 | grep -c '^counter/')"
+expect_exit 0 "an export that leaves them out" "$MTPS" export runs/m --without-counters -o bare --version 1
+same "has no states" 0 "$(keys list bare/1 | grep -c '^counter/')"
 
 expect_exit 0 "an export as of an earlier time" export_as earlier 1 --counters-before '2023-11-15 14:54:20'
 same "has the groups of the rows before it" "$(groups log/a.csv)" "$(states earlier/1 | counted)"
@@ -59,7 +57,7 @@ expect_exit 0 "a delta on a base without states" export_as bare 2 --delta-from b
 same "has them all" "$(states out/3)" "$(states bare/2)"
 
 # ---- what does not go together
-expect_exit 0 "an export without side tables" "$MTPS" export runs/m -o no_sides --version 1 --with-counters
+expect_exit 0 "an export without side tables" "$MTPS" export runs/m -o no_sides --version 1 --without-joins
 check "warns of the counter that reads one" grep -q 'a counter reads the column shop of a side table' "$err"
 check "and so does its card" grep -qF '`shop` (from a side table that the bundle lacks)' no_sides/1/MODEL_CARD.md
 expect_error 64 "cannot be combined with --with-counters" "ONNX has no states" \

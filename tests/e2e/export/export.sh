@@ -131,7 +131,7 @@ YAML
 awk 'BEGIN { print "item,kind,weight,item_x"; for (i = 0; i < 60; i++) printf "i%d, k%d ,%.1f,x\n", i, i % 4, i / 7 }' >items.csv
 "$MTPS" train -c other.yaml >/dev/null 2>&1
 "$MTPS" predict --ckpt runs/other -o want.out >/dev/null 2>&1
-expect_exit 0 "export with joins, crosses, buckets, levels, lists, times" "$MTPS" export --ckpt runs/other -o b/other
+expect_exit 0 "export with joins, crosses, buckets, levels, lists, times" "$MTPS" export --ckpt runs/other -o b/other --without-joins
 expect_exit 0 "predict with it" "$MTPS" predict --bundle b/other -o got.out
 check "gives the same file" cmp want.out got.out
 check "its card says which rows it was trained on" grep -q '^| data.train | `train.csv`, rows where `day > 1` |' b/other/*/MODEL_CARD.md
@@ -193,7 +193,7 @@ for option in "--where 'floor == \"f1\"'" "--keep shelf"; do
     expect_error 64 'no column|not in the data' "$option" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input plain.csv $option -o x.csv"
     check "too" grep -q '^hint: .*items.csv, was not found' "$err"
 done
-expect_exit 0 "(an export without the side tables)" "$MTPS" export --ckpt runs/sides -o b/no-sides
+expect_exit 0 "(an export without the side tables)" "$MTPS" export --ckpt runs/sides -o b/no-sides --without-joins
 cp kinds.csv alone
 for change in "65 s/,/:/g" "64 1s/kind/sort/"; do
     sed "${change#* }" items.csv >alone/items.csv

@@ -143,7 +143,7 @@ def check_other_bundles(shop, log):
     own, catalogue = log.items("u7"), set(log.demand[0])
     assert set(ids(plain.recommend("u7", N_ITEMS))) == catalogue - set(own)
     assert set(ids(mtps_infer.Model("unseen").recommend("u7", N_ITEMS, drop_seen=True))) == catalogue - set(own[-5:])
-    user = {"history": own[-5:]}
+    user = {"history": own[-5:], "demand": None, "had": None}
     assert ids(bare.recommend(user)) == ids(shop.recommend("u7", by="next"))
     assert set(ids(bare.recommend(user, N_ITEMS, drop_seen=True))) == catalogue - set(own[-5:])
 

@@ -12,7 +12,7 @@ expect_exit 0 "an export without both keys" "$MTPS" export run -o plain --with-c
     --set $retrieve.candidates=null --set $retrieve.keep_seen=false
 expect_exit 0 "one with a list that nothing else reads" "$MTPS" export run -o bought --with-counters \
     --set "$retrieve.candidates=[bought]"
-expect_exit 0 "one without states" "$MTPS" export run -o bare
+expect_exit 0 "one without states" "$MTPS" export run -o bare --without-joins --without-counters
 check "is exported with a warning" grep -q "retrieve.candidates adds no items" "$err"
 expect_exit 0 "a model without seen items" "$MTPS" train -c shop.yaml --run-dir none --set $retrieve.seen=none \
     --set $retrieve.candidates=null

@@ -327,7 +327,7 @@ class Checker:
         refuses("row 1: t: 'soon'", "predict", instances=[{}, {"t": "soon"}])
         refuses("user: t: 'soon'", "rank", user={"t": "soon"}, candidates=[{}])
         refuses("events: clik: the log has no such", "infer", inputs=tensors([{"tab": 1}]) + tensors([{"clik": 1}], "events."))
-        raises("--with-counters", self.bare.score, [{}], events=[event])
+        raises("with its counters", self.bare.score, [dict.fromkeys(self.bare.inputs)], events=[event])
         self.request(user_of(LATER[-1]), [{"video": "v1"}])  # nothing is left of a refused request
 
     def names(self):

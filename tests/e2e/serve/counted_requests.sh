@@ -15,7 +15,7 @@ else
         --set guard.passes=off --set guard.models=off
     check "several versions" test "$(find bundle -name model.mtps | wc -l)" -gt 1
 fi
-expect_exit 0 "the same model without states" "$MTPS" export run -o bare
+expect_exit 0 "the same model without states" "$MTPS" export run -o bare --without-joins --without-counters
 ask_server "all forms of requests get the values of the definitions" bundle counted_requests.py check bundle
 
 expect_exit 0 "a file needs only ids and times" "$MTPS" predict bundle -i later.csv -o scores.csv

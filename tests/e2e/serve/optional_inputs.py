@@ -30,7 +30,7 @@ def joined(row):
 
 def check(user, candidates):
     rows = [user | candidate for candidate in candidates]
-    want = BARE.score([joined(row) for row in rows])
+    want = BARE.score([dict.fromkeys(BARE.inputs) | joined(row) for row in rows])
     answers = {
         "score": MODEL.score(rows),
         "rank": unranked(MODEL.rank(user, candidates)),

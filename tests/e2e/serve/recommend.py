@@ -212,10 +212,11 @@ def check(url):
     check_vectors(model, server, expected)
     check_refusals(model, server)
 
-    # Without --with-joins, a bundle has the side table of the items but not that of the users.
+    # With --without-joins, a bundle has the side table of the items but not that of the users.
     bare = mtps_infer.Model("bare")
     assert {"age", "liked"} <= {*bare.inputs} and "brand" in bare.optional_inputs
-    assert len(bare.recommend({"user": 7, "liked": ["i1", "i2"]}, 400)) == 298
+    assert len(bare.recommend({"user": 7, "age": None, "liked": ["i1", "i2"]}, 400)) == 298
+    raises("age: the request lacks", bare.recommend, {"user": 7, "liked": []})
 
 
 def check_published():

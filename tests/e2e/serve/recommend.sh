@@ -7,8 +7,8 @@
 expect_exit 0 "a log and its side tables" ask recommend.py data
 expect_exit 0 "a model" "$MTPS" train -c feed.yaml
 expect_exit 0 "one with data.group alone" "$MTPS" train -c feed.yaml --run-dir runs/grouped --set data.user=null --set data.group=user
-expect_exit 0 "a bundle without histories" "$MTPS" export runs/feed -o bare --item-vectors items.csv
-check "is exported with a warning" grep -q "add --with-counters" "$err"
+expect_exit 0 "a bundle without histories" "$MTPS" export runs/feed -o bare --without-joins --without-counters --item-vectors items.csv
+check "is exported with a warning" grep -q "remove --without-counters" "$err"
 expect_exit 0 "it has the scores of the checkpoint" "$MTPS" verify-export runs/feed --bundle bare
 check "also in its lists" grep -q "lists out of 300 items" "$out"
 

@@ -309,7 +309,7 @@ def check_watching():
 def check_bare():
     raises("counters such as history", mtps_infer.Model("bare").recommend, "u1")
     with serving("bare") as server:
-        server.refuses("--with-counters", "recommend", user="u1")
+        server.refuses("with its counters", "recommend", user="u1")
         assert server.post("recommend", user={"history": ["i1"]})["retrieved_by"] == "model"
 
 

@@ -16,7 +16,7 @@ expect_exit 0 "health checks are answered during a long request" ask request_rul
 expect_exit 0 "lists, users and events are watched" ask request_rules.py watching
 
 expect_exit 0 "a model that knows users by their history" "$MTPS" train -c history.yaml --run-dir history
-expect_exit 0 "its bundle without counters" "$MTPS" export history -o bare
-check "is exported with a warning" grep -q "counters such as history.*--with-counters" "$err"
+expect_exit 0 "its bundle without counters" "$MTPS" export history -o bare --without-counters
+check "names what requests must send" grep -q "each request must send.*history" "$err"
 expect_exit 0 "and a request with an id names what it lacks" ask request_rules.py bare
 finish

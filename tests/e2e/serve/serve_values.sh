@@ -51,7 +51,8 @@ in_background "$MTPS" serve --bundle m=bundle --port 0 --json
 until_true grep -q '"url"' "$out"
 url=$(json url <"$out")/v1/models/m:predict
 post() { curl -sS -m "$patience" -H 'Content-Type: application/json' -d "{\"instances\": [$1]}" "$url"; }
-same "a request gets them" "{\"predictions\":[$(paste -sd , want.jsonl)]}" "$(post "$(paste -sd , rows.jsonl)")"
+same "a request gets them" "{\"predictions\":[$(paste -sd , want.jsonl)]}" \
+    "$(post "$(paste -sd , rows.jsonl)" | sed 's/,"absent_inputs":[^]]*]//')"
 same "an integer keeps its digits with a point" "$(post '{"id": 18446744073709551615}')" \
     "$(post '{"id": 18446744073709551615.0}')"
 check "an unknown nested member is refused" grep -q 'user.home.town: the model has no such input' \

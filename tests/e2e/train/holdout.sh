@@ -129,9 +129,9 @@ check "  exports the states" grep -q 'states of counters' "$out"
 check "  and says so" grep -q "holds users' histories" "$out"
 expect_exit 0 "--without-counters" "$MTPS" export feed -o unfed --without-counters
 same "  leaves them out" 0 "$(grep -c 'histories\|states' "$out")"
-expect_exit 0 "a run with with_counters: true" "${train[@]}" "${feed[@]}" --set publish.with_counters=true --run-dir true
+expect_exit 0 "a run with with_counters: false" "${train[@]}" "${feed[@]}" --set publish.with_counters=false --run-dir true
 expect_exit 0 "  is exported" "$MTPS" export true -o true-bundles
-same "  without them" 0 "$(grep -c 'histories\|states' "$out")"
+check "  with them, since that key is for published versions" grep -q "states of counters" "$out"
 
 # ---- mistakes
 

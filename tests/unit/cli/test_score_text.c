@@ -126,7 +126,7 @@ static void formulas_are_escaped_on_request(void **state)
         {"-3", "-3\n"},      {"-.5", "-.5\n"},      {"-1.5E-07", "-1.5E-07\n"},
         {"a=b", "a=b\n"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct score_text t = {.escape_formulas = true};
+        struct score_text t = {.quoting = CSV_QUOTE_NO_FORMULA};
         score_text_field(&t, "u", (struct text){cases[i][0], strlen(cases[i][0])});
         score_text_end(&t);
         assert_string_equal(t.lines.text, cases[i][1]);
@@ -135,12 +135,28 @@ static void formulas_are_escaped_on_request(void **state)
     written(SCORE_CSV, "@u", TEXT("=A1"), -1, "@u,click\n=A1,-1\n");
 }
 
+static void only_what_could_run_is_escaped_by_default(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"=A1", "'=A1"}, {"+SUM(A1)", "'+SUM(A1)"}, {"@x!A1", "'@x!A1"}, {"-1+cmd|x", "'-1+cmd|x"}, {"\t=1", "'\t=1"},
+        {"'=A1", "''=A1"}, {"-5", "-5"}, {"-aB_x", "-aB_x"}, {"@ann", "@ann"}, {"+49", "+49"}, {"'a", "'a"}, {"f(x)", "f(x)"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct score_text t = {.quoting = CSV_QUOTE_SAFE};
+        score_text_field(&t, "u", (struct text){cases[i][0], strlen(cases[i][0])});
+        assert_string_equal(t.lines.text, cases[i][1]);
+        assert_string_equal(csv_unescape((struct text){t.lines.text, t.lines.n}).s, cases[i][0]);
+        buffer_close(&t.lines);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(plain_text_is_not_quoted), cmocka_unit_test(values_are_quoted),
         cmocka_unit_test(names_are_quoted), cmocka_unit_test(no_line_is_empty),
         cmocka_unit_test(formulas_are_escaped_on_request),
+        cmocka_unit_test(only_what_could_run_is_escaped_by_default),
         cmocka_unit_test(bytes_that_are_no_utf8_are_replaced_in_json_only),
         cmocka_unit_test(values_read_back), cmocka_unit_test(vectors_are_columns_or_a_list)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,19 @@
+/* A default bundle has side tables and counters for requests. Files are still scored as its run would score them: with
+ * the present side tables, and without counters that hold a row's own label. */
+#ifndef MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
+#define MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
+
+#include "serve/infer/loaded.h"
+
+/* Makes the paths of the bundle's settings start in its run's folder, if the bundle names one that exists. */
+enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err) MUST_USE;
+
+/* Whether the side tables should come from their files, if those exist. */
+bool like_its_run_joins_files(const struct mtps_model *m, const struct settings *s);
+
+/* Whether a row from the period of the bundle's states must not get its counters from them. */
+bool like_its_run_recounts(const struct mtps_model *m);
+/* Whether the files have such a row. False for a stream, which can be read only once. */
+bool like_its_run_has_early_rows(const struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
+
+#endif

@@ -1,0 +1,29 @@
+/* Finds the inputs that a row of a request does not name. A null counts as given. The request is refused if the export
+ * has left out the input's side table or states. Otherwise the input is scored as missing, and the answer names it. */
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_ABSENT_H
+#define MTPS_SERVE_HTTP_PROTOCOL_ABSENT_H
+
+#include "serve/http/protocol/ask.h"
+
+/* Comes before a request is read. Without it, as for events, nothing is counted. */
+enum ask_status absent_begin(struct ask *a, struct error *err) MUST_USE;
+
+static inline void absent_given_on_row(struct ask *a, size_t input)
+{
+    if (a->given && input < a->names->n_inputs) a->given[input]++;
+}
+
+/* For a column, or a value that all rows share. */
+static inline void absent_given_on_all(struct ask *a, size_t input)
+{
+    if (a->given && input < a->names->n_inputs) a->given[input] = SIZE_MAX / 2;
+}
+
+/* Comes after the request is read, and fills a->absent. */
+enum ask_status absent_check(struct ask *a, enum mtps_request_kind kind, struct error *err) MUST_USE;
+
+/* These write the answer's member, unless no input is absent. A parameter of KServe is one text, with commas. */
+void absent_write(const struct ask *a, struct jsonout *out);
+void absent_write_parameter(const struct ask *a, struct jsonout *out);
+
+#endif

@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# A default bundle is the whole model, and scores files as its run does, from any folder.
+. "${TOP:?}/tests/e2e/lib.sh"
+# shellcheck source=tests/e2e/serve/asking.sh
+. "$TOP/tests/e2e/serve/asking.sh"
+items() { awk -v sign="$1" 'BEGIN { print "item,quality"; for (i = 0; i < 40; i++) printf "i%d,%.1f\n", i, sign * (i - 20) / 10 }'; }
+log() { # FIRST-TIME ROWS; the side table lacks some items
+    awk -v t="$1" -v rows="$2" 'BEGIN { srand(t % 97); print "ts,user,item,price,click"
+        for (n = 0; n < rows; n++) printf "%d,u%d,i%d,%d,%d\n", t + n, n % 7, n % 44, n % 5, rand() < n % 44 / 50 }'
+}
+mkdir north south
+items -1 >south/items.csv
+log 1700009000 44 >later.csv
+cd north || exit 1
+items 1 >items.csv
+log 1700000000 1000 >log.csv
+cat >m.yaml <<YAML
+data:
+  train: log.csv
+  time: ts
+  eval_counters: continued
+  joins: [{files: items.csv, key: item}]
+  counters: [{name: rate, of: item, mean: click}]
+features: [{name: user}, {name: price, kind: dense}, {name: quality, kind: dense}, {name: rate, kind: dense}]
+tasks: {click: click}
+model: {type: dnn, bottom: {layers: [8]}}
+train: {batch_size: 50, lanes: 1}
+YAML
+scores() { "$MTPS" predict -q "$@" | cksum; }
+expect_exit 0 "a model with a side table and a counter" "$MTPS" train m.yaml --run-dir run --publish published
+expect_exit 0 "its default export" "$MTPS" export run -o whole
+expect_exit 0 "one without the table" "$MTPS" export run -o no_table --without-joins
+expect_exit 0 "one without the counter" "$MTPS" export run -o no_counter --without-counters
+later=$(scores run ../later.csv) learnt=$(scores run log.csv)
+for bundle in whole published; do
+    same "$bundle scores later rows as the run does" "$later" "$(scores $bundle ../later.csv)"
+    same "and learnt rows, which do not see their own labels" "$learnt" "$(scores $bundle log.csv)"
+done
+from_pipe() { "$MTPS" predict whole -i - -o piped.csv <log.csv; }
+expect_error 65 "own labels" "such rows are refused if they cannot be counted again" from_pipe
+
+cd ../south || exit 1
+same "from another folder, the run reads its own files" "$later" "$(scores ../north/run ../later.csv)"
+same "so does its checkpoint" "$later" "$(scores ../north/run/checkpoints/step-* ../later.csv)"
+same "and its bundle" "$later" "$(scores ../north/whole ../later.csv)"
+expect_exit 0 "an export from there" "$MTPS" export ../north/run -o exported
+same_bytes "is the same bundle" exported/*/model.mtps ../north/whole/*/model.mtps
+expect_exit 0 "and is verified" "$MTPS" verify-export --ckpt ../north/run --bundle exported --set data.eval.files=../later.csv
+
+cd ../north || exit 1
+items 2 | head -30 >items.csv
+different "a new side table changes the run's scores" "$later" "$(scores run ../later.csv)"
+same "and those of the default bundle alike" "$(scores run ../later.csv)" "$(scores whole ../later.csv)"
+rm items.csv log.csv
+same "without the files, the bundle has all that it needs" "$later" "$(scores whole ../later.csv)"
+expect_exit 66 "but no new export can have the table" "$MTPS" export run -o again
+check "which names the way out" grep -q -e --without-joins "$err"
+
+"$MTPS" predict -q whole ../later.csv -o scores.csv >/dev/null
+for bundle in whole no_table no_counter; do
+    ask_server "requests to $bundle that lack an input" $bundle absent_inputs.py $bundle
+done
+finish
