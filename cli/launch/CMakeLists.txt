@@ -1,6 +1,7 @@
 # The library of loopback.h becomes a part of the program. It runs in mpirun, so it gets no sanitizer.
 add_library(mtps_loopback_listen MODULE preload/loopback_listen.c)
-target_compile_definitions(mtps_loopback_listen PRIVATE _DEFAULT_SOURCE)
+target_compile_definitions(mtps_loopback_listen PRIVATE _GNU_SOURCE)
+target_include_directories(mtps_loopback_listen PRIVATE ${CMAKE_SOURCE_DIR}) # for tests/lint.h
 target_link_options(mtps_loopback_listen PRIVATE -s -Wl,-z,relro,-z,now,-z,noexecstack,-z,noseparate-code)
 set_target_properties(mtps_loopback_listen PROPERTIES C_VISIBILITY_PRESET default)
 set(embedded ${CMAKE_BINARY_DIR}/generated/loopback_library.c)

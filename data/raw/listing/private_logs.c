@@ -30,8 +30,8 @@ void private_logs_note_source(const struct source_cfg *source)
 void private_logs_note(const struct settings *s)
 {
     const struct source_cfg *source;
-    for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
     if (s->hot_start.from) privacy_note_folder(s->hot_start.from);
+    for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
 }
 
 void private_logs_guard(const struct settings *s)

@@ -90,4 +90,11 @@ check "  and the command has not run with his rights" test -e ran-61001 -a ! -e 
 expect_exit 0 "he follows the hint" eval "bob predict run new.csv -o bobs.csv $hint"
 check "  and then it has" test -e ran-61002
 expect_exit 0 "he gives it for a resume" eval "bob train run $hint"
+
+printf 'item,shop\ni1,a\n' >shops.csv
+expect_exit 0 "Ann joins a table by a command" ann train job.yaml --run-dir joined --set 'data.cache=anns' \
+    --set 'data.joins=[{files: shops.csv, command: [./convert, "{file}"], key: item}]' --set 'features=[user, item, shop, {name: rate, kind: dense}]'
+rm -r anns/*.rows
+refused export export joined -o exported --with-joins
+expect_exit 0 "  until he gives it" eval "bob export joined -o exported --with-joins $(sed -n 's/^hint: .* add //p' "$err")"
 finish
