@@ -81,6 +81,9 @@ mtps_test_properties(lint.model_type LABELS lint)
 mtps_add_test(lint.kinds
   ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckKinds.cmake)
 mtps_test_properties(lint.kinds LABELS lint)
+mtps_add_test(lint.releases
+  ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckReleases.cmake)
+mtps_test_properties(lint.releases LABELS lint)
 mtps_add_test(lint.paths
   ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
 mtps_test_properties(lint.paths LABELS lint docs)

@@ -150,7 +150,7 @@ static enum status check_rows(const struct args *a, const char *path,
     return valid_rows_hint_training(&command, path, s, err);
 }
 
-/* Up to release 0.11.0, `mtps calibrate` left out the first training of data.holdout. */
+/* Whether the run is a calibrated copy without the first training of data.holdout. */
 static bool lacks_first_training(const struct args *a, const struct settings *s)
 {
     return a->on->use == SESSION_EVAL && s->holdout && !s->data.eval.files.n &&

@@ -1,5 +1,5 @@
 /* RUN/.job names the Slurm job that began the run, or says "none". A requeued job learns from it whether its
- * --fresh is still due. A run of release 0.12.0 or earlier has no such record, nor has one from a mirror.
+ * --fresh is still due. A run may lack this record, as one from a mirror does.
  * All functions are for the leader, which has locked the run directory. */
 #ifndef MTPS_CLI_JOB_FIRST_JOB_H
 #define MTPS_CLI_JOB_FIRST_JOB_H

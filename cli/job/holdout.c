@@ -291,8 +291,8 @@ enum status holdout_skip(const struct settings *s, struct error *err)
 
 /* ---- where both start ---- */
 
-/* Whether the plan of a hot start names this checkpoint as its source. Plans up to release 0.5.0 have no SHA-256, so
- * their step decides. */
+/* Whether the plan of a hot start names this checkpoint as its source. In a plan without a SHA-256,
+ * the step decides. */
 static bool began_from(const json_t *plan, const char *checkpoint)
 {
     struct ckpt *ckpt;

@@ -1,6 +1,6 @@
 /* Compares the files that a run's sources have now with what one of its checkpoints says about
- * them. That is the sizes and samples of the training files (data/prepared/learnt/record.h), and after
- * release 0.10.0 the paths. Only the checkpoint's digest can confirm a guess. */
+ * them. That is the sizes and samples of the training files (data/prepared/learnt/record.h), and the
+ * paths if it has them. Only the checkpoint's digest can confirm a guess. */
 #ifndef MTPS_CLI_JOB_RUN_FILES_H
 #define MTPS_CLI_JOB_RUN_FILES_H
 

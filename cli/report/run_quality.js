@@ -112,7 +112,7 @@ const taskChecks = [
 function idleColumns(run) {
   const helps = (d) => d.drop > Math.max(SMALL_DROP, (2 * (d.deviation ?? 0)) / Math.sqrt(run.importance.repeats));
   const dropsOf = (c) => entries(c.tasks).map(([, d]) => d).filter((d) => isNumber(d?.drop));
-  /* A result of release 0.12.0 does not say which columns the counters and joins read. */
+  /* A stored result may not say which columns the counters and joins read. */
   const mayHaveUses = run.config.some(([key]) => /^data\.(counters\W.*\.of|joins\W.*\.as_of)$/.test(key));
   return tasks.some(isRetrieval) ? [] : currentColumns(run).filter((c) => !(c.has_other_uses ?? mayHaveUses) && dropsOf(c).length && !dropsOf(c).some(helps)).map((c) => c.column);
 }

@@ -38,7 +38,7 @@ struct shares {
     float last; /* of the earlier ones, or 0 */
 };
 
-/* Release 0.9.0 has stored no shares, so `last` is 1 after it. */
+/* `last` is 1 after a test that has stored no shares. */
 static struct shares shares_of(const json_t *tests, const char *kind, const char *name)
 {
     const size_t n_tests = json_array_size(tests);

@@ -11,6 +11,7 @@
 #include "common/config/shape.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/upgrade/config.h"
+#include "common/upgrade/state.h"
 #include "worker/hot/plan/hot_source.h"
 
 /* The run that --hot has started it from, or NULL. */
@@ -83,7 +84,7 @@ bool older_run_has_settings(const char *run_dir, struct retrain_config *c)
     struct ckpt *ckpt = ckpt_newest_of_run(run_dir);
     struct differences d = {0};
     struct error why;
-    const bool has = ckpt && strcmp(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) != 0 &&
+    const bool has = ckpt && upgrade_is_other_build(ckpt_meta(ckpt)->build, MTPS_BUILD_ID) &&
                      count_differences(run_dir, ckpt_meta(ckpt), c, &d, &why) == ST_OK && !d.in_outcome;
     ckpt_close(ckpt);
     return has;

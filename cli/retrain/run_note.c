@@ -11,6 +11,7 @@
 #include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
 #include "common/store/sha256.h"
+#include "common/upgrade/state.h"
 
 enum status run_note_write(const char *dir, const char *name, const char *text, struct error *err)
 {
@@ -56,9 +57,7 @@ static bool find_working_folder(const char *run, char out[PATH_MAX])
 bool run_note_names_place(const char *run, const char *note, const char *place)
 {
     char stored[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];
-    const char *space = strchr(note, ' ');
-    /* The script of release 0.7.0 wrote the two numbers of cksum in place of the hash. */
-    if (space && space - note < SHA256_HEX - 1) space = strchr(space + 1, ' ');
+    const char *space = upgrade_end_of_hash(note, SHA256_HEX - 1);
     const char *end = space ? strrchr(space, '\n') : NULL;
     if (!end) return false;
     snprintf(stored, sizeof stored, "%.*s", (int)(end - space - 1), space + 1);

@@ -472,7 +472,7 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
     const bool is_stale = is_published_here(r, run) && !has_todays_note(r, run) && older_run_has_settings(run, c);
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
-    /* The script of release 0.7.0 wrote no such note, so only the training can compare the files. */
+    /* Without this note, only the training can compare the files. */
     if (!presence_may_exist(runs_path(path, run, "train_bytes")))
         TRY(run_note_write(run, "train_bytes", r->train_bytes, err));
     return run_note_write(run, "settings", r->settings, err);

@@ -184,7 +184,7 @@ double label_rules_usual_loss(const struct fit *f, size_t task)
     return fit_loss_unit(f, task) * fmax(1, FIT_EVEN_LOSS / f->weight_caps[task]);
 }
 
-/* This is the rule of release 0.7.0, whose runs must go on with the weight that they began with. */
+/* Checkpoints omit a weight that equals this one, so the rule must not change. */
 double label_rules_implied_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];

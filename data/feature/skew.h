@@ -85,7 +85,7 @@ bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys,
 void skew_add_number(struct skew_profile *p, size_t feature, float x, double weight);
 
 /* Takes the sums of the subjects that the stored arrays have too. *found is false if there are
- * no such arrays, as up to release 0.3.0, or if they have another shape. */
+ * no such arrays, or if they have another shape. */
 enum status skew_read(struct skew_profile *p, const struct fit_source *from, bool *found, struct error *err) MUST_USE;
 /* The mean of SKEW_MISSING that the stored arrays have for the feature of this name, or NaN. */
 double skew_stored_missing(const struct fit_source *from, const char *feature);

@@ -75,7 +75,7 @@ enum status dataset_unused_newest_file(const struct dataset *d, bool by_time,
 /* Names the schema and the contents of the files, for checkpoints. */
 enum { DATASET_DIGEST = 33 }; /* with the final 0 */
 const char *dataset_digest(const struct dataset *d);
-/* Whether a checkpoint's digest is of the kind that releases up to 0.2.0 wrote. */
+/* Whether a checkpoint's digest is of the first kind, which hashes whole files. */
 bool dataset_digest_is_released(const char *digest);
 /* Computes that kind, by reading the files. It is "" for Parquet, whose old digest depended on
  * the old reader. */

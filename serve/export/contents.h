@@ -26,7 +26,7 @@ struct side_contents {
 struct catalogue_contents {
     size_t n, n_columns; /* without columns, there is none */
     uint32_t *counts;    /* [n] */
-    float *lately;       /* [n]; NULL for a checkpoint of release 0.4.0 */
+    float *lately;       /* [n]; NULL if the checkpoint has no latest rows */
     uint64_t *offsets;   /* [n * n_columns + 1] */
     uint32_t *places;    /* [n] if these are only the changed rows, and else NULL */
     uint64_t *erased;    /* [n_erased] */

@@ -290,7 +290,7 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Groups of release 0.3.0 lack the names by which packed ones are found. */
+/* Groups that are known by their keys lack the names by which packed ones are found. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;

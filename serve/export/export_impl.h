@@ -149,7 +149,7 @@ enum status export_add_histories(const struct export *e, const struct histories 
                                  bool only_changed, struct state_lists *out,
                                  struct error *err) MUST_USE;
 enum status export_read_histories(struct export *e, struct error *err) MUST_USE;
-/* A checkpoint of release 0.4.0 keeps the list that it has taken for the seen items. */
+/* A checkpoint without states of the seen items keeps the list that it has taken for the seen items. */
 void export_choose_seen(struct export *e);
 /* Whether the model has a retrieval task, and the export is a bundle. */
 bool export_recommends(const struct export *e);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/arithmetic/rows.h"
@@ -116,7 +117,7 @@ static void use_snapshots(struct counter_cfg cfg, struct text bytes)
     struct state_writer *writer = empty_writer();
     struct buffer past = {0};
     if (counter_past_is_valid(bytes)) use_past(&data, bytes, writer);
-    if (counter_past_of_released(&released, 0, writer, &past, NULL) == ST_OK)
+    if (upgrade_counter_past(&released, 0, writer, &past, NULL) == ST_OK)
         FUZZ_CHECK(use_past(&data, (struct text){past.text, past.n}, writer));
     buffer_close(&past);
 }

@@ -168,7 +168,7 @@ static enum status glance_at_others(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* `mtps train` and releases up to 0.8.0 keep no list, but their record of learnt files can stand in. */
+/* Some runs, as those of `mtps train`, keep no list, but their record of learnt files can stand in. */
 static enum status has_learnt_files(struct comparison *c, struct ckpt *hot, bool *out, struct error *err)
 {
     struct learnt *l;

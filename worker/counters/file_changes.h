@@ -20,7 +20,7 @@ struct counted_entry {
     uint64_t head, n_head;       /* as in struct glance */
     double head_last;
     uint32_t is_left_out;
-    uint32_t outcomes; /* as in struct glance_rows; release 0.9.0 has stored 0 */
+    uint32_t outcomes; /* as in struct glance_rows; a stored one may be 0 */
 };
 _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 

@@ -96,7 +96,7 @@ static bool began_otherwise(struct ckpt *resumed, uint64_t n_rows)
     return a && a->type == DTYPE_U64 && a->rows == 1 && *(const uint64_t *)a->data != n_rows;
 }
 
-/* An id that was erased from the resumed run itself is unsettled, and releases up to 0.8.0 skipped no old row. Each
+/* An id that was erased from the resumed run itself is unsettled, and a stored run may have skipped no old row. Each
  * step leaves out less, so the checkpoint's number of rows tells which that run has taken. */
 enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error *err)
 {

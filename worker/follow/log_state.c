@@ -16,7 +16,7 @@
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
 
-/* A clock of the other kind of times is of no use. Release 0.3.0 stored none, so its timeline says
+/* A clock of the other kind of times is of no use. Where none is stored, the timeline says
  * what time it is. */
 static struct log_clock read_clock(struct text bytes, const struct timeline *t, bool by_rows)
 {

@@ -9,6 +9,7 @@
 
 #include "common/config/same_meaning.h"
 #include "common/math/target.h"
+#include "common/upgrade/checkpoint_guard.h"
 #include "data/prepared/follow/pass_file.h"
 #include "worker/eval/scorer_raw.h"
 
@@ -134,16 +135,6 @@ static void unpack_record(struct guard *g, struct unpacker *u, const struct sett
     }
 }
 
-/* Version 2 ends before `begun`. */
-static void unpack_periods(struct periods *p, uint64_t version, struct unpacker *u)
-{
-    size_t bytes = version > 2 ? sizeof *p : offsetof(struct periods, begun);
-    const void *stored = unpack(u, 1, bytes);
-    if (stored) memcpy(p, stored, bytes);
-    if (version != 2) return;
-    for (size_t i = 0; i < PERIODS_KEPT; i++) p->begun[i] = isnan(p->v[i].earliest) ? p->written : p->v[i].earliest;
-}
-
 static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker *u, struct error *err)
 {
     struct known_ids *ids = profile_known_ids(g->profile);
@@ -153,7 +144,7 @@ static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker
         if (stored) *ids = *stored;
         return ST_OK;
     }
-    TRY(learnt_unpack_of_guard(record, version, u, ids->tags, sizeof ids->tags, err));
+    TRY(upgrade_guard_passes(record, version, u, ids->tags, sizeof ids->tags, err));
     ids->has_passes = record->passes->n > 0;
     return ST_OK;
 }
@@ -166,7 +157,7 @@ static enum status unpack_passes(struct guard *g, uint64_t version, struct unpac
 {
     TRY(unpack_ids(g, version, u, err));
     TRY(baseline_unpack(&g->baseline, version, u, err));
-    if (version > 1) unpack_periods(&g->periods, version, u);
+    if (version > 1) upgrade_guard_periods(&g->periods, version, u);
     const struct demand *demand = version > 2 ? unpack(u, 1, sizeof *demand) : NULL;
     if (demand) g->demand = *demand;
     if (!then) return ST_OK;

@@ -276,7 +276,7 @@ static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
     *b = was;
 }
 
-/* One pass, a followed job and releases up to 0.7.0 store no sums. They are taken now, from those files of
+/* Some runs have stored no sums, as after one pass or a followed job. They are taken now, from those files of
  * that run which are unchanged. */
 static enum status recover_sums(struct choice *c, struct error *err)
 {
@@ -288,8 +288,8 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     TRY(list_files(c, c->files, err));
-    /* No file of a rolling export is left, so only the sample of release 0.7.0 knows its rows. Later releases
-     * store no sums only after one pass, and their samples are partial. */
+    /* No file of a rolling export is left, so only a complete sample knows its rows. That of one
+     * pass is partial. */
     const struct learnt none = {0};
     if (!c->listed && !s->spec.settings->data.one_pass)
         TRY(overlap_list_by_samples(c->files->needs_stamps ? &none : c->files, s->train, &c->listed, err));
@@ -397,7 +397,7 @@ static void warn_of_trust(const struct choice *c)
     if (c->plan->skips || c->plan->is_idle)
         log_line(
             LOG_WARN, "hot",
-            "hot start: the checkpoint is of release 0.7.0 or earlier, so the rows that it has read count as learnt; "
+            "hot start: the checkpoint is of an earlier release and has no sums of its labels, so the rows that it has read count as learnt; "
             "if their labels have changed, or an added task lacks them, train from scratch once");
 }
 

@@ -226,12 +226,12 @@ static struct hot_note describe_histories(const struct hot_plan *p, const struct
     if (!n) return note_restarted("the checkpoint has none with this definition", true);
     if (!counter_is_seen_items(cfg)) return note_loaded(arena_printf(p->arena, "%zu lists", n));
     if (!list) return note_loaded(arena_printf(p->arena, "%zu users", n));
-    struct hot_note note =
-        note_loaded(arena_printf(p->arena,
-                                 "%zu users, but release 0.4.0 stored only the seen items that fit into the list %s; "
-                                 "to restore all of them, add the earlier files to data.train once, "
-                                 "and leave their rows out with `where`",
-                                 n, list->name));
+    struct hot_note note = note_loaded(
+        arena_printf(p->arena,
+                     "%zu users, but an earlier release stored only the seen items that fit into the list %s; "
+                     "to restore all of them, add the earlier files to data.train once, "
+                     "and leave their rows out with `where`",
+                     n, list->name));
     note.warns = true;
     return note;
 }

@@ -6,7 +6,7 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/retrieval/popularity.h"
 
-/* Rows in their own order already end with the present. A catalogue of release 0.4.0 has no latest rows, so its run resumes as it began. */
+/* Rows in their own order already end with the present. A run whose catalogue has no latest rows resumes as it began. */
 static bool has_trends(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;

@@ -40,7 +40,7 @@ enum { SESSION_DIGEST = 2 * DATASET_DIGEST };
 /* What a hot start has brought of the catalogue and the histories (inheritance.h). */
 struct inherited_items {
     const size_t *n_groups; /* [histories.n] */
-    const struct counter_cfg *seen_list; /* that stood for the seen items in release 0.4.0; or NULL */
+    const struct counter_cfg *seen_list; /* that stands for seen items without states; or NULL */
     size_t n_items;
     const char *new_column; /* the first column of the log that those items did not have; or NULL */
     size_t n_lacking;       /* of those items, which no row has given the new columns */

@@ -12,6 +12,7 @@
 #include "common/config/seen.h"
 #include "common/config/stray_split.h"
 #include "common/store/earlier_run.h"
+#include "common/upgrade/checkpoint_data.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/cache/digest.h"
 #include "data/prepared/cache/inputs.h"
@@ -464,33 +465,6 @@ void session_data_name(const struct session *s, char out[SESSION_DATA_NAME])
 
 /* ---- resuming ---- */
 
-/* Gives the digest that releases up to 0.2.0 had for this data. For Parquet files, where that
- * cannot be computed, it is the checkpoint's if the number of rows agrees. */
-static enum status released_digest(const struct session *s, struct ckpt *ckpt, char out[SESSION_DIGEST],
-                                   struct error *err)
-{
-    /* An empty digest is one that cannot be computed, so "-" stands for no validation files. */
-    char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "-";
-    TRY(dataset_released_digest(s->train, train, err));
-    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, valid, err));
-    join_digests(s, train, valid, out);
-    if (*train && *valid) return ST_OK;
-    /* From here on, a return before the last leaves a digest that differs from the checkpoint's. */
-    const char *then = ckpt_meta(ckpt)->data_digest;
-    TRY(ckpt_read_state(ckpt, err));
-    const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");
-    if (!*train) snprintf(out, SESSION_DIGEST, "%s", s->data_digest);
-    /* What could be computed must agree. An empty digest agrees with any. */
-    if (strncmp(train, then, strlen(train)) != 0) return ST_OK;
-    bool has_count = rows && rows->type == DTYPE_U64 && rows->rows == 1;
-    if (!has_count || *(const uint64_t *)rows->data != dataset_rows(s->train)) return ST_OK;
-    log_line(LOG_WARN, "data",
-             "the checkpoint is from an earlier release, whose digest of Parquet files cannot "
-             "be checked; training resumes because the number of training rows is the same");
-    snprintf(out, SESSION_DIGEST, "%s", then);
-    return ST_OK;
-}
-
 /* The rows of a step follow from the data, so other data cannot continue from there. */
 enum status session_same_data(const struct session *s, struct ckpt *ckpt, struct error *err)
 {
@@ -498,7 +472,8 @@ enum status session_same_data(const struct session *s, struct ckpt *ckpt, struct
     char digest[SESSION_DIGEST];
     if (!leads(s)) return ST_OK;
     snprintf(digest, sizeof digest, "%s", s->data_digest);
-    if (dataset_digest_is_released(meta->data_digest)) TRY(released_digest(s, ckpt, digest, err));
+    if (dataset_digest_is_released(meta->data_digest))
+        TRY(upgrade_data_digest(s, ckpt, has_valid_files(s), digest, err));
     if (!strcmp(digest, meta->data_digest)) return ST_OK;
     size_t train = strcspn(meta->data_digest, "+"), now = strcspn(digest, "+");
     bool same_train = train == now && !strncmp(digest, meta->data_digest, now);

@@ -3,9 +3,9 @@
 
 #include "common/base/log.h"
 #include "common/config/decisions.h"
+#include "common/upgrade/checkpoint_data.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/cache/digest.h"
-#include "data/prepared/learnt/stand_in.h"
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1_forms.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -66,46 +66,15 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Up to 0.11.0, the quiet nights of an event log cost rows their labels. */
-static bool may_have_gained_labels(const struct session *s, const struct ckpt *from)
-{
-    const struct data_cfg *data = &s->spec.settings->data;
-    const bool trains = s->spec.carried && s->train && !session_follows(s);
-    return trains && stand_in_may_lack_events(data) && strverscmp(ckpt_meta(from)->build, "0.12.0") < 0;
-}
-
-/* Collective. A loss is divided by its task's share of labelled rows, so a task with more labels than
- * its stored share would outweigh the others. */
-static enum status recount_labels(struct session *s, const struct fit_source *stored, struct error *err)
-{
-    const double least_factor = 1.05;
-    const struct settings *settings = s->spec.settings;
-    struct fit *now;
-    TRY(fit_compute(s->train, session_lane_rows(settings), stored, &now, err));
-    for (size_t k = 0; k < settings->n_tasks; k++) {
-        const double factor = fit_presence(now, k) / fit_presence(s->fit, k);
-        if (factor < least_factor) continue;
-        s->fit->presence[k] = fit_presence(now, k);
-        if (!team_self(s->team))
-            log_line(LOG_WARN, "data",
-                     "task %s has %.1f times as many labels as when the run began, because the "
-                     "quiet hours of an event log no longer count as outages; "
-                     "only further steps learn them, so start a new run to learn them all",
-                     settings->tasks[k].name, factor);
-    }
-    fit_destroy(now);
-    return team_agree(s->team, fit_list_arrays(s->fit, err), err);
-}
-
 enum status load_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
     struct fit_source stored = {find_state, from};
     enum status st = fit_from_arrays(s->schema, &stored, &s->fit, err);
     if (st != ST_OK) st = error_wrap(err, st, "checkpoint");
-    if (!may_have_gained_labels(s, from)) return st;
+    if (!upgrade_may_have_gained_labels(s, from)) return st;
     TRY(team_agree(s->team, st, err));
-    return recount_labels(s, &stored, err);
+    return upgrade_recount_labels(s, &stored, err);
 }
 
 enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struct error *err)

@@ -13,6 +13,7 @@
 #include "common/base/os/file_lock.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
+#include "common/upgrade/state.h"
 
 enum {
     DIGITS = 8,
@@ -146,20 +147,10 @@ static size_t stem_length(const char *name)
     return (size_t)(number - 1 - name);
 }
 
-/* Releases up to 0.2.0 appended ".tmp-" and a random number or a process id. */
-static size_t old_target_length(const char *name)
-{
-    const char *dot = strrchr(name, '.');
-    if (!dot || strncmp(dot, ".tmp-", 5) != 0) return 0;
-    size_t n = strlen(dot + 5);
-    if (!n || n > DIGITS || strspn(dot + 5, n == DIGITS ? HEX : "0123456789") != n) return 0;
-    return (size_t)(dot - name);
-}
-
 static struct temp_name read_name(const char *name)
 {
     size_t stem = stem_length(name);
-    if (!stem) return (struct temp_name){.target_length = old_target_length(name)};
+    if (!stem) return (struct temp_name){.target_length = upgrade_temp_target_length(name)};
     const char *dot = memrchr(name, '.', stem);
     int n = dot ? holder_name_length(dot + 1) : 0;
     if (n && dot + 1 + n == name + stem) return (struct temp_name){(size_t)(dot - name), dot + 1, true};

@@ -8,7 +8,7 @@
 
 enum {
     INDENT = 2,
-    /* Lists go on in another line behind this: releases up to 0.11.0 read lines of 64 KiB. */
+    /* Lists go on in another line behind this. */
     LONG_LINE = 24 * 1024,
     FLOW_INDENT = 32 /* deeper than any key */
 };

@@ -13,8 +13,8 @@
  * Any failure: ckpt_abandon removes the temp folder; what was committed before stays.
  *
  * No file is opened before the manifest's own SHA-256 holds and all sizes agree with it. A sparse
- * file has an index, by which each piece of rows is verified when it is read. Those of releases up
- * to 0.4.0 have none: their SHA-256 is compared before their first row is read. */
+ * file has an index, by which each piece of rows is verified when it is read. If one has none, its
+ * SHA-256 is compared before its first row is read. */
 #ifndef MTPS_STORE_CKPT_CKPT_H
 #define MTPS_STORE_CKPT_CKPT_H
 

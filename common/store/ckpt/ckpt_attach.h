@@ -4,8 +4,8 @@
  * Large files are therefore linked if they can be. But a checkpoint never shares a file with the one before it, so
  * one of the newest two survives any damage to a single file. ckpt_spares.h makes the copies that this needs in advance.
  *
- * A file's id is its checksum (file_sum.h), which is verified many times faster than its SHA-256. Releases up to 0.9.0
- * made ids otherwise, so the SHA-256 decides about a file that does not match its id. */
+ * A file's id is its checksum (file_sum.h), which is verified many times faster than its SHA-256. Stored files may have
+ * other ids, so the SHA-256 decides about a file that does not match its id. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 

@@ -21,6 +21,7 @@
 #include "common/store/mirror/fetch.h"
 #include "common/store/run_dir.h"
 #include "common/store/unfinished_run.h"
+#include "common/upgrade/state.h"
 
 struct entry {
     uint64_t step;
@@ -611,14 +612,10 @@ enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *
     return st;
 }
 
-/* The last two are temporary files as releases up to 0.2.0 named them. */
 static bool is_leftover(const char *name)
 {
-    static const char *const starts[] = {".tmp-", ".trash-", "LATEST.tmp-",
-                                         "best.json.tmp-"};
-    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
-        if (!strncmp(name, starts[i], strlen(starts[i]))) return true;
-    return false;
+    return !strncmp(name, ".tmp-", strlen(".tmp-")) || !strncmp(name, ".trash-", strlen(".trash-")) ||
+           upgrade_is_checkpoint_temp(name);
 }
 
 enum status ckpt_sweep(const char *dir, struct error *err)

@@ -40,7 +40,7 @@ enum status indexed_file_hash_rest(int fd, const char *path, const struct sparse
 enum status indexed_file_check_between_rows(const char *path, const char sha256[SHA256_HEX],
                                             struct error *err) MUST_USE;
 /* For a file that is too short, with so many bytes. It fails with the cause if the file ends where
- * its HDF5 data does. Release 0.5.0 left the index outside of that data, where HDF5 cuts it off. */
+ * its HDF5 data does. A stored file may have its index outside of that data, where HDF5 cuts it off. */
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err) MUST_USE;
 
 #endif

@@ -12,7 +12,7 @@
 #define MANIFEST_NAME "MANIFEST.json"
 
 enum {
-    MANIFEST_FULL = 1,        /* these two were written by releases up to 0.4.0 */
+    MANIFEST_FULL = 1,        /* these two are only read */
     MANIFEST_INCREMENTAL = 2,
     MANIFEST_INDEXED = 3,     /* full or incremental; the sparse files have an index */
     MANIFEST_RESHAPED = 4,    /* the same with `shapes`, which a resume must not overlook */

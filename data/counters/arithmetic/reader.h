@@ -58,7 +58,7 @@ struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
 void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields, const double *happened);
 
 /* A fingerprint has two halves. The *identity* leaves out the labels, so it stays when these are filled in. The
- * *version* covers all columns. Fingerprints of releases up to 0.8.0 have the same version, but no identity. */
+ * *version* covers all columns. A stored fingerprint may have a version but no identity. */
 static inline uint64_t fingerprint_identity(uint64_t fingerprint)
 {
     return fingerprint >> 32;

@@ -180,15 +180,6 @@ void counter_list_end(struct buffer *out)
     buffer_add(out, zeros, (STATE_ALIGNMENT - out->n % STATE_ALIGNMENT) % STATE_ALIGNMENT);
 }
 
-void counter_state_of_released(const struct counter_cfg *cfg, struct counter_released group, struct buffer *out)
-{
-    assert(counter_is_plain(cfg) && group.n > 0);
-    const struct counter_head head = {
-        .latest = group.last, .last = group.last, .n = (double)group.n, .sum = group.value};
-    buffer_add(out, &head, sizeof head);
-    add_parts(cfg, NULL, out);
-}
-
 void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds)
 {
     struct counter_head *head = state;

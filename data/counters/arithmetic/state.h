@@ -162,14 +162,6 @@ void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, si
 void counter_items_add(struct buffer *items, struct text id);
 void counter_list_end(struct buffer *out);
 
-/* A group as the checkpoints of release 0.3.0 store it. */
-struct counter_released {
-    uint64_t n;
-    double last, value;
-};
-/* Appends its state. The counter is plain. The parts of the key are not known, so such a group
- * with several `of` has no part until it gets a row. */
-void counter_state_of_released(const struct counter_cfg *cfg, struct counter_released group, struct buffer *out);
 /* Adds `seconds` to all times of a state, in place. A window moves by whole steps. */
 void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds);
 

@@ -234,7 +234,7 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     bool is_first = isnan(times->folded);
     *found = counter_past_find(d->past->snapshots, d->x.cfg);
     if (is_first) times->era = (uint32_t)found->n;
-    /* Release 0.5.0 left out the snapshots whose rows it read again. */
+    /* A stored job may have left out the snapshots whose rows it read again. */
     if (times->era < found->n) found->n = times->era;
     if (!found->n) found->v[found->n++] = counter_snapshot_empty();
     TRY(load_past(&c->pasts[d->x.counter], d->past->files, &d->overlap, err));

@@ -9,6 +9,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
@@ -248,46 +249,10 @@ static enum status count_set(struct followed_counts *c, struct counting x, struc
 
 /* ---- changes ---- */
 
-/* A row in the changes of release 0.3.0. Those of a block are in the order of time. */
-struct released_row {
-    uint64_t key;
-    double time;
-};
-
-static enum status count_released_row(struct counting x, struct released_row row, struct buffer *state,
-                                      struct error *err)
-{
-    if (!isfinite(row.time)) return followed_damaged(err);
-    struct counter_times *times = &x.layer->times[x.counter];
-    const struct counter_event event = {.time = row.time, .known = row.time, .number = 1};
-    const struct counter_addition add = {.events = &event, .n = 1, .horizon = INFINITY};
-    struct counter_walk walk = {0};
-    buffer_clear(state);
-    enum status st = counter_state_add(&walk, x.cfg, counting_find(x, row.key, ROLE_OWN), &add, state, err);
-    counter_walk_close(&walk);
-    TRY(st);
-    times->folded = fmax(times->folded, row.time);
-    times->until = row.time;
-    return counting_put(x, row.key, ROLE_OWN, (struct text){state->text, state->n}, err);
-}
-
-static enum status count_released(struct counting x, struct text rows, struct error *err)
-{
-    struct buffer state = {0};
-    enum status st = counter_is_plain(x.cfg) ? ST_OK : followed_damaged(err);
-    for (size_t at = 0; st == ST_OK && at < rows.n; at += sizeof(struct released_row)) {
-        struct released_row row;
-        memcpy(&row, rows.s + at, sizeof row);
-        st = count_released_row(x, row, &state, err);
-    }
-    buffer_close(&state);
-    return st;
-}
-
 static enum status count_block(struct followed_counts *c, struct counting x, bool is_released, struct text contents,
                                struct error *err)
 {
-    if (is_released) return count_released(x, contents, err);
+    if (is_released) return upgrade_count_changes(x, contents, err);
     if (!counter_rows_are_valid(family_of(&x.cfg), contents)) return followed_damaged(err);
     return count_set(c, x, contents, err);
 }

@@ -87,7 +87,7 @@ enum status followed_counts_save(struct followed_counts *c, struct buffer *head,
 /* Makes followed_counts_load() give a counter the groups of one that it continues
  * (data/counters/arithmetic/continued.h). With NULL it gets none. */
 void followed_counts_continue(struct followed_counts *c, size_t counter, const struct counter_cfg *earlier);
-/* Loads these into a new object, or the `head` that release 0.3.0 saved. A counter whose definition
+/* Loads these into a new object. A counter whose definition
  * has changed starts from zero. ST_DATA if they are damaged. */
 enum status followed_counts_load(struct followed_counts *c, struct text head, struct text groups,
                                  struct error *err) MUST_USE;

@@ -150,11 +150,10 @@ enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct e
 
 /* ---- the blocks of changes ---- */
 
-/* Changes are a series of blocks, one for each delivery and counter. Release 0.3.0 also saved its
- * groups in blocks. */
+/* Changes are a series of blocks, one for each delivery and counter. */
 struct followed_block {
     uint64_t definition;
-    uint64_t n_released; /* items in the form of 0.3.0; if it is 0, `bytes` of a set follow */
+    uint64_t n_released; /* items for common/upgrade; if it is 0, `bytes` of a set follow */
     uint64_t bytes;
     double unused;
 };

@@ -1,17 +1,13 @@
 /* Saves and loads the committed counts. The head is a struct stored_head and a struct
- * stored_counter for each counter. The groups are a copy of their log (group_log.h).
- *
- * Release 0.3.0 had only a head: for each counter a struct followed_block and its groups. */
-#include <math.h>
-#include <stdlib.h>
+ * stored_counter for each counter. The groups are a copy of their log (group_log.h). */
 #include <string.h>
 
+#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/parts.h"
 
-/* In its place, 0.3.0 has the hash of a counter's definition. */
 static const uint64_t HEAD_MARK = 0x3373746e756f63; /* "counts3" */
-/* Releases 0.4.0 and 0.5.0 have only the roles before ROLE_FIRST_ERA. */
+/* Such a head has only the roles before ROLE_FIRST_ERA. */
 static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* "counts2" */
 
 struct stored_head {
@@ -88,58 +84,11 @@ static enum status load(struct followed_counts *c, struct text head, struct text
     return st;
 }
 
-/* ---- release 0.3.0 ---- */
-
-struct released_group {
-    uint64_t key;
-    struct counter_released entry;
-};
-
-static int compare_oldest_first(const void *a, const void *b)
-{
-    const struct released_group *x = a, *y = b;
-    if (x->entry.last != y->entry.last) return x->entry.last < y->entry.last ? -1 : 1;
-    return (x->key > y->key) - (x->key < y->key);
-}
-
-static enum status put_released(struct counting x, struct released_group *groups, size_t n, struct buffer *state,
-                                struct error *err)
-{
-    for (size_t i = 0; i < n; i++)
-        if (!isfinite(groups[i].entry.last)) return followed_damaged(err);
-    qsort(groups, n, sizeof *groups, compare_oldest_first);
-    for (size_t i = 0; i < n; i++) {
-        if (!groups[i].entry.n) continue;
-        buffer_clear(state);
-        counter_state_of_released(x.cfg, groups[i].entry, state);
-        if (state->failed) return mem_error(err, "counters", n);
-        TRY(counting_put(x, groups[i].key, ROLE_OWN, (struct text){state->text, state->n}, err));
-    }
-    struct counter_times *times = &x.layer->times[x.counter];
-    times->folded = times->until = groups[n - 1].entry.last;
-    return ST_OK;
-}
-
-static enum status load_released(UNUSED struct followed_counts *c, struct counting x, bool is_released,
-                                 struct text contents, struct error *err)
-{
-    if (!is_released || !counter_is_plain(x.cfg)) return followed_damaged(err);
-    struct released_group *groups = mem_array(contents.n, 1);
-    if (!groups) return mem_error(err, "counters", contents.n);
-    memcpy(groups, contents.s, contents.n);
-    struct buffer state = {0};
-    enum status st = put_released(x, groups, contents.n / sizeof *groups, &state, err);
-    buffer_close(&state);
-    mem_free(groups);
-    return st;
-}
-
 enum status followed_counts_load(struct followed_counts *c, struct text head, struct text groups, struct error *err)
 {
     uint64_t mark = 0;
     if (head.n >= sizeof(struct stored_head)) memcpy(&mark, head.s, sizeof mark);
     bool has_mark = mark == HEAD_MARK || mark == TWO_ROLES_MARK;
-    TRY(has_mark ? load(c, head, groups, err)
-                 : followed_read_blocks(c, &c->committed, head, sizeof(struct released_group), load_released, err));
+    TRY(has_mark ? load(c, head, groups, err) : upgrade_load_counts(c, head, err));
     return check_states(c, err);
 }

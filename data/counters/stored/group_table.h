@@ -46,7 +46,7 @@ struct sorted_group {
 /* A zeroed struct is ready for group_table_begin(). Groups are numbered in the order of adding. */
 struct group_table {
     struct counter_family family;
-    /* Release 0.3.0 did not store the parts of keys. A counter with such groups is alone in its family,
+    /* Converted groups may lack the parts of their keys. A counter with such groups is alone in its family,
      * and a group's name is its key. */
     bool is_by_key;
     size_t n_name;

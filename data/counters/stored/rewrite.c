@@ -9,23 +9,14 @@
 #include "common/base/smaller.h"
 #include "common/config/column_name.h"
 #include "data/counters/arithmetic/prior.h"
-#include "data/counters/stored/draft.h"
+#include "data/counters/stored/rewriting.h"
 
 #define WHAT "the states of counters"
 
 enum { ERASED_RANGE_BYTES = 32 << 20, MOST_RANGES = 1 << 16 };
 
-struct rewriting {
-    const struct counter_cfg *cfg;
-    uint64_t seed;
-    struct snapshot_draft draft;
-    struct group_table table;
-    struct buffer marks, found_marks, state;
-};
-
-/* The new snapshot gets the times, the prior, the columns and the kind of names of `like`. */
-static enum status open_rewriting(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
-                                  struct error *err)
+enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
+                           struct error *err)
 {
     const struct counter_family alone = {&g->cfg, 1};
     g->seed = counter_key_begin(g->cfg->name);
@@ -38,7 +29,7 @@ static enum status open_rewriting(struct rewriting *g, const struct counter_snap
     return ST_OK;
 }
 
-static enum status write_table(struct rewriting *g, struct error *err)
+enum status rewriting_write(struct rewriting *g, struct error *err)
 {
     if (g->found_marks.failed) return mem_error(err, WHAT, g->found_marks.n);
     TRY(group_table_sort(&g->table, err));
@@ -50,7 +41,7 @@ static enum status write_table(struct rewriting *g, struct error *err)
     return snapshot_draft_end_range(&g->draft, err);
 }
 
-static enum status close_rewriting(struct rewriting *g, enum status st, struct buffer *past)
+enum status rewriting_close(struct rewriting *g, enum status st, struct buffer *past)
 {
     if (st == ST_OK) snapshot_draft_finish(&g->draft, past);
     snapshot_draft_close(&g->draft);
@@ -78,13 +69,13 @@ static uint64_t only_part(uint64_t seed, uint64_t key)
     return rotated >> 1 | rotated << 63;
 }
 
-static bool lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state)
+bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state)
 {
     const uint64_t *parts = counter_state_parts(cfg, state);
     return parts && group_hash(counter_key_begin(cfg->name), parts, cfg->of.n) != key;
 }
 
-static enum status add_keyed(struct rewriting *g, uint64_t key, struct text state, struct text marks, struct error *err)
+enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, struct text marks, struct error *err)
 {
     size_t group;
     if (!state.n) return ST_OK;
@@ -126,93 +117,11 @@ enum status counter_past_of_groups(const struct counter_cfg *cfg, struct snapsho
     struct counter_snapshot like = {.times = times};
     struct text state;
     uint64_t key;
-    for (struct text rest = groups; next_listed(&rest, &key, &state);) like.is_by_key |= lacks_parts(cfg, key, state);
-    enum status st = open_rewriting(&g, &like, writer, err);
-    while (st == ST_OK && next_listed(&groups, &key, &state)) st = add_keyed(&g, key, state, (struct text){0}, err);
-    return close_rewriting(&g, st == ST_OK ? write_table(&g, err) : st, past);
-}
-
-/* ---- releases up to 0.7.0 ---- */
-
-/* It is followed by the keys, the ends of the states, the states, the sorted marks, and the names of their
- * columns with zeros up to a multiple of 8 bytes. */
-struct released_head {
-    uint64_t definition, n, state_bytes;
-    struct snapshot_times times;
-    uint64_t n_marks, column_bytes;
-    double unmarked;
-};
-
-struct released_snapshot {
-    const struct released_head *head;
-    const uint64_t *keys, *ends;
-    const char *states;
-    struct text marks, columns;
-};
-
-static bool next_released(struct text *rest, struct released_snapshot *out)
-{
-    const struct released_head *h = out->head = (const void *)rest->s;
-    const size_t word = sizeof(uint64_t), most = rest->n;
-    if (most < sizeof *h || (uintptr_t)h % word || h->state_bytes % word) return false;
-    if (h->n > most || h->state_bytes > most || h->n_marks > most || h->column_bytes > most) return false;
-    const size_t mark_bytes = h->n_marks * sizeof(struct counter_mark);
-    const size_t size =
-        sizeof *h + 2 * word * h->n + h->state_bytes + mark_bytes + (h->column_bytes + word - 1) / word * word;
-    if (size > most) return false;
-    out->keys = (const void *)(h + 1);
-    out->ends = out->keys + h->n;
-    out->states = (const char *)(out->ends + h->n);
-    out->marks = (struct text){out->states + h->state_bytes, mark_bytes};
-    out->columns = (struct text){out->marks.s + mark_bytes, h->column_bytes};
-    if (out->columns.n && out->columns.s[out->columns.n - 1]) return false;
-    *rest = (struct text){rest->s + size, most - size};
-    return true;
-}
-
-static struct text released_state(const struct released_snapshot *s, size_t i)
-{
-    const uint64_t begin = i ? s->ends[i - 1] : 0;
-    return (struct text){s->states + begin, s->ends[i] - begin};
-}
-
-static bool check_released(const struct counter_cfg *cfg, struct text array, bool *is_by_key)
-{
-    const uint64_t definition = counter_definition(cfg);
-    for (struct released_snapshot s; next_released(&array, &s);)
-        for (size_t i = 0; s.head->definition == definition && i < s.head->n; i++) {
-            if (s.ends[i] <= (i ? s.ends[i - 1] : 0) || s.ends[i] > s.head->state_bytes) return false;
-            if (!counter_state_is_valid(cfg, s.keys[i], released_state(&s, i))) return false;
-            *is_by_key |= lacks_parts(cfg, s.keys[i], released_state(&s, i));
-        }
-    return !array.n;
-}
-
-static enum status convert(const struct counter_cfg *cfg, const struct released_snapshot *s, bool is_by_key,
-                           struct state_writer *writer, struct buffer *past, struct error *err)
-{
-    const struct counter_snapshot like = {.times = s->head->times, .is_by_key = is_by_key, .columns = s->columns};
-    struct rewriting g = {.cfg = cfg};
-    enum status st = open_rewriting(&g, &like, writer, err);
-    for (size_t i = 0; st == ST_OK && i < s->head->n; i++)
-        st = add_keyed(&g, s->keys[i], released_state(s, i), s->marks, err);
-    return close_rewriting(&g, st == ST_OK ? write_table(&g, err) : st, past);
-}
-
-enum status counter_past_of_released(const struct released_past *released, size_t array, struct state_writer *writer,
-                                     struct buffer *past, struct error *err)
-{
-    for (size_t i = 0; i < released->data->n_counters; i++) {
-        const struct counter_cfg *cfg = &released->data->counters[i];
-        struct text rest = released->arrays[array];
-        bool is_by_key = false; /* all snapshots of a counter must name its groups alike */
-        for (size_t k = 0; k < 2; k++)
-            if (!check_released(cfg, released->arrays[k], &is_by_key))
-                return error_set(err, ST_DATA, WHAT " are malformed");
-        for (struct released_snapshot s; next_released(&rest, &s);)
-            if (s.head->definition == counter_definition(cfg)) TRY(convert(cfg, &s, is_by_key, writer, past, err));
-    }
-    return ST_OK;
+    for (struct text rest = groups; next_listed(&rest, &key, &state);)
+        like.is_by_key |= rewriting_lacks_parts(cfg, key, state);
+    enum status st = rewriting_open(&g, &like, writer, err);
+    while (st == ST_OK && next_listed(&groups, &key, &state)) st = rewriting_add(&g, key, state, (struct text){0}, err);
+    return rewriting_close(&g, st == ST_OK ? rewriting_write(&g, err) : st, past);
 }
 
 /* ---- erasing ---- */
@@ -251,7 +160,7 @@ static enum status erase_ranges(struct rewriting *g, const struct past_erasure *
         group_table_begin(&g->table, g->table.family, s->is_by_key);
         TRY(group_table_load(&g->table, &range, err));
         for (size_t group = 0; group < g->table.hashes.n; group++) TRY(erase_group(g, group, e->ids, err));
-        TRY(write_table(g, err));
+        TRY(rewriting_write(g, err));
     }
     return ST_OK;
 }
@@ -263,8 +172,8 @@ enum status counter_past_erase(const struct past_erasure *e, struct state_writer
         const struct counter_snapshots found = counter_past_find(e->snapshots, &e->data->counters[i]);
         for (size_t k = 0; k < found.n; k++) {
             struct rewriting g = {.cfg = &e->data->counters[i]};
-            enum status st = open_rewriting(&g, &found.v[k], writer, err);
-            TRY(close_rewriting(&g, st == ST_OK ? erase_ranges(&g, e, &found.v[k], err) : st, past));
+            enum status st = rewriting_open(&g, &found.v[k], writer, err);
+            TRY(rewriting_close(&g, st == ST_OK ? erase_ranges(&g, e, &found.v[k], err) : st, past));
         }
     }
     return ST_OK;

@@ -1,5 +1,5 @@
-/* Makes snapshots without counting rows, in one process: from a followed job's groups, from the arrays of
- * releases up to 0.7.0, and by erasing ids. Each function appends to `past`, whose blocks get their file
+/* Makes snapshots without counting rows, in one process: from a followed job's groups, and by erasing ids.
+ * Each function appends to `past`, whose blocks get their file
  * from state_writer_close(). */
 #ifndef MTPS_DATA_COUNTERS_STORED_REWRITE_H
 #define MTPS_DATA_COUNTERS_STORED_REWRITE_H
@@ -11,15 +11,6 @@ void counter_groups_add(struct buffer *groups, uint64_t key, struct text state);
 /* Writes such a list. It works out times.folded. */
 enum status counter_past_of_groups(const struct counter_cfg *cfg, struct snapshot_times times, struct text groups,
                                    struct state_writer *writer, struct buffer *past, struct error *err) MUST_USE;
-
-/* A checkpoint's snapshots from before and after its training files, with all states among their bytes. */
-struct released_past {
-    const struct data_cfg *data; /* of that checkpoint */
-    struct text arrays[2];
-};
-/* Converts one of the untrusted arrays. ST_DATA if either is malformed. */
-enum status counter_past_of_released(const struct released_past *released, size_t array, struct state_writer *writer,
-                                     struct buffer *past, struct error *err) MUST_USE;
 
 struct past_erasure {
     const struct data_cfg *data;

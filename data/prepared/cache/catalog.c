@@ -16,6 +16,7 @@
 #include "common/base/os/file_lock.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
+#include "common/upgrade/state.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
@@ -113,9 +114,8 @@ struct catalog_files {
 /* The folder may hold the user's files, too. Those of mtps are named by hashes. */
 static bool is_ours(const char *name)
 {
-    const char *old = "contents-"; /* up to release 0.2.0 */
     const char *hex = "0123456789abcdef";
-    if (!strncmp(name, old, strlen(old))) return strspn(name + strlen(old), hex) == 16 && !name[strlen(old) + 16];
+    if (upgrade_is_cache_file(name)) return true;
     static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents",   ".rows",   ".known",
                                            ".lists",       ".h5",      ".sample",  ".statistics", ".states", ".sums"};
     const char *suffix = name + strspn(name, "0123456789abcdef-");

@@ -408,7 +408,7 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* With counters and a decimal comma, the segments of releases up to 0.13.0 may have 54781 for 54.781, so they are not
+/* With counters and a decimal comma, older segments may have 54781 for 54.781, so they are not
  * reused. */
 static bool has_counters_beside_commas(const struct data_cfg *data)
 {

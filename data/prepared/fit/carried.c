@@ -13,6 +13,7 @@
 #include "common/config/column_name.h"
 #include "common/config/config.h"
 #include "common/store/sha256_stream.h"
+#include "common/upgrade/checkpoint_counters.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewrite.h"
 
@@ -21,7 +22,7 @@
 #define COUNTED_ARRAY "counters_files"
 
 static const uint64_t STATES_MARK = 0x3374736170;   /* "past3" */
-static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", up to release 0.7.0 */
+static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", which is converted */
 
 /* ---- the past ---- */
 
@@ -244,7 +245,7 @@ static enum status convert_released(struct carried *c, struct ckpt *ckpt, struct
         &then->data, {marked_array(ckpt, BEFORE_ARRAY, RELEASED_MARK), marked_array(ckpt, AFTER_ARRAY, RELEASED_MARK)}};
     enum status st = carried_open_writer(c, &writer, err);
     if (st == ST_OK) {
-        st = counter_past_of_released(&released, out == &c->after, &writer, &past, err);
+        st = upgrade_counter_past(&released, out == &c->after, &writer, &past, err);
         st = state_writer_close(&writer, st, &past, &c->files, err);
     }
     if (st == ST_OK) st = carried_set_states(c, out, (struct text){past.text, past.n}, err);

@@ -36,7 +36,7 @@ struct carried {
 /* Makes one that has nothing. `data` must not be used for counting once the arena is closed. */
 enum status carried_create(struct data_cfg *data, struct arena *arena, struct carried **out,
                            struct error *err) MUST_USE;
-/* Takes those of a checkpoint, and opens their files. The states of releases up to 0.7.0 are converted into a
+/* Takes those of a checkpoint, and opens their files. States that lie in its arrays are converted into a
  * temporary file. ST_NOINPUT if they are damaged. */
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err) MUST_USE;
 /* These copy what they are given. `states` is c->before or c->after. */

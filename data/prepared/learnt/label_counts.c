@@ -51,7 +51,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* A sum without a count proves at least one label, as for a frozen task, or in a record of release 0.8.0. */
+/* A sum without a count proves at least one label, as for a frozen task, or in a record of the first rules. */
 static void add_slot(const struct learnt_slot *s, size_t width, size_t task, bool with_expired, struct label_count *to)
 {
     const uint64_t *offered = s->sums + width + 1 + task;

@@ -87,21 +87,21 @@ static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
-        return false; /* release 0.8.0 has not counted some of them */
+        return false; /* the first rules have not counted some of them */
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
 }
 
-static bool uses_rules_of_0_8(const struct row_selection *j)
+static bool uses_first_rules(const struct row_selection *j)
 {
-    return j->record->rules == SLOT_RULES_0_8;
+    return j->record->rules == SLOT_RULES_FIRST;
 }
 
 /* Today's lists of just the rows that the slot has recorded, or NULL if they cannot be told from others. */
 static const uint64_t *lists_of_old_rows(const struct row_selection *j, const struct group *g)
 {
-    if (!g->slot || j->record->rules != SLOT_RULES_0_10) return NULL;
+    if (!g->slot || j->record->rules != SLOT_RULES_CURRENT) return NULL;
     if (!selection_has_other_rows(j, g)) return g->sums[OFFERED];
     return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
 }
@@ -120,7 +120,7 @@ static uint8_t learnt_by(const struct row_selection *j, const struct group *g, s
 {
     if (!selection_proven_by(j, g, k) && lacks_few_labels(j, g, k)) k = 0;
     const uint8_t proven = selection_proven_by(j, g, k);
-    if (proven || uses_rules_of_0_8(j) || !was_learnt(j, g, k)) return proven;
+    if (proven || uses_first_rules(j) || !was_learnt(j, g, k)) return proven;
     if (!selection_has_other_rows(j, g))
         return g->is_spared && g->sums[OFFERED][k] == recorded_lists(j, g)[k] ? TALLY_OFFERED : 0;
     if (g->is_spared || g->is_remnant) return TALLY_OFFERED;
@@ -143,7 +143,7 @@ static bool has_other_labels(const struct row_selection *j, const struct group *
 {
     if (g->skipped == TALLY_OFFERED || selection_offers_the_same(j, g)) return false;
     if (!selection_has_other_rows(j, g)) return true;
-    if (uses_rules_of_0_8(j)) return !g->is_fresh && !selection_is_shortened(g);
+    if (uses_first_rules(j)) return !g->is_fresh && !selection_is_shortened(g);
     return !g->skipped && g->slot && g->sums[LISTED][0] && g->sums[LISTED][0] == g->slot->sums[0];
 }
 
@@ -302,10 +302,10 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     }
     for (struct group *g = groups; g < groups + n; g++) {
         g->skipped = find_learnt(j, g);
-        if (uses_rules_of_0_8(j) && g->skipped == TALLY_LISTED && !g->is_fresh && !selection_offers_the_same(j, g))
+        if (uses_first_rules(j) && g->skipped == TALLY_LISTED && !g->is_fresh && !selection_offers_the_same(j, g))
             g->skipped = 0;
     }
-    for (size_t k = 1; !uses_rules_of_0_8(j) && k < j->width; k++)
+    for (size_t k = 1; !uses_first_rules(j) && k < j->width; k++)
         needs_periods |= selection_counts(j, k) && is_biased(j, groups, n, k);
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);

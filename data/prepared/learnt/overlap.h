@@ -35,7 +35,7 @@ enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uin
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* Resumes a hot start of release 0.7.0. That left out the learnt training rows, except in files with a
+/* Resumes a hot start that has stored no sums. That left out the learnt training rows, except in files with a
  * label of its new tasks. */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
                                      struct error *err) MUST_USE;

@@ -32,7 +32,7 @@ void pass_search_close(struct pass_search *p)
     }
 }
 
-static struct learnt_sample *sample_of(struct learnt *l, enum identity by)
+struct learnt_sample *learnt_passes_sample(struct learnt *l, enum identity by)
 {
     assert(l->passes && l->n_samples == l->n_earlier_samples + N_IDENTITIES);
     return &l->samples[l->n_earlier_samples + by];
@@ -40,7 +40,7 @@ static struct learnt_sample *sample_of(struct learnt *l, enum identity by)
 
 static bool has_times(struct learnt *l)
 {
-    return sample_of(l, BY_FEATURES)->head.kind.way == FINGERPRINT_TIMED;
+    return learnt_passes_sample(l, BY_FEATURES)->head.kind.way == FINGERPRINT_TIMED;
 }
 
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES], struct error *err)
@@ -51,7 +51,7 @@ enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind 
         if (!l->passes) return mem_error(err, WHAT, sizeof *l->passes);
         for (enum identity by = 0; by < N_IDENTITIES; by++) l->samples[l->n_samples++] = learnt_sample_empty(kinds[by]);
     }
-    for (enum identity by = 0; by < N_IDENTITIES; by++) sample_of(l, by)->head.kind = kinds[by];
+    for (enum identity by = 0; by < N_IDENTITIES; by++) learnt_passes_sample(l, by)->head.kind = kinds[by];
     return ST_OK;
 }
 
@@ -88,7 +88,7 @@ static void find_own_rows(struct pass_rows *s, float rate)
 
 /* Raises the chance that a row is also in another pass. If the share `copied` repeats within one pass
  * by chance, about twice that share is in another pass of the same size. */
-static double add_chance(double chance, double copied)
+double learnt_passes_add_chance(double chance, double copied)
 {
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
 }
@@ -98,7 +98,7 @@ static double add_chance(double chance, double copied)
  * must be. */
 static bool exceeds_chance(const struct pass_rows *s, double share, double compared)
 {
-    double fresh = 1 - fmax(s->learnt->head.chance, add_chance(0, s->copied));
+    double fresh = 1 - fmax(s->learnt->head.chance, learnt_passes_add_chance(0, s->copied));
     fresh = fresh * fresh * fresh - 0.02 - 2 / (double)s->own.n;
     if (!(fresh > 0)) return false;
     bool is_nearly_complete = 1 - share <= (1 - LEAST_SHARE) * fresh * fresh;
@@ -109,7 +109,7 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
  * then grows gradually, and what exceeds this has been delivered again. */
 static double most_by_chance(const struct pass_rows *s)
 {
-    return 2 * add_chance(s->learnt->head.chance, s->copied) + 0.02;
+    return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
 }
 
 /* Estimates the share of the pass that is known. A match whose pass is sampled more thinly than
@@ -159,11 +159,11 @@ enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pa
     struct pass_overlap *out = &p->overlap;
     *out = (struct pass_overlap){0};
     for (enum identity by = 0; by < N_IDENTITIES; by++) {
-        p->rows[by].learnt = sample_of(l, by);
+        p->rows[by].learnt = learnt_passes_sample(l, by);
         TRY(list_own_rows(&p->rows[by], c->hashes[by], c->n[by], err));
         find_own_rows(&p->rows[by], c->rate);
         bool continues_repeat = p->continues && l->passes->was_repeat;
-        bool is_rarely_chance = has_times(l) && sample_of(l, by)->head.chance < 0.01;
+        bool is_rarely_chance = has_times(l) && learnt_passes_sample(l, by)->head.chance < 0.01;
         bool is_unlikely = continues_repeat || is_rarely_chance;
         struct pass_overlap o = weigh_matches(&p->rows[by], c->rate, is_unlikely);
         /* Rows that match in their times, too, are the same examples. Without times, a few
@@ -201,8 +201,8 @@ static void thin_hashes(struct learnt_sample *s, double more)
     s->n = kept;
 }
 
-static enum status add_hashes(struct learnt_sample *s, uint64_t pass, const uint64_t *hashes, size_t n, float rate,
-                              struct error *err)
+enum status learnt_passes_add_hashes(struct learnt_sample *s, uint64_t pass, const uint64_t *hashes, size_t n,
+                                     float rate, struct error *err)
 {
     const struct row_origin origin = {rate, (uint32_t)pass};
     if (!n) return ST_OK;
@@ -214,7 +214,7 @@ static enum status add_hashes(struct learnt_sample *s, uint64_t pass, const uint
     return ST_OK;
 }
 
-static void add_checksum(struct learnt_passes *to, uint64_t pass, uint64_t checksum)
+void learnt_passes_add_checksum(struct learnt_passes *to, uint64_t pass, uint64_t checksum)
 {
     to->v[to->n++ % LEARNT_MOST_PASSES] = (struct learnt_pass){pass, checksum};
 }
@@ -222,72 +222,17 @@ static void add_checksum(struct learnt_passes *to, uint64_t pass, uint64_t check
 enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct census *c, const double times[2],
                              const struct pass_search *p, struct error *err)
 {
-    add_checksum(l->passes, pass, c->checksum);
+    learnt_passes_add_checksum(l->passes, pass, c->checksum);
     /* A repeat that the user accepts shows what is usual, unless it is a proven copy. */
     bool is_copy = p->overlap.same || (p->overlap.is_certain && has_times(l));
     for (const struct pass_rows *s = p->rows; s < p->rows + N_IDENTITIES; s++) {
         struct learnt_sample_head *h = &s->learnt->head;
         double found = has_times(l) ? fmin(s->found, most_by_chance(s)) : s->found;
         /* The chance fades slowly, since the partitions of a log may differ in it. */
-        h->chance = fmax(0.99 * h->chance, add_chance(is_copy ? 0 : found, s->copied));
+        h->chance = fmax(0.99 * h->chance, learnt_passes_add_chance(is_copy ? 0 : found, s->copied));
         h->first = fmin(h->first, times[0]);
         h->last = h->usual_last = fmax(h->last, times[1]);
-        TRY(add_hashes(s->learnt, pass, s->own.keys, s->own.n, c->rate, err));
+        TRY(learnt_passes_add_hashes(s->learnt, pass, s->own.keys, s->own.n, c->rate, err));
     }
-    return ST_OK;
-}
-
-/* ---- the guard's state up to release 0.6.0 ---- */
-
-/* Version 1 has the 64 smallest hashes BY_FEATURES of each of 2,048 passes. */
-static enum status unpack_version_1(struct learnt *l, struct unpacker *u, struct error *err)
-{
-    enum { PASSES = 2048, HASHES = 64 };
-    struct learnt_sample *s = sample_of(l, BY_FEATURES);
-    uint64_t n = unpack_u64(u);
-    const struct {
-        uint64_t pass, checksum;
-        float copied;
-        uint32_t n;
-        uint64_t hashes[HASHES];
-    } *passes = unpack(u, PASSES, sizeof *passes), *p;
-    for (uint64_t i = n > PASSES ? n - PASSES : 0; i < n && !u->bad; i++) {
-        p = &passes[i % PASSES];
-        bool whole = p->n < HASHES;
-        float rate = whole ? 1 : (float)((double)p->hashes[HASHES - 1] * 0x1p-64);
-        add_checksum(l->passes, p->pass, p->checksum);
-        s->head.chance = add_chance(s->head.chance, (double)p->copied);
-        TRY(add_hashes(s, p->pass, p->hashes, whole ? p->n : HASHES - 1, rate, err));
-    }
-    return ST_OK;
-}
-
-static enum status unpack_rows(struct learnt_sample *s, struct unpacker *u, struct error *err)
-{
-    const double *numbers = unpack(u, 2, sizeof *numbers);
-    uint64_t n = unpack_u64(u);
-    const struct {
-        uint64_t hash;
-        struct row_origin origin;
-    } *rows = unpack(u, n, sizeof *rows);
-    if (u->bad) return ST_OK;
-    s->head.rows_of_passes = numbers[0];
-    s->head.chance = numbers[1];
-    for (size_t i = 0; i < n; i++) {
-        s->head.rate = fminf(s->head.rate, rows[i].origin.rate);
-        TRY(learnt_sample_append(s, &rows[i].hash, &rows[i].origin, 1, err));
-    }
-    return ST_OK;
-}
-
-enum status learnt_unpack_of_guard(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
-                                   struct error *err)
-{
-    if (version == 1) TRY(unpack_version_1(l, u, err));
-    const void *passes = version > 1 ? unpack(u, 1, sizeof *l->passes) : NULL;
-    if (passes) memcpy(l->passes, passes, sizeof *l->passes);
-    const void *stored_ids = unpack(u, 1, ids_bytes);
-    if (stored_ids) memcpy(ids, stored_ids, ids_bytes);
-    for (enum identity by = 0; version > 1 && by < N_IDENTITIES; by++) TRY(unpack_rows(sample_of(l, by), u, err));
     return ST_OK;
 }

@@ -46,9 +46,16 @@ enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pa
 enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct census *c, const double times[2],
                              const struct pass_search *p, struct error *err) MUST_USE;
 
-/* Up to version 3, the guard's state had the passes, with its table of ids between them. This reads
- * both. Damaged bytes set u->bad. */
-enum status learnt_unpack_of_guard(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
-                                   struct error *err) MUST_USE;
+/* ---- for the reader of stored passes ---- */
+
+/* The sample of the passes' rows by this identity. */
+struct learnt_sample *learnt_passes_sample(struct learnt *l, enum identity by);
+/* Updates a sample's `chance` with a pass's share of copied rows. */
+double learnt_passes_add_chance(double chance, double copied);
+/* Adds a pass's hashes, which were sampled at this rate. */
+enum status learnt_passes_add_hashes(struct learnt_sample *s, uint64_t pass, const uint64_t *hashes, size_t n,
+                                     float rate, struct error *err) MUST_USE;
+/* Remembers the checksum of a whole pass. */
+void learnt_passes_add_checksum(struct learnt_passes *to, uint64_t pass, uint64_t checksum);
 
 #endif

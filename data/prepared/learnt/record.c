@@ -18,7 +18,7 @@
 
 #define WHAT "the record of learnt files"
 
-enum { PERIODS_OF_0_8_0 = 1, PERIODS_FORMAT = 2 };
+enum { PERIODS_FIRST_FORMAT = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
 /* What a stored record lacks. */
 enum { LACKS_NOTHING, MAY_LACK_ROWS, LACKS_ONLY_FILES };
@@ -210,7 +210,7 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
         l->files[l->n_files++] = files[i];
     }
     l->n_earlier = n_earlier;
-    /* The record of release 0.6.0 ends here. */
+    /* A record without samples ends here. */
     return u->left ? unpack_samples(l, u, err) : ST_OK;
 }
 
@@ -244,10 +244,10 @@ void learnt_pack_periods(const struct learnt *l, struct buffer *out)
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err)
 {
     const uint64_t format = unpack_u64(u);
-    const bool is_known = format == PERIODS_FORMAT || format == PERIODS_OF_0_8_0;
+    const bool is_known = format == PERIODS_FORMAT || format == PERIODS_FIRST_FORMAT;
     struct learnt_slots *both[] = {&l->before, &l->after};
     for (size_t i = 0; i < 2; i++)
-        TRY(format == PERIODS_OF_0_8_0 ? slots_unpack_released(u, both[i], err) : slots_unpack(u, both[i], err));
+        TRY(format == PERIODS_FIRST_FORMAT ? slots_unpack_released(u, both[i], err) : slots_unpack(u, both[i], err));
     if (u->left) l->frozen_tasks = unpack_u64(u);
     const struct text counts = u->left ? unpack_text(u) : (struct text){0};
     u->bad |= counts.n % sizeof(struct label_count) != 0;
@@ -272,7 +272,7 @@ void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_perio
     }
     slots_close(&l->after);
     if (!keeps_periods) slots_close(&l->before);
-    l->before.rules = SLOT_RULES_0_10;
+    l->before.rules = SLOT_RULES_CURRENT;
 }
 
 static void forget_oldest(struct learnt *l, size_t n)

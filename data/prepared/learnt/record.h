@@ -83,8 +83,8 @@ struct learnt {
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
-    /* The samples may lack learnt rows too, as after a run without a record. Releases up to 0.11.0
-     * do not tell this from forgotten files. */
+    /* The samples may lack learnt rows too, as after a run without a record. A stored record may
+     * not tell this from forgotten files. */
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
@@ -103,7 +103,7 @@ struct learnt {
     /* The change of the model through which the periods are kept. */
     enum model_change change;
     struct twin_files twins; /* from learnt_add_files() */
-    /* learnt_read_own_files() sets this. Releases up to 0.7.0 have no stamps. */
+    /* learnt_read_own_files() sets this. A stored record may have no stamps. */
     bool needs_stamps;
     struct arena texts;
 };
@@ -133,7 +133,7 @@ bool learnt_times(const struct learnt *l, double out[2]);
 /* A view without the run's own rows. It is empty for NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
-/* Whether some of the run's own files may not be listed. A followed job and releases up to 0.11.0 list
+/* Whether some of the run's own files may not be listed. Some records, such as a followed job's, list
  * only the last LEARNT_MOST_FILES. */
 bool learnt_lacks_own_files(const struct learnt *l);
 

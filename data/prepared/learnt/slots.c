@@ -176,7 +176,7 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     pack_text(out, p->chunks.text, p->chunks.n);
     pack_u64(out, p->chunk_level);
     pack_u64(out, p->rules);
-    if (p->rules == SLOT_RULES_0_10) pack(out, p->features, sizeof p->features);
+    if (p->rules == SLOT_RULES_CURRENT) pack(out, p->features, sizeof p->features);
 }
 
 /* Each item is filled up with so many words of 0. */
@@ -211,8 +211,8 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
     unpack_list(u, slots_stride(out), 0, &out->chunks);
     out->chunk_level = unpack_u64(u);
     out->rules = unpack_u64(u);
-    for (size_t i = 0; out->rules == SLOT_RULES_0_10 && i < SLOTS_FEATURES; i++) out->features[i] = unpack_u64(u);
-    u->bad |= out->chunk_level >= 64 || out->rules > SLOT_RULES_0_10;
+    for (size_t i = 0; out->rules == SLOT_RULES_CURRENT && i < SLOTS_FEATURES; i++) out->features[i] = unpack_u64(u);
+    u->bad |= out->chunk_level >= 64 || out->rules > SLOT_RULES_CURRENT;
     for (size_t i = 0; i < slots_count(out, &out->chunks); i++) {
         const struct learnt_slot *s = slots_at(out, &out->chunks, i);
         u->bad |= !(s->first >= 0 && s->first < 0x1p53 && isfinite(s->period));
@@ -223,6 +223,6 @@ enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct er
 enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err)
 {
     unpack_slots(u, 1, out);
-    out->rules = SLOT_RULES_0_8;
+    out->rules = SLOT_RULES_FIRST;
     return slots_status(out, err);
 }

@@ -46,12 +46,12 @@ struct learnt_slot {
     double fraction; /* of its rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
-     * selected, with the validation rows. Release 0.8.0 has only the first list. */
+     * selected, with the validation rows. A record of the first rules has only the first list. */
     uint64_t sums[];
 };
 
-/* The release whose rules have chosen a run's rows, and which its resume must follow. Checkpoints store the numbers. */
-enum slot_rules { SLOT_RULES_0_9, SLOT_RULES_0_8, SLOT_RULES_0_10 };
+/* The rules that have chosen a run's rows, and which its resume must follow. Checkpoints store the numbers. */
+enum slot_rules { SLOT_RULES_SECOND, SLOT_RULES_FIRST, SLOT_RULES_CURRENT };
 
 enum { SLOTS_FEATURES = 16 };
 
@@ -116,7 +116,7 @@ enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_U
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
 /* Fills an empty record with a copy. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
-/* The same for the bytes of release 0.8.0. */
+/* Unpacks the slots of the first rules, which have one list each. */
 enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
 
 #endif

@@ -173,7 +173,7 @@ static void add_unread_rows(const struct row_selection *j, struct group *g)
 
 static void judge_times(struct row_selection *j)
 {
-    const bool adds_unread = j->tally->lacks_learnt_files && j->record->rules == SLOT_RULES_0_10;
+    const bool adds_unread = j->tally->lacks_learnt_files && j->record->rules == SLOT_RULES_CURRENT;
     for (struct group *g = j->groups; g < j->groups + j->n_timed; g++) {
         if (g->place % 2) g->slot = timed_slot(j, g->place / 2);
         if (g->slot && adds_unread && !g->sums[LISTED][0] && selection_has_other_rows(j, g)) add_unread_rows(j, g);
@@ -343,7 +343,7 @@ static enum status judge_all(struct row_selection *j, size_t n_files, struct err
     for (size_t i = 0; i < j->n_groups; i++) count_group(j, &j->groups[i], j->n_timed && (!i || i + 1 == j->n_timed));
     if (j->tasks != UINT64_MAX) return ST_OK;
     pack(&after->tasks, j->record->tasks.text, j->record->tasks.n);
-    after->rules = SLOT_RULES_0_10;
+    after->rules = SLOT_RULES_CURRENT;
     memcpy(after->features, j->record->features, sizeof after->features);
     write_times(j, after);
     write_files(j, after);
@@ -359,7 +359,7 @@ enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, 
     const struct learnt_split split = learnt_split_of(d->spec.schema->settings, d->spec.source);
     const size_t n_files = d->inputs.n_files;
     const size_t n_places = tally_place_of_file(t, n_files) + t->chunks.n / sizeof(uint64_t);
-    const bool has_fraction = !is_unsplit && (!*split.valid_by || t->record->rules == SLOT_RULES_0_10);
+    const bool has_fraction = !is_unsplit && (!*split.valid_by || t->record->rules == SLOT_RULES_CURRENT);
     struct row_selection j = {.tally = t,
                               .record = t->record,
                               .width = slots_width(t->record),

@@ -467,7 +467,7 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err)
  * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
  * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
  * number of ids that are spelt in another way and each as its place and its text, the latest rows,
- * their users (which release 0.5.0 did not write: FORMAT_WITHOUT_USERS),
+ * their users (except in FORMAT_WITHOUT_USERS),
  * the number of erased items and their marks, the time of data.eval, the number of rests, and those.
  * The catalogue of the unlisted items follows if there are any. */
 

@@ -136,7 +136,7 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) M
 
 /* Equal catalogues give equal bytes, which have nothing of removed items or replaced cells. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
-/* Whether release 0.4.0 has packed it, which kept no latest rows. */
+/* Whether it is packed in the first format, which has no latest rows. */
 bool catalogue_is_released(struct text bytes);
 /* Copies bytes that are aligned to 8. ST_DATA if they are damaged. */
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err) MUST_USE;

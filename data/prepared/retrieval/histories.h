@@ -130,7 +130,7 @@ void histories_restart_changes(struct histories *h);
 
 /* Equal histories give equal bytes, which have only the ids that some group holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
-/* Whether release 0.4.0 has packed them. Its seen items are only those of the longest list. */
+/* Whether they are packed in the first format, whose seen items are only those of the longest list. */
 bool histories_are_released(struct text bytes);
 /* As the turn of histories_merge(): the groups keep the packed turns and steps. */
 #define HISTORIES_OWN_TURNS UINT64_MAX

@@ -49,7 +49,7 @@ static bool may_respell(const struct loaded_column *c)
     return values_normalized(c->values);
 }
 
-/* The `missing` of a feature that skips such items of the column, or NULL. A model of release 0.13.0 skips none. */
+/* The `missing` of a feature that skips such items of the column, or NULL. */
 static const struct list_cfg *skipped_markers(const struct schema *s, size_t column)
 {
     for (size_t f = 0; f < s->n_features; f++) {

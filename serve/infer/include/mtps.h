@@ -383,7 +383,7 @@ struct mtps_limit {
  * not named here counts as MTPS_KEEP_SEEN. */
 enum {
     MTPS_KEEP_SEEN = 1, /* the items that the user has seen may be recommended too */
-    /* Since 0.6.0. Leaves out the items of every list that the model has of the user's items. It
+    /* Leaves out the items of every list that the model has of the user's items. It
      * gives MTPS_USAGE if there is no such list. */
     MTPS_DROP_SEEN = -2
 };

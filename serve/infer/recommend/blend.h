@@ -3,7 +3,7 @@
  *
  * Such a model needs no ranker. Its tasks are products of vectors that the request and the index
  * have already, and its counters come from item_counts.h. The tasks differ from the ranker's by
- * rounding. No bundle of a release before 0.6.0 has that key, so those keep their lists.
+ * rounding.
  *
  * It is a part of a scorer, whose parser's rows must be wide. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_BLEND_H

@@ -2,7 +2,7 @@
  * (docs/spec/bundle-format.md). It has the catalogue of training as a table of texts:
  *
  *   catalogue/counts   [n]          the positive training rows of each item
- *   catalogue/lately   [n]          the weight of its latest rows; release 0.4.0 wrote none
+ *   catalogue/lately   [n]          the weight of its latest rows; optional
  *   catalogue/erased   [e]          side_table_erased_mark() of the keys that are no items; optional
  *   catalogue/offsets  [n * c + 1]  as in a side table, for the c columns of the header
  *   catalogue/bytes    [bytes]

@@ -339,7 +339,7 @@ class Estimator(Routing, Shorthands):
         """The keys that config_ needs for other rows: the side tables and the entries of `set` that have changed,
         and no sample_weight. It also puts all tables back into the cache, which may have been deleted.
 
-        follows_set: False for add_task(), which since release 0.9.0 keeps the keys of the fitted model"""
+        follows_set: False for add_task(), which keeps the keys of the fitted model"""
         settings = settings_of(self.config_)
         sides.restore_tables(self._tables)
         with_files(self.config)

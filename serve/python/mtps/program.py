@@ -141,7 +141,7 @@ def _share(line: str) -> Optional[float]:
 def _cause(line: str) -> Optional[_Cause]:
     """The cause, the subject and the text of a later message, if the line is one of MTPS_CAUSES=json.
 
-    Releases up to 0.13.0 write no such lines, so all their warnings are shown."""
+    Without such lines, all warnings are shown."""
     try:
         record = json.loads(line)
         return record["cause"], record["subject"], record["text"]

@@ -122,7 +122,7 @@ class Run:
         return other
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        # A pickle of release 0.8.0 has only a `_path`, and does not know its model.
+        # A stored pickle may have only a `_path`, and not know its model.
         vars(self).update({"_place": state.get("_path"), "_pickled_model": None, **state})
 
     @property

@@ -214,5 +214,5 @@ trains 130 "a released chain whose folder has only grown" grown --set 'data.trai
 trains 0 "  without a new file" grown --set 'data.train.files=[1.csv, 2.csv, 3.csv]'
 trains 130 "one whose oldest file was deleted" slid --set 'data.train.files=[2.csv, 3.csv, 4.csv]'
 trains 130 "one that has missed late labels" late --set 'data.train=?.csv'
-check "  says how to learn them" grep -q 'release 0.7.0 or earlier.* train from scratch once' "$err"
+check "  says how to learn them" grep -q 'an earlier release.* train from scratch once' "$err"
 finish

@@ -25,7 +25,7 @@ static const struct story {
     enum slot_rules rules;
     bool is_untimed;
 } stories[] = {
-#define TODAY .rules = SLOT_RULES_0_10
+#define TODAY .rules = SLOT_RULES_CURRENT
     {"10: nothing has changed", {0}, {0, 0}, TODAY},
     {"10: the rows have another order", {.is_reversed = true}, {0, 0}, TODAY},
     {"10: a file without times comes again", {0}, {0, 0}, TODAY, true},
@@ -36,14 +36,17 @@ static const struct story {
     {"12, 13: many likes change", {.new_days = 1, .n_flipped = 100}, {DAY, 2 * DAY}, TODAY},
     {"12: a few likes change", {.new_days = 1, .n_flipped = 3}, {DAY, DAY}, TODAY},
     {"12: they are the only news", {.n_flipped = 3}, {0, DAY}, TODAY},
-    {"12: a run of 0.9.0 resumes with them", {.new_days = 1, .n_flipped = 3}, {DAY, 2 * DAY}, .rules = SLOT_RULES_0_9},
+    {"12: a run of 0.9.0 resumes with them",
+     {.new_days = 1, .n_flipped = 3},
+     {DAY, 2 * DAY},
+     .rules = SLOT_RULES_SECOND},
     {"12: without times, the file is the period", {.n_flipped = 100}, {0, 2 * DAY}, TODAY, true},
     {"13: likes have expired", {.new_days = 1, .lacks_likes = true}, {DAY, DAY}, TODAY},
     {"14: late rows are appended", {.new_days = 1, .n_late = 200, .is_appended = true}, {DAY + 200, DAY + 200}, TODAY},
     {"14: a run of 0.8.0 resumes with them",
      {.new_days = 1, .n_late = 200, .is_appended = true},
      {2 * DAY + 200, 2 * DAY + 200},
-     .rules = SLOT_RULES_0_8},
+     .rules = SLOT_RULES_FIRST},
     {"14: late likes are the only news",
      {.n_late = 200, .are_late_liked = true, .is_appended = true},
      {200, DAY + 200},

@@ -53,7 +53,7 @@ enum status hot_source_forget_plans(const char *run_dir, struct error *err)
 
 /* ---- whether the source has changed ---- */
 
-/* Plans up to release 0.5.0 have only the step, and those up to 0.12.0 also the SHA-256. */
+/* A stored plan may have only the step, or also the SHA-256. */
 static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
 {
     char digest[33];

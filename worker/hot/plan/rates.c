@@ -47,7 +47,7 @@ void rates_destroy(struct rates *r)
 
 /* ---- values in a checkpoint ---- */
 
-enum { STORED_AS_HALVED = 2 }; /* in checkpoints of release 0.6.0; it continues as EPOCH_RESTORES */
+enum { STORED_AS_HALVED = 2 }; /* only in stored checkpoints; it continues as EPOCH_RESTORES */
 
 static const void *find(struct ckpt *c, const char *name, enum dtype type, size_t rows, size_t cols)
 {

@@ -1,8 +1,8 @@
 /* Private copies of side tables and of files of events, in RUN_DIR/joins/HASH. A job reads only
  * these, so it does not matter what happens to the originals afterwards.
  *
- * Each file of a side table has a folder of its own, which all versions with that file share. Releases
- * up to 0.7.0 put all files of a version into one. */
+ * Each file of a side table has a folder of its own, which all versions with that file share. A stored
+ * job may have all files of a version in one. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_COPIES_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_COPIES_H
 

@@ -56,7 +56,7 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         const struct event_batch *b = &read.v[i];
         const struct log_file f = log_file_of_entry(&b->file);
         if (b->hash || !is_needed(l, b, r->rows, true)) continue;
-        /* Of a file that release 0.3.0 has dropped, the ledger does not know where it begins. */
+        /* The ledger may not know where a dropped file begins. */
         bool has_known_start = b->stretches.v->first != LEDGER_NEVER;
         if (!has_known_start || is_pending(l, &b->file)) continue;
         enum status st = log_file_check(&f, err);

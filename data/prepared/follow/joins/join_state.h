@@ -13,7 +13,7 @@
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/counters/followed/followed_counts.h"
 
-/* The two arrays of bytes that a checkpoint has of it. Release 0.3.0 stored only the first. */
+/* The two arrays of bytes that a checkpoint has of it. The second may be absent. */
 #define JOIN_STATE_ARRAY "joins"
 #define JOIN_COUNTS_ARRAY "counter_groups"
 struct stored_joins {

@@ -29,7 +29,7 @@ struct table_entry {
     uint64_t since; /* the first pass that had it */
 };
 
-/* Release 0.3.0 stored the files of an event log as "BYTES MODIFIED HASH" by their paths. */
+/* A stored ledger may list the files of an event log as "BYTES MODIFIED HASH" by their paths. */
 struct file_text {
     const char *path, *text;
 };
@@ -51,7 +51,7 @@ struct retired_copy {
 struct ledger {
     uint64_t pass, learnt;
     LIST_OF(table_entry) tables; /* oldest first */
-    LIST_OF(table_entry) sides;  /* in place of `tables`, as release 0.3.0 stored them */
+    LIST_OF(table_entry) sides;  /* a stored ledger may have these in place of `tables` */
     LIST_OF(log_entry) events;
     LIST_OF(retired_copy) retired;
     struct delivery_files delivery;
@@ -180,8 +180,8 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 
 /* ---- opening and saving ---- */
 
-/* Gives a batch without stretches one that has no beginning. Of a file that release 0.3.0 has
- * read, only the end is known. */
+/* Gives a batch without stretches one that has no beginning. Of a file in the list `read`,
+ * only the end is known. */
 static void complete_batch(struct ledger *l, struct event_batch *b)
 {
     if (b->stretches.n || !(b->last > LEDGER_NEVER) || !MAKE_ROOM(l, b->stretches, 1)) return;
@@ -189,7 +189,7 @@ static void complete_batch(struct ledger *l, struct event_batch *b)
         (struct time_stretch){.first = LEDGER_NEVER, .last = b->last, .reached = b->last};
 }
 
-/* Turns the list of read files that release 0.3.0 stored into batches. Those that it no longer
+/* Turns a stored list of read files into batches. Those that the job no longer
  * held are taken to end just before the current period. */
 static void upgrade_log(struct ledger *l, struct stored_log *s)
 {

@@ -1,0 +1,16 @@
+/* The reader of checkpoints: it converts the earlier versions of the guard's state. */
+#ifndef MTPS_UPGRADE_CHECKPOINT_GUARD_H
+#define MTPS_UPGRADE_CHECKPOINT_GUARD_H
+
+#include "data/prepared/learnt/passes.h"
+#include "worker/guard/periods.h"
+
+/* Up to version 3, the guard's state had the passes, with its table of ids between them. This reads
+ * both. Damaged bytes set u->bad. */
+enum status upgrade_guard_passes(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
+                                 struct error *err) MUST_USE;
+
+/* Reads the periods of any version from 2 on. Version 2 ends before `begun`. */
+void upgrade_guard_periods(struct periods *p, uint64_t version, struct unpacker *u);
+
+#endif

@@ -1,0 +1,22 @@
+/* The reader of what earlier releases have left in a run's folder, a published folder or the cache. */
+#ifndef MTPS_UPGRADE_STATE_H
+#define MTPS_UPGRADE_STATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* The length of the final name in that of a temporary file, or 0. Releases up to 0.2.0 appended ".tmp-" and a random
+ * number or a process id. */
+size_t upgrade_temp_target_length(const char *name);
+/* Whether this is such a file of a folder of checkpoints. */
+bool upgrade_is_checkpoint_temp(const char *name);
+/* Whether this is a file of the cache that only releases up to 0.2.0 wrote. */
+bool upgrade_is_cache_file(const char *name);
+
+/* The space behind the hash with which a note of `mtps retrain` begins, or NULL. The script of release 0.7.0 wrote the
+ * two numbers of cksum in its place. */
+const char *upgrade_end_of_hash(const char *note, size_t hash_length);
+/* Whether another build has made a run, so that its notes may hash the same settings otherwise. */
+bool upgrade_is_other_build(const char *stored, const char *own);
+
+#endif
