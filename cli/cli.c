@@ -150,8 +150,9 @@ int cli_finish(enum status st, const struct error *err)
     if (st == ST_OK && (st = cli_flush(st, &own)) != ST_OK) err = &own;
     if (st != ST_OK && !(st == ST_IO && reader_has_left())) {
         fflush(stdout);
-        if (err->cause != CAUSE_NONE) log_cause(error_cause_name(err->cause), err->subject, err->text);
-        fprintf(stderr, "%s%s\n", st == ST_STOPPED ? "" : "error: ", err->text[0] ? err->text : status_text(st));
+        const char *text = err->text[0] ? err->text : status_text(st);
+        log_cause_of_error(err, text);
+        fprintf(stderr, "%s%s\n", st == ST_STOPPED ? "" : "error: ", text);
         if (err->hint[0]) fprintf(stderr, "hint: %s\n", err->hint);
     }
     return status_exit_code(st);

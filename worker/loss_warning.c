@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
@@ -132,7 +133,8 @@ static struct suspect find_suspect(const struct session *s, const struct sample 
 static const char *remedy_for_rare_ids(const struct settings *s)
 {
     if (!s->train.early_stop) return "train for one epoch, or use train.early_stop";
-    return s->hot_start.from ? "train for one epoch on new rows, or without the hot start" : "train for one epoch";
+    if (!s->hot_start.from) return "train for one epoch";
+    return log_remedy("ONE_EPOCH", "train for one epoch on new rows, or without the hot start");
 }
 
 static void describe(const struct suspect *c, const struct settings *s, char *out, size_t size)
@@ -288,9 +290,10 @@ static void warn_of_decay(const struct settings *s, const char *what, const stru
         if (results[k].rows >= MIN_ROWS && fabs(results[k].auc - 0.5) < 0.05 && auc_error(&results[k]) < 0.05)
             log_line(LOG_WARN, "train",
                      "%s: task %s has learnt almost nothing (AUC %.3f), and a weight_decay of %g is "
-                     "strong for so many rows; try %.2g, or run `mtps init` again on the whole log",
+                     "strong for so many rows; try %.2g, or %s",
                      what, s->tasks[k].name, results[k].auc, t->optimizer.weight_decay,
-                     t->optimizer.weight_decay * usual / decay);
+                     t->optimizer.weight_decay * usual / decay,
+                     log_remedy("DRAFT_AGAIN", "run `mtps init` again on the whole log"));
 }
 
 void loss_warn_held_out(const struct session *s, struct dataset *data, const char *what,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/same_place.h"
@@ -45,8 +46,8 @@ static enum status none_usable(const char *dir, size_t n, struct error *err)
     else
         error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
     return error_hint(err, ST_NOINPUT,
-                      "restore a checkpoint from a backup, or add --fresh to train from scratch "
-                      "and move the old run aside (--run-dir NEW leaves it in place)");
+                      "restore a checkpoint from a backup, or add --fresh to train from scratch%s",
+                      log_remedy("MOVES_ASIDE", " and move the old run aside (--run-dir NEW leaves it in place)"));
 }
 
 enum status resume_find(const char *run_dir, enum resume_mode mode, char **path, struct error *err)

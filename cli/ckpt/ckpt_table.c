@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/store/output.h"
@@ -93,7 +94,8 @@ static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, siz
         log_line(LOG_WARN, "ckpt", "%zu of the %zu ids have no row in table %s", list.ids.n - n, list.ids.n, a->table);
     if (st == ST_OK && !a->ids && n < n_rows)
         log_line(LOG_WARN, "ckpt", "%zu of the %zu rows of table %s are left out, because their ids are not in the "
-                 "data; name more files with --data, or list the ids with --ids", n_rows - n, n_rows, a->table);
+                 "data; %s", n_rows - n, n_rows, a->table,
+                 log_remedy("MORE_IDS", "name more files with --data, or list the ids with --ids"));
     keyed_ids_close(&list);
     return st;
 }

@@ -9,6 +9,7 @@
 #include "cli/config/varied_columns.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/launcher.h"
 #include "common/config/config.h"
@@ -244,7 +245,8 @@ static enum status read_sample(struct settling *x, struct error *err)
     if (st == ST_OK && sample.is_partial && x->tells)
         log_line(LOG_WARN, "config",
                  "no sampled row passes data.train.where, so the other rows decide the kinds of plain columns; "
-                 "check them with mtps config show");
+                 "check them %s",
+                 log_remedy("SEE_CONFIG", "with mtps config show"));
     sample.filters = false;
     return guess_profile_sample(x->guess, &sample, err);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/log_cause.h"
 #include "common/base/os/file.h"
 
 /* Of an option that is given twice, the later value counts. */
@@ -14,6 +15,8 @@ static struct train_again advise(const char *change, const char *typed, const ch
     if (!typed || !options ||
         snprintf(a.text, sizeof a.text, "%s to train again: `%s%s`", change, typed, options) >= (int)sizeof a.text)
         snprintf(a.text, sizeof a.text, "%s to train again", change);
+    else
+        log_remedy("COMMAND", strstr(a.text, ": `"));
     return a;
 }
 
@@ -41,7 +44,7 @@ struct train_again train_again_elsewhere(const char *typed, const char *out)
     while (file_exists(folder));
     buffer_puts(&option, " --output");
     shell_put_word(&option, folder);
-    const struct train_again a = advise("name another --output", typed, option.failed ? NULL : option.text);
+    const struct train_again a = advise(log_remedy("OUTPUT", "name another --output"), typed, option.failed ? NULL : option.text);
     buffer_close(&option);
     return a;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/launcher.h"
@@ -78,7 +79,7 @@ enum status valid_rows_hint_comparison(const char *typed, const struct settings 
     if (!is_held_out)
         return error_hint(err, ST_USAGE, "set data.valid.files to rows that hot_start.from has not learnt");
     error_hint(err, ST_USAGE, "add --set data.valid.fraction=0.1");
-    buffer_puts(&b, typed);
+    buffer_puts(&b, log_remedy("COMMAND", typed));
     /* On random rows, counters would gain from the labels of other validation rows. */
     if (!strncmp(test, by_time, strlen(by_time)))
         shell_put_set(&b, "data.valid.where", test);

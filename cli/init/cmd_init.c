@@ -20,6 +20,7 @@
 #include "cli/init/times/times.h"
 #include "cli/init/write/guess_features.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/text/shell_quote.h"
@@ -292,8 +293,8 @@ static void tell(const struct args *a, struct guess *g)
     guess_vectors_tell(g);
     drafted_counters_tell(g);
     if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)
-        log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "
-                 "to get final metrics", g->split_note);
+        log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; %s", g->split_note,
+                 log_remedy("TEST_ROWS", "pass --eval FILE to get final metrics"));
     char done[128] = "imported";
     if (g->rows_seen || !(a->paddlerec || a->easyrec))
         snprintf(done, sizeof done, "inspected %llu rows: %zu columns (%zu dropped),",
@@ -301,7 +302,9 @@ static void tell(const struct args *a, struct guess *g)
     log_line(LOG_INFO, "init", "%s %zu task%s%s%s", done, n_tasks,
              n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
-    log_line(LOG_INFO, "init", "next: %s%s", a->output ? "" : "save the draft with -o FILE, then run ", g->command);
+    if (!g->features) guess_tell_left_out(g);
+    const char *next = guess_print(g, "%s%s", a->output ? "" : "save the draft with -o FILE, then run ", g->command);
+    log_line(LOG_INFO, "init", "next: %s", log_remedy("NEXT_STEP", next));
 }
 
 /* What `mtps config check` says of the draft. */

@@ -8,6 +8,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/text/raw_text.h"
@@ -284,8 +285,8 @@ enum status holdout_skip(const struct settings *s, struct error *err)
     log_line(LOG_WARN, "train",
              "data.holdout: '%.200s' leaves too few rows or labels for a first training, "
              "so this run has no held-out metrics; to get them, let it choose only the newest "
-             "rows of these files, or run `mtps eval` on later files",
-             s->data.holdout.text);
+             "rows of these files, or %s",
+             s->data.holdout.text, log_remedy("EVALUATE", "run `mtps eval` on later files"));
     return discard(s->holdout->run_dir, err);
 }
 

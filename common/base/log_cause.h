@@ -1,14 +1,23 @@
-/* The causes of errors and warnings, for the Python package, which must not depend on their wording.
+/* Errors, causes and remedies as JSON, for the Python package, which must not depend on their wording.
  *
- * With MTPS_CAUSES=json, such a message follows a line like this on stderr, though not always directly:
+ * With MTPS_CAUSES=json, a message follows such lines on stderr, though not always directly:
  *
- *   {"cause": "ABSENT_COLUMN", "subject": "price", "text": "..."}
+ *   {"cause": "ABSENT_COLUMN", "subject": "price", "text": "...", "hint": "..."}
+ *   {"cause": "HOT_START", "subject": "hot_start.mode", "text": "..."}
+ *   {"remedy": "NEW_ROWS", "text": "list their files in data.train.files"}
  *
- * MTPS_PROGRESS=json does not bring these lines, because its older readers would show them to the user. */
+ * Only an error has a hint, which may be empty.
+ * MTPS_PROGRESS=json does not bring these lines, because its readers would show them to the user. */
 #ifndef MTPS_BASE_LOG_CAUSE_H
 #define MTPS_BASE_LOG_CAUSE_H
 
-/* Writes that line. `text` is the message, or its end. */
+#include "common/base/status.h"
+
+void log_cause_of_error(const struct error *err, const char *text);
+/* Names the cause of another message. `text` is the message, or its end. */
 void log_cause(const char *cause, const char *subject, const char *text);
+/* Marks words of a coming message that suit only the shell, and gives them back. serve/python/mtps/advice.py has
+ * Python's words under the same name. */
+const char *log_remedy(const char *name, const char *text);
 
 #endif

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
@@ -225,6 +226,7 @@ bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move,
 }
 
 #define FROM_SCRATCH "to train from scratch"
+#define FOR_HOT_START "for a hot start from its embeddings"
 #define MOVES_ASIDE " and move the old run aside"
 #define LEAVES_IN_PLACE " (--run-dir NEW leaves it in place)"
 
@@ -236,9 +238,13 @@ enum status earlier_run_hint(struct error *err, enum status st, const char *reme
 enum status earlier_run_hint_with(struct error *err, enum status st, const char *remedy, const char *run_dir,
                                   const char *options)
 {
-    return error_hint(err, st, "%s, or add --fresh " FROM_SCRATCH MOVES_ASIDE LEAVES_IN_PLACE "%s%s%s", remedy,
-                      run_dir ? "; for a hot start from its embeddings, add --fresh --set hot_start.from=" : "",
+    log_remedy("MOVES_ASIDE", MOVES_ASIDE LEAVES_IN_PLACE);
+    error_hint(err, st, "%s, or add --fresh " FROM_SCRATCH MOVES_ASIDE LEAVES_IN_PLACE "%s%s%s", remedy,
+                      run_dir ? "; " FOR_HOT_START ", add --fresh --set hot_start.from=" : "",
                       run_dir ? shell_word(run_dir).text : "", run_dir ? options : "");
+    const char *offer = err ? strstr(err->hint, "; " FOR_HOT_START) : NULL;
+    if (offer) log_remedy("HOT_START", offer);
+    return st;
 }
 
 void earlier_run_fit_hint(struct error *err, bool is_hot_start, bool takes_run_dir)

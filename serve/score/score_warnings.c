@@ -126,7 +126,7 @@ void score_warnings_log(const struct score_warnings *w, const char *what)
             log_line(LOG_WARN, "data",
                      "%s: feature %s: only %llu of %llu values have an embedding row in the "
                      "bundle; if the ids are new, train on newer rows; otherwise "
-                     "check that they are formatted as in the training files",
+                     "check that they are formatted as in the training rows",
                      what, f->name, (unsigned long long)w->known[i], (unsigned long long)w->ids[i]);
     }
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/config/config.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/file_classes.h"
@@ -192,8 +193,8 @@ static void warn_of_folded_rows(const struct comparison *c)
         log_line(
             LOG_WARN, "hot",
             "hot start: %s has changed, but the counters keep its old values, because they have summed up its rows "
-            "with those of files that data.train no longer has; for exact counters, train once without --hot",
-            f->path);
+            "with those of files that data.train no longer has; for exact counters, %s",
+            f->path, log_remedy("WHOLE_LOG", "train once without --hot"));
         return;
     }
 }
@@ -237,7 +238,8 @@ static enum status plan(struct comparison *c, struct ckpt *hot, bool keeps_setti
     if (!d.is_complete && c->facts.was_complete)
         log_line(LOG_INFO, "hot",
                  "hot start: data.train seems to lack rows that were counted, so the counters keep them, "
-                 "and no later repair takes rows back; to count only the present files, train once without --hot");
+                 "and no later repair takes rows back; to count only the present files, %s",
+                 log_remedy("WHOLE_LOG", "train once without --hot"));
     return write_lists(c, d.is_complete, out, err);
 }
 

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "data/feature/ranking/ranking.h"
 
 static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of the targets */
@@ -44,7 +45,7 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
                  what, 100 * (r->unreachable - r->seen),
                  s->tasks[s->n_ranking_tasks].retrieve.catalogue == CATALOGUE_TABLE
                      ? "add those items to the side table, or set retrieve.catalogue: both"
-                     : "train on newer rows, or use --follow if items are short-lived");
+                     : log_remedy("FOLLOW", "train on newer rows, or use --follow if items are short-lived"));
 }
 
 /* Whether it reads any of the tasks from `first` on. */
@@ -81,7 +82,8 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
     log_line(LOG_WARN, "eval", "%s: %s have a lower recall than %s: %.4f against %.4f at %zu; %s", what, words.feed,
              words.rival, c.feed, c.rival, s->metrics.top_k.v[0],
              is_blended(s)
-                 ? "`mtps weights RUN` fits the feed's weights again, and docs/serve/retrieval.md says what else helps"
+                 ? log_remedy("WEIGHTS", "`mtps weights RUN` fits the feed's weights again, and "
+                                         "docs/serve/retrieval.md says what else helps")
                  : "docs/serve/retrieval.md says what helps");
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/cpu_account.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "common/kinds/optimizer.h"
@@ -129,15 +130,15 @@ void unseen_warn(const struct unseen *u, const char *what)
             log_line(LOG_WARN, "data",
                      "%s: feature %s: only %llu of %llu values have a trained embedding; "
                      "either %s keeps too few ids, or the ids are new, "
-                     "or they are formatted differently than in the training files",
+                     "or they are formatted differently than in the training rows",
                      what, schema->features[i].name, (unsigned long long)c->known, (unsigned long long)c->total, limit);
             continue;
         }
         log_line(LOG_WARN, "data",
                  "%s: feature %s: only %llu of %llu values were seen in training; "
                  "if the ids are new, as short-lived items are, describe them by attributes or "
-                 "counters; otherwise check with `mtps data head` that they are formatted as in "
-                 "the training files",
-                 what, schema->features[i].name, (unsigned long long)c->known, (unsigned long long)c->total);
+                 "counters; otherwise check%s that they are formatted as in the training rows",
+                 what, schema->features[i].name, (unsigned long long)c->known, (unsigned long long)c->total,
+                 log_remedy("SEE_ROWS", " with `mtps data head`"));
     }
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/cpu_account.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_imported.h"
@@ -213,8 +214,9 @@ static void warn_of_unused_rows(const struct hot_plan *p, const struct hot_cover
         if (!c->rows[i] || !share->distinct || share->distinct_found) continue;
         if (finds_any && !is_imported(p, &p->targets[i])) continue;
         log_line(LOG_WARN, "hot", "hot start: none of the %llu ids of the training data has a loaded row in table "
-                 "%s; check that they are spelt alike (`mtps data head` shows the data's)",
-                 (unsigned long long)share->distinct, share->name);
+                 "%s; check that they are spelt alike%s",
+                 (unsigned long long)share->distinct, share->name,
+                 log_remedy("SEE_ROWS", " (`mtps data head` shows the data's)"));
         finds_any = true;
     }
 }

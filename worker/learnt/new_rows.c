@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/config/auto_epochs.h"
 #include "common/config/decisions.h"
 #include "common/config/same_meaning.h"
@@ -313,15 +314,17 @@ void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
     if (repeats.is_all)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64 " training rows is new to the checkpoint, so the model may overfit; "
-                 "to learn them only once, start without hot_start.from; "
-                 "to train on newer rows, list their files in data.train.files%s%s",
-                 n_rows, where ? " and change data.train.where, which is: " : "", where ? where : "");
+                 "to learn them only once, %s; to train on newer rows, %s%s%s",
+                 n_rows, log_remedy("COLD_START", "start without hot_start.from"),
+                 log_remedy("NEW_ROWS", "list their files in data.train.files"),
+                 where ? " and change data.train.where, which is: " : "", where ? where : "");
     else if (2 * n_learnt > n_rows || repeats.is_for_change)
         log_line(LOG_WARN, "hot",
                  "hot start: about %" PRIu64 " of the %" PRIu64 " training rows are learnt "
-                 "a second time, which may overfit; list only the new files in data.train, %s"
+                 "a second time, which may overfit; %s, %s"
                  "or set hot_start.relearn: true if that is intended",
-                 n_learnt, n_rows, seen_clock(&s->data) ? "" : "set data.time if the files are rewritten, ");
+                 n_learnt, n_rows, log_remedy("ONLY_NEW_ROWS", "list only the new files in data.train"),
+                 seen_clock(&s->data) ? "" : log_remedy("SET_TIME", "set data.time if the files are rewritten, "));
     else if (repeats.is_unknown)
         log_line(LOG_WARN, "hot",
                  "hot start: a feature by which learnt rows were recognised is gone, "
@@ -356,7 +359,8 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     } else if (o.is_uncertain && !may_skip && s->spec.settings->hot_start.has_relearn) {
         log_line(LOG_WARN, "hot",
                  "hot start: the changed model trains again on files that the checkpoint has read, which may overfit; "
-                 "list only the new files in data.train, or set hot_start.relearn: true if that is intended");
+                 "%s, or set hot_start.relearn: true if that is intended",
+                 log_remedy("ONLY_NEW_ROWS", "list only the new files in data.train"));
     }
     return ST_OK;
 }

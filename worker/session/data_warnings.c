@@ -200,7 +200,7 @@ void warn_results(const struct settings *s, const struct metric_result *results,
         if (r->rows)
             log_line(LOG_WARN, "data",
                      "%s: task %s: all %llu labels are %d; check that `label: "
-                     "%s` matches the values in these files",
+                     "%s` matches the values in these rows",
                      what, t->name, (unsigned long long)r->rows, r->positives > 0, t->label.text);
         else if (!task_columns_expects_no_label(s, t))
             log_line(LOG_WARN, "data", "%s: task %s: no row has a label", what, t->name);

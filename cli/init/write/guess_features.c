@@ -20,6 +20,7 @@
 #include "cli/init/write/guess_features.h"
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/text/shell_quote.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
@@ -533,15 +534,29 @@ static void write_unused(const char *name, const char *why, bool *first, struct 
     buffer_puts(b, "\n");
 }
 
+/* Gives the reason for which a column is not a feature, or NULL if it is one. */
+static const char *why_left_out(const struct guess *g, const struct guess_column *c)
+{
+    if (is_date_feature(g, c)) return NULL;
+    if (c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend) return "a timestamp";
+    return c->kind == GUESS_OUT ? c->why : why_unused(g, c);
+}
+
+void guess_tell_left_out(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const char *why = why_left_out(g, &g->columns[i]);
+        if (why) log_cause("UNUSED_COLUMN", g->columns[i].name, why);
+    }
+    for (size_t i = 0; i < g->hidden.n; i++) log_cause("UNUSED_COLUMN", g->hidden.v[i], DROPPED_REASON);
+}
+
 static void write_left_out(const struct guess *g, struct buffer *b)
 {
     bool first = true;
     for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend;
-        const char *why = c->kind == GUESS_OUT ? c->why : why_unused(g, c);
-        if ((!why && !time) || is_date_feature(g, c)) continue;
-        write_unused(c->name, time ? "a timestamp" : why, &first, b);
+        const char *why = why_left_out(g, &g->columns[i]);
+        if (why) write_unused(g->columns[i].name, why, &first, b);
     }
     for (size_t i = 0; i < g->hidden.n; i++) write_unused(g->hidden.v[i], DROPPED_REASON, &first, b);
 }

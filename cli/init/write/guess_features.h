@@ -8,5 +8,7 @@
 void guess_warn_of_versions(const struct guess *g);
 /* Warns of each list that is long enough to slow training. A draft cuts none, because it cannot know the newest end. */
 void guess_warn_of_long_lists(const struct guess *g);
+/* Names the columns that are not features, with their reasons, for the Python package (log_cause.h). */
+void guess_tell_left_out(const struct guess *g);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/log_cause.h"
 #include "common/base/text/number.h"
 #include "common/base/text/text.h"
 #include "common/config/config.h"
@@ -260,9 +261,9 @@ void open_keys_warn_of_kept(const struct settings *s)
         if (!strcmp(recorded(s, "features", name, "kind"), "id") && strcmp(found, "id") != 0)
             log_line(LOG_WARN, "config",
                      "column '%s' now holds %ss, but is read as ids, as in the checkpoint; "
-                     "to change that, give the feature the keys that mtps config show prints; "
+                     "to change that, give the feature the keys that you see %s; "
                      "to keep the ids, write {name: %s}",
-                     name, found, name);
+                     name, found, log_remedy("SEE_CONFIG", "with mtps config show"), name);
     }
     for (size_t k = 0; tasks && k < tasks->n; k++) {
         const char *name = tasks->keys[k]->text, *found = loss_of(tasks->items[k]);

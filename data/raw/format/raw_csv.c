@@ -249,14 +249,14 @@ static void warn_of_absent_column(const struct settings *s, const struct task_cf
     if (task_columns_expects_absent(s, name)) return;
     snprintf(subject, sizeof subject, "%s %s", task->name, s->follow.enabled ? path : "");
     read_warn((struct read_warning){.subject = subject, .path = path},
-              WARNED_PATH " has no column '%s', which task %s reads: its values are missing in all files without it",
+              WARNED_PATH " has no column '%s', which task %s reads: its values are missing in all rows without it",
               name, task->name);
 }
 
 static void warn_of_absent_feature(const char *path, const char *name)
 {
     read_warn((struct read_warning){.subject = name, .path = path},
-              WARNED_PATH " has no column '%s', which a feature reads: its values are missing in all files without it",
+              WARNED_PATH " has no column '%s', which a feature reads: its values are missing in all rows without it",
               name);
 }
 

@@ -31,8 +31,8 @@ void join_warn_unmatched(const struct join_cfg *join, uint64_t n_matched, uint64
     else if (n_rows >= MIN_ROWS)
         log_line(LOG_WARN, "data",
                  "%s: only %llu of %llu rows have a matching %s in the joined file %s; "
-                 "the keys may be new to that file; otherwise "
-                 "check that the key is formatted the same way in both files%s",
+                 "the keys may be new to that table; otherwise "
+                 "check that the key is formatted the same way in both tables%s",
                  what, (unsigned long long)n_matched, (unsigned long long)n_rows, join->key.text,
                  join->source.files.v[0],
                  join->as_of.text ? ", and that the rows' times are later than its as_of" : "");

@@ -162,7 +162,7 @@ static void warn_of_absent_column(const struct parquet_rows *r)
     const char *name = arrow_rows_absent(r->rows);
     if (name && !task_columns_expects_absent(r->spec.want->source->settings, name))
         read_warn((struct read_warning){.path = r->path},
-                  WARNED_PATH " has no column '%s': its values are missing in all files without it", name);
+                  WARNED_PATH " has no column '%s': its values are missing in all rows without it", name);
 }
 
 /* Afterwards r->n is 0 only at the end of the range. */

@@ -1,111 +1,91 @@
-"""Rewords the messages of `mtps init` and `mtps train`, which name options and files, for callers who pass arguments instead."""
+"""Puts the program's advice, which names commands and options, in terms of Python.
+
+The program marks the words that suit only the shell with the name of a remedy (common/base/log_cause.h). The tables
+here have Python's words for each. Options and assignments to keys are translated by their syntax."""
 
 from __future__ import annotations
 
 import json
 import re
 import shlex
-from collections.abc import Callable, Collection, Sequence
-from typing import Optional, Union
+from collections.abc import Collection, Mapping
+from typing import Optional
 
-_Phrases = Sequence[tuple[str, Union[str, Callable[["re.Match[str]"], str]]]]
+from mtps import notices
+
 _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
 _OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _VALUE = r"[A-Z][A-Z=:]+\b|'[^']*'(?:\\''[^']*')*|(?:day|month)_first|(?<=--ids )\S+(?= makes)"
 _OPTION = re.compile(rf"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ({_VALUE}))?(:?)")
-_QUOTED_SOURCE = re.compile(r"(?<=--fresh --set hot_start\.from=)(?:'[^']*'|\\')+")  # as for a shell
-_NEXT_STEP = "next: save the draft with -o FILE"
+_SETS = re.compile(r"(add|run:|--fresh) ?((?: --set (?:'[^']*'|\\'|[^\s',;]|,(?=\S))+)+)")
 
-
-def _as_set(found: re.Match[str]) -> str:
-    """The argument for options of the form --set KEY=JSON."""
-    pairs = (option.split("=") for option in found[1].split(" --set ")[1:])
-    return f", pass set={ {key: json.loads(value) for key, value in pairs}!r}"
-
-
-# Patterns and their replacements, in the order in which they apply.
-_OF_TRAIN: _Phrases = (
-    ("(to train again): `mtps .*", r"\1"),
-    ("name another --output", "pass another folder as out"),
-    (
-        r"--fresh --set hot_start\.from=(.*) --set hot_start\.resize=(pad|cut)",
-        r'fresh=True, set={"hot_start.from": "\1", "hot_start.resize": "\2"}',
-    ),
-    (r"--fresh --set hot_start\.from=(.*)", r'fresh=True, set={"hot_start.from": "\1"}'),
-    ("--fresh", "fresh=True"),
-    (r"add --set (train\.early_stop)=null", r"pass set={'\1': None}"),
-    (r"add --set (data\.valid\.fraction)=([\d.]+)", r"pass set={'\1': \2}"),
-    (r", add((?: --set data\.[a-z.]+=[\w.]+)+)$", _as_set),
-    ("--run-dir NEW", "another run_dir"),
-    ("run `mtps eval` on later files", "call evaluate() on later rows"),
-    ("run `mtps init` again", "call mtps.init() again"),
-)
+_OF_TRAIN = {
+    "COMMAND": "",
+    "DRAFT_AGAIN": "call mtps.init() again on the whole log",
+    "EVALUATE": "call evaluate() on later rows",
+    "MORE_IDS": "pass more rows as data, or pass ids",
+    "OUTPUT": "pass another folder as out",
+}
 # An estimator has rows instead of files, and makes its hot starts itself.
-_OF_FITTING: _Phrases = (
-    (r"start without hot_start\.from", "call fit()"),
-    (r"list their files in data\.train\.files", "pass them as X"),
-    (r"list only the new files in data\.train, (set data\.time if the files are rewritten, )?", "pass only new rows, "),
-    (r"\S+\.frame (has no column .*) in all files without it", r"the table \1"),
-    ("or without the hot start", "or call fit()"),
-    ("train once without --hot|run `mtps init` again on the whole log", "call fit() on the whole log"),
-    ("or use --follow", "or call partial_fit() more often"),
-    (r" \(`mtps data head` shows the data's\)| with `mtps data head`", ""),
-    ("`mtps weights RUN` fits the feed's weights again, and (.*) what else helps", r"\1 what helps"),
-    (r" and move the old run aside \(.*?\)|; for a hot start from its embeddings, add --fresh .*", ""),
-    ("add --fresh (to|for) ", r"pass another run_dir \1 "),
-    (r"add (\S+) to hot_start\.exclude", r"pass set={'hot_start.exclude': ['\1']}"),
-    (r"\bset (\w+(?:\.\w+)+): true\b", r"pass set={'\1': True}"),
-    (r"\bset (\w+(?:\.\w+)+): (continued|both|always)\b", r"pass set={'\1': '\2'}"),
-    ("or --fresh, ", "or another run_dir, "),
-    ("run `mtps eval` on later files", "call score() on later rows"),
-    ("with mtps config show", "in config_"),
-    ("mtps config show prints", "config_ shows"),
-    ("in the training files", "in the training rows"),
-    ("in these files", "in these rows"),
-    ("new to that file(.*) in both files", r"new to that table\1 in both tables"),
-    *_OF_TRAIN,
-)
-_OF_EMBEDDINGS = (("name more files with --data, or list the ids with --ids", "pass more rows as data, or pass ids"),)
+_OF_FITTING = {
+    **_OF_TRAIN,
+    "COLD_START": "call fit()",
+    "DRAFT_AGAIN": "call fit() on the whole log",
+    "EVALUATE": "call score() on later rows",
+    "FOLLOW": "train on newer rows, or call partial_fit() more often if items are short-lived",
+    "HOT_START": "",
+    "MOVES_ASIDE": "",
+    "NEW_ROWS": "pass them as X",
+    "ONE_EPOCH": "train for one epoch on new rows, or call fit()",
+    "ONLY_NEW_ROWS": "pass only new rows",
+    "SEE_CONFIG": "in config_",
+    "SEE_ROWS": "",
+    "SET_TIME": "",
+    "WEIGHTS": "docs/serve/retrieval.md says what helps",
+    "WHOLE_LOG": "call fit() on the whole log",
+}
 
 
-def for_train(text: str) -> str:
-    return _replace(text, _OF_TRAIN)
-
-
-def for_compare(text: str) -> str:
-    """The command in the hint about validation rows becomes the keys that it adds."""
-    purpose, _, command = text.partition("training rows, run: mtps compare ")
-    if not command:
-        return for_train(text)
-    added = (word.split("=", 1) for word in shlex.split(command) if word.startswith("data.valid."))
-    keys = ", ".join(f'"{key}": {value}' for key, value in added)
-    return f"{purpose}training rows, pass set={{{keys}}}"
-
-
-def for_fitting(text: str) -> str:
-    return _replace(text, _OF_FITTING)
-
-
-def for_embeddings(text: str) -> str:
-    return _replace(text, _OF_EMBEDDINGS)
-
-
-def _replace(text: str, phrases: _Phrases) -> str:
-    text = _QUOTED_SOURCE.sub(lambda found: shlex.split(found[0])[0], text)
-    for pattern, replacement in phrases:
-        text = re.sub(pattern, replacement, text)
+def _with_remedies(text: str, own: Mapping[str, str]) -> str:
+    for words, name in notices.remedies().items():
+        text = text.replace(words, own.get(name, words))
     return text
 
 
+def _literal(value: str) -> str:
+    """A value of --set as Python writes it."""
+    try:
+        return repr(json.loads(value))
+    except ValueError:
+        return json.dumps(value, ensure_ascii=False)
+
+
+def _as_set(found: re.Match[str]) -> str:
+    pairs = (word.partition("=") for word in shlex.split(found[2])[1::2])
+    keys = ", ".join(f'"{key}": {_literal(value)}' for key, _, value in pairs)
+    return f"{'--fresh,' if found[1] == '--fresh' else 'pass'} set={{{keys}}}"
+
+
+def for_train(text: str) -> str:
+    text = _SETS.sub(_as_set, _with_remedies(text, _OF_TRAIN))
+    return text.replace("--fresh", "fresh=True").replace("--run-dir NEW", "another run_dir")
+
+
+def for_fitting(text: str) -> str:
+    text = re.sub(r"add (\S+) to (hot_start\.exclude)", r"pass set={'\2': ['\1']}", _with_remedies(text, _OF_FITTING))
+    text = re.sub(r"\bset (\w+(?:\.\w+)+): (true|continued|both|always)\b", r"add --set \1=\2", text)
+    return _SETS.sub(_as_set, text).replace("add --fresh", "pass another run_dir").replace("--fresh", "another run_dir")
+
+
 def for_init(text: str) -> str:
-    return "next: pass the draft to mtps.train()" if _NEXT_STEP in text else _with_arguments(text, _OF_INIT)
+    return _with_arguments(_with_remedies(text, {"NEXT_STEP": "pass the draft to mtps.train()"}), _OF_INIT)
 
 
 def for_estimator(text: str) -> Optional[str]:
     """None for the warning about test rows, because an estimator sets none aside, and for its own next step."""
-    is_needless = "the draft has no evaluation rows" in text or _NEXT_STEP in text
+    is_needless = any(name in ("TEST_ROWS", "NEXT_STEP") for words, name in notices.remedies().items() if words in text)
     return None if is_needless else _with_arguments(text, _OF_ESTIMATOR)
 
 

@@ -319,11 +319,6 @@ def unresolved(text: str) -> str:
     return text.split(" #= ")[0]
 
 
-def without_operational(yaml: str) -> str:
-    """A configuration as mtps prints it, without the sections that do not affect the model."""
-    return re.sub(rf"^({'|'.join(OPERATIONAL)}):\n(  .*\n)*", "", yaml, flags=re.M)
-
-
 def hash_of(text: str) -> str:
     return hashlib.blake2b(text.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
 
@@ -340,14 +335,12 @@ class Setup:
         changes = {**{key: None for key in split if key != "data.valid.where"}, **(changes or {})}
         self.words = arguments(config, changes, sources)
         self._config = config
-        self._yaml = json.loads(call(["config", "show", "--json", *self.words]))["text"]
         self._written = json.loads(call(["config", "get", "--written", *self.words]))
         has_table = any(map(tables.is_table, sources.values())) or _has_table([config, changes])
         if has_table and self.has_default("data", "values"):
             self.words += assign("data.values", "normalized")
-        found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*)$', self._yaml, re.M)
-        text = found[1] if found else "model"
-        self.name: str = json.loads(text) if text.startswith('"') else text
+        self.settings: Any = _get_quietly(*self.words)
+        self.name = str(self.settings["name"])
 
     def _validation_split(self, config: ConfigLike, changes: Mapping[str, Any], sources: Mapping[str, Data]) -> list[str]:
         """The keys that choose validation rows among the training rows, although the call passes its own."""
@@ -361,10 +354,6 @@ class Setup:
             return []
         keys = [f"data.valid.{name}" for name in ("fraction", "by", "where") if find(own, name) and not own.get("files")]
         return [key for key in keys if not self.sets(key)]
-
-    @functools.cached_property
-    def settings(self) -> Any:
-        return _get_quietly(*self.words)
 
     @functools.cached_property
     def has_draft_header(self) -> bool:
@@ -382,14 +371,11 @@ class Setup:
         """Whether the call gives the rows of train, eval or valid."""
         return self.sets(f"data.{role}.files")
 
-    def has_filters(self) -> bool:
-        return "\n    where: " in self._yaml or "\n  holdout: " in self._yaml
-
     def ids(self) -> tuple[str, str]:
         """Two hashes of the settings that affect the model. The first covers all keys, so a written default does
         not change it. The second covers only the written ones, so a new key or default does not."""
-        written = {key: value for key, value in self._written.items() if key not in OPERATIONAL}
-        return hash_of(without_operational(self._yaml)), hash_of(json.dumps(written))
+        every, written = ({key: x[key] for key in x if key not in OPERATIONAL} for x in (self.settings, self._written))
+        return hash_of(json.dumps(every)), hash_of(json.dumps(written))
 
     def has_default(self, group: str, key: str) -> bool:
         return key not in self._written.get(group, {})

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any
 
 from mtps import labels
-from mtps.config import Config, find
+from mtps.config import find
 
 SQUARED_ERROR: dict[str, Any] = {"loss": "mse", "standardize": True}
-# Below this comment, a draft has a line for each column, with the name, two or more spaces and the reason.
-_UNUSED = re.compile(r"# Columns that are not used as features.*\n((?:  #   .*\n)*)")
 
 
 def without_test_rows(settings: Mapping[str, Any]) -> dict[str, Any]:
@@ -32,9 +29,3 @@ def regression_keys(settings: Mapping[str, Any], columns: Mapping[str, str], wan
         if has_classes and find(settings, "train.early_stop"):
             changes.update({"train.early_stop.task": name, "train.early_stop.metric": "rmse"})
     return changes
-
-
-def dropped_columns(draft: Config) -> dict[str, str]:
-    """The reason for each column that the draft lists as not being a feature."""
-    listed = _UNUSED.search(draft.text)
-    return dict(re.findall(r"^  #   (.+?)  +(\S.*)$", listed[1] if listed else "", re.M))

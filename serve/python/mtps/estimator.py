@@ -159,14 +159,15 @@ class Estimator(Routing, Shorthands):
         asked = kept_drafts.arguments_of(labelled, label, params) if folder else {}
         kept = kept_drafts.read(folder, asked) if folder else None
         config = kept or draft(labelled, label, advice.for_estimator, self.progress, **params)
-        drafted, reasons = settings_of(config), drafts.dropped_columns(config)
+        reasons = kept_drafts.unused_columns(folder) if folder and kept else notices.heard("UNUSED_COLUMN")
+        drafted = settings_of(config)
         notices.reword_errors()
         if self._shorthand("model") is not None and not validation.ranking_tasks(drafted):
             raise Error("Estimator: model is for ranking tasks, but this draft only retrieves", "remove it, or pass y")
         numbers = {name: tasks[name] for name in classes if classes[name] is None}
         changes = drafts.regression_keys(drafted, numbers, self._only_regresses)
         changes = overridden({**changes, **drafts.without_test_rows(drafted)}, own)
-        return _Start(config, changes, reasons, {"arguments": asked, "draft": config.text})
+        return _Start(config, changes, reasons, {"arguments": asked, "draft": config.text, "unused": reasons})
 
     @notices.once()
     def partial_fit(
@@ -259,7 +260,7 @@ class Estimator(Routing, Shorthands):
         own = dict(set or {})
         notices.reword_errors()
         splits.expect_no_header()
-        if not run_dir and "holdout:" in self.config_.text:  # nobody would see this run's test
+        if not run_dir:  # nobody would see this run's test
             keys = {**splits.without_made_holdout(settings_of(self.config_), self._written({})), **keys}
         with _files.scratch() as start, self._naming_absent_inputs(rows):
             _files.write(start, self._checkpoint)

@@ -44,6 +44,11 @@ def read(folder: str, arguments: Keys) -> Optional[Config]:
     return Config(record["draft"]) if is_same and models.checkpoint_of(folder) else None
 
 
+def unused_columns(folder: str) -> dict[str, str]:
+    """The reason for each column that the run's draft has left out."""
+    return dict(_record(folder).get("unused", {}))
+
+
 def _write(folder: str, record: Keys) -> None:
     own = os.path.join(folder, f".{_FILE}.{os.getpid()}")
     with contextlib.suppress(OSError):  # training reports a folder that cannot be written

@@ -5,8 +5,9 @@ from __future__ import annotations
 import glob
 import json
 import os
+import re
 
-from mtps.config import hash_of, without_operational
+from mtps.config import OPERATIONAL, hash_of
 
 
 def checkpoint_of(run: str) -> str:
@@ -32,4 +33,6 @@ def identity(run: str) -> str:
         return ""
     # The digest covers the weights. Statistics, the calibration and the counters are in the other files.
     others = [entry["sha256"] for entry in manifest["files"] if entry["role"] in ("state", "counters")]
-    return hash_of(json.dumps([manifest["digest"], others, without_operational(manifest["config"])]))
+    # The hash names the folders of stored runs, so it stays one of the stored text.
+    config = re.sub(rf"^({'|'.join(OPERATIONAL)}):\n(  .*\n)*", "", manifest["config"], flags=re.M)
+    return hash_of(json.dumps([manifest["digest"], others, config]))

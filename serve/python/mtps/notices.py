@@ -24,6 +24,8 @@ class _Call:
     expected: list[tuple[str, str]] = field(default_factory=list)  # causes and patterns of subjects
     left_out: set[str] = field(default_factory=set)  # the texts of the program's expected warnings
     names: dict[str, str] = field(default_factory=dict)
+    remedies: dict[str, str] = field(default_factory=dict)  # the name of each, by its words
+    heard: dict[str, dict[str, str]] = field(default_factory=dict)  # texts, by their cause and subject
     rewords_errors: bool = False
 
 
@@ -58,8 +60,19 @@ def _is_expected(cause: str, subject: str = "") -> bool:
 
 def hear_cause(cause: str, subject: str, text: str) -> None:
     """Takes the cause of a message that the program is about to give."""
+    _call().heard.setdefault(cause, {})[subject] = text
     if _is_expected(cause, subject):
         _call().left_out.add(text)
+
+
+def heard(cause: str) -> dict[str, str]:
+    """The text for each subject that the program has named with this cause."""
+    return _call().heard.get(cause, {})
+
+
+def remedies() -> dict[str, str]:
+    """The words that the program has marked as remedies in this call, each with its name."""
+    return _call().remedies
 
 
 def is_left_out(line: str) -> bool:

@@ -17,12 +17,11 @@ from mtps import notices
 from mtps.progress import Progress, open_progress
 
 _STOP_S = 60  # time for a stopped run to save its checkpoint
-_STOPPED = 75  # exit code: the last message says so, and is not marked as an error
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
 _ENTRY = re.compile(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)")  # of the log: level, topic and text
 
 Reword = Callable[[str], Optional[str]]  # None leaves the line out
-_Cause = tuple[str, str, str]
+_Record = dict[str, str]  # a line of MTPS_CAUSES=json (common/base/log_cause.h)
 
 
 class Error(Exception):
@@ -113,7 +112,7 @@ def call(
         )
         assert child.stderr
         try:
-            messages, causes = _read_log(child.stderr, shown, reword)
+            messages, errors = _read_log(child.stderr, shown, reword)
             code = child.wait()
         except BaseException:
             _stop(child)
@@ -122,9 +121,7 @@ def call(
             child.stderr.close()
             shown.close()
         if code:
-            error = _error(messages, code)
-            error._absent_columns = [subject for cause, subject, _ in causes if cause == "ABSENT_COLUMN"]
-            raise error
+            raise _error(errors, messages, code, reword)
         output.seek(0)
         return output.read().decode("utf-8", "surrogateescape")
 
@@ -138,26 +135,28 @@ def _share(line: str) -> Optional[float]:
         return None
 
 
-def _cause(line: str) -> Optional[_Cause]:
-    """The cause, the subject and the text of a later message, if the line is one of MTPS_CAUSES=json.
-
-    Without such lines, all warnings are shown."""
+def _record(line: str) -> _Record:
+    """Empty unless the line is such a record."""
     try:
         record = json.loads(line)
-        return record["cause"], record["subject"], record["text"]
-    except (ValueError, TypeError, KeyError):
-        return None
+    except ValueError:
+        return {}
+    return record if isinstance(record, dict) and "text" in record else {}
 
 
-def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> tuple[list[str], list[_Cause]]:
-    """Shows the log. Returns the lines without a timestamp, which include the error and its hint, and all causes."""
-    messages, causes = [], []
+def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> tuple[list[str], list[_Record]]:
+    """Shows the log. Returns the lines without a timestamp, and the errors."""
+    messages, errors = [], []
     announced: Optional[float] = None  # the share of the work that the next line reports
     for raw in stderr:
         written = raw.decode("utf-8", "replace").rstrip("\n")
-        if cause := _cause(written):
-            causes.append(cause)
-            notices.hear_cause(*cause)
+        if record := _record(written):
+            if "hint" in record:
+                errors.append(record)
+            elif "remedy" in record:
+                notices.remedies()[record["text"]] = record["remedy"]
+            else:
+                notices.hear_cause(record["cause"], record["subject"], record["text"])
             continue
         if notices.is_left_out(written) or (line := reword(written)) is None:
             continue
@@ -171,7 +170,7 @@ def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> tuple[list[
         if not line.startswith(("error: ", "hint: ")):
             warns = line.startswith("warning: ")
             _show(shown, "W" if warns else "I", "", line.removeprefix("warning: "), share)
-    return messages, causes
+    return messages, errors
 
 
 def _show(shown: Progress, level: str, topic: str, text: str, share: Optional[float]) -> None:
@@ -189,17 +188,14 @@ def _stop(child: subprocess.Popen[bytes]) -> None:
         child.wait()
 
 
-def _error(messages: list[str], code: int) -> Error:
-    found: dict[str, str] = {}
-    for line in messages:
-        key, colon, text = line.partition(": ")
-        if colon and key in ("error", "hint"):
-            text = notices.of_error(text)
-            found[key] = f"{found[key]}; {text}" if key in found else text
-    if code == _STOPPED:
-        messages = [line for line in messages if not line.startswith("hint: ")][-1:]
-    text = found.get("error") or " ".join(messages[-3:])
-    if code < 0:
-        name = signal.Signals(-code).name
-        return Error(text or f"mtps was ended by {name}", found.get("hint", ""), 128 - code)
-    return Error(text or f"mtps ended with exit code {code}", found.get("hint", ""), code)
+def _error(errors: list[_Record], messages: list[str], code: int, reword: Reword) -> Error:
+    """A program that has crashed or aborted gives no record, so its last messages stand in."""
+
+    def joined(key: str) -> str:
+        return "; ".join(notices.of_error(reword(error[key]) or error[key]) for error in errors if error[key])
+
+    ending = f"was ended by {signal.Signals(-code).name}" if code < 0 else f"ended with exit code {code}"
+    last = " ".join(line.removeprefix("error: ") for line in messages[-3:])
+    error = Error(joined("text") or last or f"mtps {ending}", joined("hint"), 128 - code if code < 0 else code)
+    error._absent_columns = [record["subject"] for record in errors if record["cause"] == "ABSENT_COLUMN"]
+    return error

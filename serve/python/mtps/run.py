@@ -17,7 +17,21 @@ from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
 from mtps import advice, calls, hot, models, notices, numbered_columns, splits, tables
-from mtps.config import ConfigLike, Data, Label, Setup, Texts, listed, overridden, paths, settings_of, source, texts
+from mtps.config import (
+    ConfigLike,
+    Data,
+    Label,
+    Setup,
+    Texts,
+    find,
+    listed,
+    overridden,
+    paths,
+    settings_of,
+    source,
+    stored_settings,
+    texts,
+)
 from mtps.program import Error, Reword, absolute, call, import_pandas
 from mtps_infer import _files
 
@@ -228,7 +242,7 @@ class Run:
         pandas = import_pandas()
         data = tables.as_table(data)
         if data is not None and tables.is_table(data) and not len(data):
-            tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
+            tasks = [*(list(self.metrics.index) or self._keys_under("tasks")), *self._keys_under("ranking.scores")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         test = splits.for_scoring(self._path) if data is None else []
         scores = scores_of(self._path, self._rows(data), *test, keep=keep, progress=progress, home=self._home)
@@ -261,7 +275,7 @@ class Run:
             path = os.path.join(folder, "lists.csv")
             call([*words, _EXACT, "-o", path], progress, self._home)
             names = list(import_pandas().read_csv(path, nrows=0).columns)
-            n_scores = len(self._keys_under("tasks:")) + len(self._keys_under("ranking:\n  scores:"))
+            n_scores = len(self._keys_under("tasks")) + len(self._keys_under("ranking.scores"))
             lists = _read_scores(path, len(names) - n_scores - 1)
         return lists.astype({names[-n_scores - 1]: int})
 
@@ -358,11 +372,7 @@ class Run:
         return inline(page)
 
     def _keys_under(self, section: str) -> list[str]:
-        """The keys below these lines of config.yaml, which mtps prints with one key a line."""
-        indent = "  " * section.count(":")
-        with open(self._config, encoding="utf-8") as file:
-            found = re.search(f"^{section}\n((?:{indent}.*\n)*)", file.read(), re.MULTILINE)
-        return re.findall(f'^{indent}"?([^ "].*?)"?:(?: |$)', found[1] if found else "", re.MULTILINE)
+        return list(find(stored_settings(self._path), section) or ())
 
     def _read(self, name: str) -> dict[str, Any]:
         try:
@@ -417,7 +427,7 @@ def vectors_of(
                 csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
         path = os.path.join(folder, "vectors.csv")
         words += [] if ids is None else [f"--ids={absolute(ids)}"]
-        call([*words, _EXACT, "-o", path], home=home, reword=advice.for_embeddings)
+        call([*words, _EXACT, "-o", path], home=home, reword=advice.for_train)
         vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
     if wanted is not None:
         vectors = vectors.reindex([_id_text(value) for value in wanted])

@@ -105,7 +105,7 @@ def _say_if_assumed(setup: Setup, keys: Keys) -> None:
 def _replaced(setup: Setup) -> dict[str, Any]:
     """The filters that would cut the passed rows, each with the value None."""
     dropped = [_VALID] if setup.has_drafted_validation and _is_apart(setup.settings, "valid") else []
-    if setup.has_filters() and _is_apart(setup.settings, "eval"):
+    if _is_apart(setup.settings, "eval"):
         if setup.passes("eval") and _is_drafted(setup, _EVAL, "=="):
             dropped.append(_EVAL)
         # While the test is a tenth of the draft's rows, the filter must keep those out of any training rows.
@@ -120,7 +120,7 @@ def _is_drafted(setup: Setup, key: str, operator: str) -> bool:
 
     People also hash the group, to test on new users, so that form needs the draft's header. Only this rule removes
     filters. If a split stays and cuts other test files, common/config/stray_split.c warns, whoever wrote it."""
-    if not setup.has_filters() or setup.sets(key):
+    if setup.sets(key):
         return False
     if not (hashed := _hashed(find(setup.settings, key), operator)):
         return False

@@ -58,7 +58,7 @@ def compare(
     words += [f"--on={','.join(texts(on))}"] if on else []
     if equal_params:
         words.append("--equal-params" if equal_params is True else f"--equal-params={equal_params}")
-    call(words, progress, reword=advice.for_compare)
+    call(words, progress, reword=advice.for_train)
     return Study(out)
 
 

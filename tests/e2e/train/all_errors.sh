@@ -41,7 +41,7 @@ MTPS_CAUSES=json run ranks 3 "$MTPS" train columns.yaml --set features=[user,itm
 check "a program can ask for the cause of an error" python3 -c '
 import json, sys
 lines = open(sys.argv[1]).read().splitlines()
-(record,) = [json.loads(line) for line in lines if line.startswith("{")]
+(record,) = [json.loads(line) for line in lines if line.startswith("{\"cause")]
 assert (record["cause"], record["subject"]) == ("ABSENT_COLUMN", "itme") and "error: " + record["text"] in lines' "$err"
 
 one_error() { # SED PATTERN
