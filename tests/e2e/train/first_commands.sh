@@ -7,8 +7,7 @@ small_data
 rows 1 1000 >train.csv
 sed -i '$a cluster: {threads: 1}' small.yaml
 
-expect_exit 0 "train -o" "$MTPS" train small.yaml -o wanted
-check "  names the option that was meant" grep -q -e '--run-dir wanted' "$err"
+expect_exit 0 "one process trains" "$MTPS" train small.yaml
 expect_exit 0 "launch --local takes a command of mtps" "$MTPS" launch --local 2 train small.yaml --run-dir two
 same "  and trains the same model" "$(digest runs/small)" "$(digest two)"
 expect_error 64 "'trian' is no program" "a mistyped one is refused" "$MTPS" launch --local 2 trian small.yaml

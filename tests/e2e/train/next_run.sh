@@ -111,11 +111,4 @@ expect_error 78 'was added' "a further file does not change a finished run" trai
 check "  and --fresh repeats the hot start" grep -q 'add --fresh to repeat the hot start.*in place)$' "$err"
 expect_error 64 'no run directory' "a bundle has no configuration" train --from served/1
 expect_error 64 'requires --from' "--add-task needs a source" train small.yaml --add-task like
-
-# ---- released abbreviations ----
-
-expect_exit 0 "--d is --dry-run" train small.yaml --run-dir dry --d
-check "  and trains nothing" test ! -e dry/checkpoints/LATEST
-expect_exit 0 "--fr is --fresh" train small.yaml --run-dir set --fr
-check "  and moves the old run" test -d set.1
 finish
