@@ -367,29 +367,6 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
     return s->hot_start.given && !lacks_source ? resume_plan_hot(&origin, err) : ST_OK;
 }
 
-/* Drafts have evict.unseen for --follow. Hot starts miss it only once the model's rows span more than its period,
- * but whoever has just written the key expects an effect. */
-static void log_ignored_eviction(const struct session *session)
-{
-    const struct settings *s = session->spec.settings;
-    if (!session->changes || !session->learnt || s->follow.enabled) return;
-    double times[2];
-    const bool has_times = learnt_times(session->learnt, times);
-    for (size_t i = 0; i < session->schema->n_tables; i++) {
-        const char *name = session->schema->table_names[i];
-        const struct table_cfg now = model_tables_cfg(s, name),
-                               then = model_tables_cfg(session->changes->old_settings, name);
-        const bool is_due = !has_times || times[1] - times[0] > now.evict.unseen;
-        if (now.evict.unseen == 0 || now.evict.unseen_days) continue;
-        if (!is_due && now.evict.unseen == then.evict.unseen) continue;
-        log_line(LOG_INFO, "config",
-                 "table %s: `evict.unseen` in a hot start is ignored without `--follow`, "
-                 "so old ids stay; to delete them, set evict.unseen_days",
-                 name);
-        return;
-    }
-}
-
 enum status decide_model(struct job *j, struct run_start *start, struct error *err)
 {
     enum status st = job_make_model(j, start->ckpt, err);
@@ -405,7 +382,6 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
     if (st == ST_OK && j->leader) warn_of_masked_tasks(j->session);
     if (st == ST_OK && j->leader && !start->run) warn_of_added_features(j->session);
     if (st == ST_OK && j->leader && !start->run) warn_of_growth(j->session);
-    if (st == ST_OK && j->leader && !start->run) log_ignored_eviction(j->session);
     return job_agree(j, st, "planning the hot start", err);
 }
 

@@ -112,7 +112,8 @@ static const char *limit_of(const struct session *s, size_t feature)
     if (cfg.evict.max_rows) return "evict.max_rows";
     if (settings->train.table_memory) return "train.table_memory";
     if (cfg.admit.min_count > 1) return "admit.min_count";
-    if (cfg.evict.unseen > 0 && settings->follow.enabled) return "evict.unseen";
+    if (cfg.evict.unseen > 0 && (settings->follow.enabled || (settings->hot_start.from && settings->data.time.text)))
+        return "evict.unseen";
     return cfg.evict.unseen_days ? "evict.unseen_days" : NULL;
 }
 

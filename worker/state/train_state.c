@@ -1,7 +1,9 @@
 #include "worker/state/train_state.h"
 
+#include <math.h>
 #include <string.h>
 
+#include "data/prepared/learnt/record.h"
 #include "worker/state/part_functions.h"
 
 enum { POSITION_WORDS = sizeof(struct pass_position) / sizeof(uint64_t) };
@@ -22,6 +24,9 @@ size_t train_state_list(const struct train_state *s, struct train_state_arrays *
     memcpy(m->days, s->days, s->n_days * sizeof *s->days);
     size_t n = 3;
     if (s->n_days) out[n++] = (struct named_array){"days", DTYPE_U64, s->n_days, 0, 0, m->days};
+    bool has_ends = false;
+    for (size_t i = 0; i < s->n_days; i++) has_ends |= !isnan(m->ends[i] = s->ends[i]);
+    if (has_ends) out[n++] = (struct named_array){"day_ends", DTYPE_F64, s->n_days, 0, 0, m->ends};
     if (s->evicted) out[n++] = (struct named_array){"evicted", DTYPE_U64, 1, 0, 0, &m->evicted};
     if (s->position.rows)
         out[n++] = (struct named_array){"one_pass", DTYPE_U64, POSITION_WORDS, 0, 0, &m->position};
@@ -59,6 +64,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
     if (evicted) s->evicted = *evicted;
     const struct pass_position *position = find(ckpt, "one_pass", DTYPE_U64, POSITION_WORDS);
     if (position) s->position = *position;
+    const double *times = find(ckpt, LEARNT_TIMES_ARRAY, DTYPE_F64, 2);
+    s->end = times ? times[1] : (double)NAN;
     const struct named_array *days = ckpt_find_state(ckpt, "days");
     if (!days) return ST_OK;
     if (days->type != DTYPE_U64 || days->cols || days->rows > TRAIN_STATE_DAYS)
@@ -66,6 +73,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
                          "train_state.h5: the array 'days' has an unexpected shape");
     s->n_days = days->rows;
     memcpy(s->days, days->data, s->n_days * sizeof *s->days);
+    const double *ends = find(ckpt, "day_ends", DTYPE_F64, s->n_days);
+    for (size_t i = 0; i < s->n_days; i++) s->ends[i] = ends ? ends[i] : (double)NAN;
     return ST_OK;
 }
 
@@ -90,7 +99,10 @@ void train_state_next_day(const struct train_state *s, struct train_state *next)
     size_t dropped = s->step && s->n_days == TRAIN_STATE_DAYS;
     next->n_days = s->n_days - dropped;
     memcpy(next->days, s->days + dropped, next->n_days * sizeof *s->days);
-    if (s->step) next->days[next->n_days++] = s->past.steps;
+    memcpy(next->ends, s->ends + dropped, next->n_days * sizeof *s->ends);
+    if (!s->step) return;
+    next->ends[next->n_days] = s->end;
+    next->days[next->n_days++] = s->past.steps;
 }
 
 uint64_t train_state_since(const struct train_state *s, size_t n)
@@ -98,4 +110,16 @@ uint64_t train_state_since(const struct train_state *s, size_t n)
     size_t before = n - (s->step > 0); /* days of runs before this one */
     if (!before) return s->past.steps;
     return before <= s->n_days ? s->days[s->n_days - before] : 0;
+}
+
+uint64_t train_state_expired(const struct train_state *s, double period)
+{
+    double age = 0, later = s->end;
+    for (size_t i = s->n_days; i-- > 0 && period > 0;) {
+        if (isnan(s->ends[i])) continue;
+        if (later > s->ends[i]) age += fmin(later - s->ends[i], period / 2);
+        if (age > period) return i + 1 < s->n_days ? s->days[i + 1] : s->past.steps;
+        later = fmin(later, s->ends[i]);
+    }
+    return 0;
 }

@@ -24,13 +24,15 @@ struct train_state {
      * TRAIN_STATE_DAYS of them; this one's is past.steps. In steps as rows' last_step. */
     size_t n_days;
     uint64_t days[TRAIN_STATE_DAYS];
+    double ends[TRAIN_STATE_DAYS]; /* the time that the learnt rows had reached after each of those runs, or NaN */
+    double end;                    /* that time for the checkpoint; only train_state_read() sets it */
 };
 
 /* Counters and early stopping in arrays, so that a reader needs no schema. */
-enum { TRAIN_STATE_ARRAYS = 6, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
+enum { TRAIN_STATE_ARRAYS = 7, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
 struct train_state_arrays {
     uint64_t counts[TRAIN_STATE_COUNTS], past[TRAIN_STATE_PAST], days[TRAIN_STATE_DAYS], evicted;
-    double reals[TRAIN_STATE_REALS];
+    double reals[TRAIN_STATE_REALS], ends[TRAIN_STATE_DAYS];
     struct pass_position position;
 };
 /* Fills out[TRAIN_STATE_ARRAYS], views into memory; gives their number. */
@@ -43,5 +45,8 @@ void train_state_next_day(const struct train_state *s, struct train_state *next)
 /* The first step of the last n > 0 days (this run is the last, unless it has no step), 0 when
  * there are not so many. */
 uint64_t train_state_since(const struct train_state *s, size_t n);
+/* The step before which all runs had ended more than `period` seconds before this one, or 0. The time between two
+ * runs counts as at most half a period, so that one file with wrong times cannot make all ids old. */
+uint64_t train_state_expired(const struct train_state *s, double period);
 
 #endif

@@ -24,7 +24,7 @@ static const struct {
     [STATE_OF_RATES] = {.others = {"rates/*"}},
     [STATE_OF_RATE_CHANGES] = {.others = {"rate_changes"}},
     [STATE_OF_IMPORTS] = {.others = {"imported/*"}},
-    [STATE_OF_PROGRESS] = {.others = {"counts", "reals", "past", "days", "evicted", "one_pass"}},
+    [STATE_OF_PROGRESS] = {.others = {"counts", "reals", "past", "day*", "evicted", "one_pass"}},
     [STATE_OF_BALANCE] = {.others = {"balance_dwa"}},
     [STATE_OF_STALENESS] = {.others = {"late_*"}},
     [STATE_OF_GUARD] = {.others = {"guard"}},

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Each of these messages of a hot start comes when it is true, and only then.
+# Each of these messages of a hot start comes when it is true, and only then. A hot start obeys evict.unseen.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 
@@ -28,14 +28,22 @@ says() { same "  says $1 times: $2" "$1" "$(grep -c "$2" "$err")"; }
 mkdir log && day 1 >log/1.csv
 train first
 hot younger < <(day 2 40 70)
-says 0 'evict.unseen\|another scale'
-hot months tables.default.evict.unseen=30d < <(day 2 480 840)
-says 1 'evict.unseen.* is ignored'
+says 0 'another scale'
+hot months < <(day 2 480 840)
 says 1 'is kept: its values have another scale'
-hot overdue < <(day 9)
-says 1 'evict.unseen.* is ignored'
-hot limited tables.default.evict.unseen_days=7 < <(day 9)
-says 0 'evict.unseen.* is ignored'
+
+# Each night has 10 videos of its own. One file is dated a year ahead.
+last=''
+for n in 1 2 3 4 5 6 400 7; do
+    awk -v n=$n 'BEGIN { print "time,video,age,click"
+        for (i = 0; i < 200; i++) print 1700000000 + n * 86400 + i "," n "-" i % 10 "," i % 7 "," (i % 3 == 0) }' >night-$n.csv
+    train night-$n data.train=night-$n.csv tables.default.evict.unseen=2.5d ${last:+"hot_start={from: $last, mode: all}"}
+    last=night-$n
+done
+videos() { "$MTPS" ckpt show "$1" --json | jq '.tables[] | select(.name == "video").rows'; }
+same "a hot start deletes the ids that its checkpoint has not seen for evict.unseen" "40 40 40" \
+    "$(videos night-4) $(videos night-5) $(videos night-6)"
+same "  and one file with wrong times does not make all of them old" 40 "$(videos night-7)"
 
 train idle hot_start.from=first 'hot_start.perturb={dnn: {shrink: 0.5}}' hot_start.new_task.ramp=5
 says 1 "perturb is ignored: 'dnn' matches nothing that is loaded"

@@ -545,11 +545,16 @@ static enum status find_min_steps(struct planning *pl)
         struct hot_target *t = &pl->p->targets[i];
         const char *name = t->name + strlen("table/");
         if (t->holds_vectors) continue;
-        size_t days = model_tables_cfg(pl->p->settings, name).evict.unseen_days;
-        uint64_t since = days ? train_state_since(&state, days) : 0;
+        const struct table_cfg cfg = model_tables_cfg(pl->p->settings, name);
+        const size_t days = cfg.evict.unseen_days;
+        const uint64_t by_runs = days ? train_state_since(&state, days) : 0;
+        /* A followed job evicts by its own clock. */
+        const uint64_t by_time = pl->p->settings->follow.enabled ? 0 : train_state_expired(&state, cfg.evict.unseen);
+        const uint64_t since = by_time > by_runs ? by_time : by_runs;
         t->min_step = since > min ? since : min;
         if (t->action != HOT_LOADED || !since || *t->reason) continue;
-        t->reason = arena_printf(pl->p->arena, "except rows unseen for %zu days", days);
+        t->reason = arena_printf(pl->p->arena, "except rows unseen for %g days",
+                                 since == by_runs ? (double)days : cfg.evict.unseen / 86400);
         if (!t->reason) return hot_no_memory(pl);
     }
     return ST_OK;
