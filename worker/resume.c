@@ -45,8 +45,7 @@ static enum status none_usable(const char *dir, size_t n, struct error *err)
         error_set(err, ST_NOINPUT, "%s: the only checkpoint is not usable", dir);
     else
         error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
-    return error_hint(err, ST_NOINPUT,
-                      "restore a checkpoint from a backup, or add --fresh to train from scratch%s",
+    return error_hint(err, ST_NOINPUT, "restore a checkpoint from a backup, or add --fresh to train from scratch%s",
                       log_remedy("MOVES_ASIDE", " and move the old run aside (--run-dir NEW leaves it in place)"));
 }
 

@@ -44,7 +44,8 @@ struct train_again train_again_elsewhere(const char *typed, const char *out)
     while (file_exists(folder));
     buffer_puts(&option, " --output");
     shell_put_word(&option, folder);
-    const struct train_again a = advise(log_remedy("OUTPUT", "name another --output"), typed, option.failed ? NULL : option.text);
+    const struct train_again a =
+        advise(log_remedy("OUTPUT", "name another --output"), typed, option.failed ? NULL : option.text);
     buffer_close(&option);
     return a;
 }

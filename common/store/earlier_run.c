@@ -240,8 +240,8 @@ enum status earlier_run_hint_with(struct error *err, enum status st, const char 
 {
     log_remedy("MOVES_ASIDE", MOVES_ASIDE LEAVES_IN_PLACE);
     error_hint(err, st, "%s, or add --fresh " FROM_SCRATCH MOVES_ASIDE LEAVES_IN_PLACE "%s%s%s", remedy,
-                      run_dir ? "; " FOR_HOT_START ", add --fresh --set hot_start.from=" : "",
-                      run_dir ? shell_word(run_dir).text : "", run_dir ? options : "");
+               run_dir ? "; " FOR_HOT_START ", add --fresh --set hot_start.from=" : "",
+               run_dir ? shell_word(run_dir).text : "", run_dir ? options : "");
     const char *offer = err ? strstr(err->hint, "; " FOR_HOT_START) : NULL;
     if (offer) log_remedy("HOT_START", offer);
     return st;

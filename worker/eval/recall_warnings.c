@@ -81,10 +81,9 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
     if (!loses(c)) return;
     log_line(LOG_WARN, "eval", "%s: %s have a lower recall than %s: %.4f against %.4f at %zu; %s", what, words.feed,
              words.rival, c.feed, c.rival, s->metrics.top_k.v[0],
-             is_blended(s)
-                 ? log_remedy("WEIGHTS", "`mtps weights RUN` fits the feed's weights again, and "
-                                         "docs/serve/retrieval.md says what else helps")
-                 : "docs/serve/retrieval.md says what helps");
+             is_blended(s) ? log_remedy("WEIGHTS", "`mtps weights RUN` fits the feed's weights again, and "
+                                                   "docs/serve/retrieval.md says what else helps")
+                           : "docs/serve/retrieval.md says what helps");
 }
 
 /* Only the workers have each user's recall of the popular lists. So the standard error of the task's own

@@ -140,9 +140,10 @@ static const struct option evict_rows[] = {
              "seen in this many days. Each hot start counts as one day. 0: nothing is deleted."},
     {"unseen", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds", AT(table_cfg, evict.unseen),
      .flags = OPTION_RESUMABLE, .needs = {NEED_CLOCK},
-     .help = "A followed job or a hot start deletes the embedding rows and admission counts of ids that "
-             "have not occurred for this long, such as 30 d. The time is that of the rows if "
-             "data.time is set. Otherwise a followed job uses that of its journal, and a hot start deletes nothing. 0: nothing is deleted."},
+     .help =
+         "A followed job or a hot start deletes the embedding rows and admission counts of ids that "
+         "have not occurred for this long, such as 30 d. The time is that of the rows if "
+         "data.time is set. Otherwise a followed job uses that of its journal, and a hot start deletes nothing. 0: nothing is deleted."},
     {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows", AT(table_cfg, evict.max_rows),
      .help = "Maximum number of embedding rows on all servers together. Above it the least "
              "recently used rows are evicted, 5 % at a time; an id that returns starts from "
