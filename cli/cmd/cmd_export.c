@@ -25,7 +25,7 @@ struct args {
     struct export_spec spec;
     const char *item_files[MAX_FILES], *shared[MAX_SHARED], *sets[MAX_SETS];
     enum { TO_BUNDLE, TO_ONNX, TO_TRITON } to;
-    bool without_joins, without_counters;
+    bool without_joins, without_counters, is_scratch;
 };
 
 #define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors"), .address = true
@@ -44,6 +44,7 @@ static enum status check_options(struct cli_parser *p)
     /* In `--item-vectors FILE RUN` the list has taken the run, which is a folder. */
     bool run_is_last = !s->ckpt && s->n_item_files > 1 && file_is_dir(a->item_files[s->n_item_files - 1]);
     if (run_is_last) s->ckpt = a->item_files[--s->n_item_files];
+    s->writer = a->is_scratch ? WRITER_SCRATCH : WRITER_EXPORT;
     s->onnx = a->to != TO_BUNDLE;
     s->triton = a->to == TO_TRITON;
     if (s->with_joins && a->without_joins) return cli_refuse(p, "give only one of --with-joins and --without-joins");
@@ -84,6 +85,7 @@ static const struct cli_option options[] = {
      .help = "version number (default: the checkpoint's step, plus the steps of the runs that it "
              "hot-started from; or else the number after the highest one in DIR)"},
     {"accept-repeat", AS_FLAG(spec.accepts_repeat)}, /* for Python's Run.export */
+    {"scratch", AS_FLAG(is_scratch)},                /* for Python's Run.model: no server reads the folder */
     {"set", 0, "KEY=VALUE", AS_LIST(sets, spec.n_sets, "values for --set"),
      .help = "change a named score, a parameter, retrieve.candidates, retrieve.draw_new or retrieve.keep_seen, "
              "as in ranking.params.a=4 (repeatable)"},

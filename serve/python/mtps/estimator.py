@@ -490,7 +490,8 @@ class Estimator(Routing, Shorthands):
     def export(self, folder: Folder) -> str:
         """Writes model_ as a bundle for `mtps serve`, with its side tables and counters, and returns its path.
 
-        folder: a folder of versions. The bundle becomes the highest version, unless it is that already."""
+        folder: a folder of versions. The bundle becomes the highest version, unless it is that already.
+            A folder that serves a model of another name is refused."""
         self._require_fit()
         return saving.write_bundle(self.model_, os.fspath(folder))
 

@@ -300,7 +300,7 @@ class Run:
     def _model(self, *more: str) -> mtps_infer.Model:
         options = ["--with-joins", "--with-counters", *more]
         with _files.scratch() as folder:
-            return mtps_infer.Model(self._export(os.path.join(folder, "bundle"), options))
+            return mtps_infer.Model(self._export(os.path.join(folder, "bundle"), ["--scratch", *options]))
 
     @notices.once()
     def add_task(

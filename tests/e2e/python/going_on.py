@@ -76,6 +76,8 @@ def test_it_learns_the_next_day_as_the_command_does():
     second = model.export("bundles")
     assert model.export("bundles") == second != first and len(os.listdir("bundles")) == 2
     assert [row["click"] for row in mtps_infer.Model("bundles").score(all_videos)] == list(scores)
+    mtps.train("start/config.yaml", set={"name": "shop"}, run_dir="shop").export("shop-bundles")
+    refuses(mtps.Error, "serves the model shop", model.export, "shop-bundles")
 
 
 def test_todays_side_tables():
