@@ -95,8 +95,7 @@ static struct source_cfg input_source(struct args *a, const struct settings *s)
 
 /* ---- the output ---- */
 
-static enum status check_vectors(const struct args *a, const struct model *m,
-                                 struct error *err)
+static enum status check_vectors(const struct args *a, const struct model *m, struct error *err)
 {
     if (a->vectors == N_SIDES || model_check_vectors(m, err) == ST_OK) return ST_OK;
     return error_wrap(err, ST_USAGE, "--vectors");
@@ -118,9 +117,7 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
                                      .every_row = !selects};
     TRY(score_file_check_kept(file, err));
-    return writes
-               ? scoring_check_output(a->output, &a->scoring.common, s, input, model, err)
-               : ST_OK;
+    return writes ? scoring_check_output(a->output, &a->scoring.common, s, input, model, err) : ST_OK;
 }
 
 static const char *name_of_rows(const struct args *a)
@@ -140,8 +137,7 @@ static void print_result(const struct args *a, const struct settings *s, uint64_
 /* ---- the two sources ---- */
 
 /* Kept columns are copied while the files are read, and a list without times is made later. */
-static enum status refuse_untimed_lists(const struct args *a, const struct settings *s,
-                                        struct error *err)
+static enum status refuse_untimed_lists(const struct args *a, const struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < a->n_keep; i++) {
         const struct counter_cfg *c = counter_named(&s->data, a->keep[i]);
@@ -173,8 +169,13 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     TRY(scoring_load(j, path, a->scoring.ckpt, j->is_server ? NULL : j->session->eval, err));
     if (j->is_server) return ST_OK;
     TRY(check_vectors(a, j->session->model, err));
-    struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,
-                                 .vectors = file.vectors, .cache_bytes = ROW_CACHE_BYTES};
+    struct scorer_spec scorer = {j->session,
+                                 j->session->eval,
+                                 j->client,
+                                 &j->crew,
+                                 j->threads,
+                                 .vectors = file.vectors,
+                                 .cache_bytes = ROW_CACHE_BYTES};
     TRY(unseen_create(j->session, &scorer.unseen, err));
     st = from_checkpoint_write(&scorer, &file, err);
     if (st == ST_OK && j->leader) {

@@ -303,7 +303,8 @@ class Trial:
                        [{f"own_{name}": number(row[name]) for name in names if f"own_{name}" in job.named} for row in kept])
         if "idle" in names and job.data.get("eval_counters") != "continued":
             self.route("the pauses of the run", lambda: kept, list(pauses(job.rows["eval"])))
-        self.mtps("export", "run", "-o", "bundle", *["--with-joins"] * self.with_joins, *["--with-counters"] * job.has_states)
+        self.mtps("export", "run", "-o", "bundle", "--with-joins" if self.with_joins else "--without-joins",
+                  "--with-counters" if job.has_states else "--without-counters")
         for model, name in (("bundle", "the bundle"), ("published", "the published version")):
             self.route(name, lambda model=model: self.predict(model, self.file), want)
         prices = [number(row["price"] or 0) for row in job.rows["eval"]]

@@ -21,18 +21,19 @@ def check_published(t, want):
     if "follow" in t.config and t.config.get("guard", {}).get("models", "enforce") == "enforce":
         return  # the guard may have held back the last model, or one of its tasks
     keys = t.config.get("publish", {})
-    if t.states and not keys.get("with_counters"):
+    counters = keys.get("with_counters", "always")
+    if t.states and not counters:
         return  # the version lacks a list that no file has, and `predict` says so
     options = [f"--{key.replace('_', '-')}={keys[key]}" for key in ("rows", "min_count", "max_age") if key in keys]
     if "shared" in keys:
         options += ["--shared", ",".join(keys["shared"])]
     if keys.get("project"):
         options.append("--project")
-    if keys.get("with_counters") and not t.states:
-        options.append("--with-counters")
-    if set(options) - {"--rows=f32"}:
-        options += ["--with-joins"] * keys.get("with_joins", True)  # only the vectors in a bundle are rounded
-        want = t.predict("--bundle", t.export("as-published", *options))[0]
+    if set(options) - {"--rows=f32"} or (counters and t.counters):
+        options += [] if counters == "always" else ["--with-counters" if counters else "--without-counters"]
+        options.append("--with-joins" if keys.get("with_joins", True) else "--without-joins")  # only a bundle's vectors are rounded
+        t.mtps("export", "whole", "-o", "as-published", *options)
+        want = t.predict("--bundle", "as-published")[0]
     compare("the published version", t.predict("--bundle", "published")[0], want)
 
 

@@ -168,7 +168,8 @@ class Trial:
 
     def export(self, folder, *options, run="whole", may_refuse=False):
         states = [] if "--with-counters" in options else self.states or ["--without-counters"]
-        self.mtps("export", run, "-o", folder, *options, *states, may_refuse=may_refuse)
+        tables = [] if "--with-joins" in options else ["--without-joins"]
+        self.mtps("export", run, "-o", folder, *options, *states, *tables, may_refuse=may_refuse)
         return folder
 
     def export_all(self, run):

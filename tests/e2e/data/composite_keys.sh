@@ -79,7 +79,7 @@ joins_alike followed --follow --set follow.stop_when_idle=0 --publish served
 
 scores() { "$MTPS" predict -q --bundle "$1" -i "$2" -o - | cut -d, -f1; }
 expect_exit 0 "an export with the tables" "$MTPS" export finished -o whole --with-joins
-expect_exit 0 "and one without" "$MTPS" export finished -o bare
+expect_exit 0 "and one without" "$MTPS" export finished -o bare --without-joins
 same "the bundle joins likewise" "$(scores bare joined.csv | checksum)" "$(scores whole all.csv | checksum)"
 expect_exit 0 "an export of the followed job" "$MTPS" export followed -o later
 same "and so does its published version" "$(scores later joined.csv | checksum)" "$(scores served all.csv | checksum)"

@@ -84,7 +84,7 @@ expect_exit 0 "a training on the lists of some users" "$MTPS" train -c log.yaml 
 different "does not take the data prepared for all" "$(digest runs/log)" "$(digest runs/some)"
 
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
-expect_exit 0 "and one without" "$MTPS" export --ckpt runs/log -o bare
+expect_exit 0 "and one without" "$MTPS" export --ckpt runs/log -o bare --without-joins
 "$MTPS" eval runs/log --json -q >want.json
 same "eval finds the data that training prepared" "$(find . -name '*.segment' | sort)" \
     "$("$MTPS" eval runs/log --on train -q >/dev/null && find . -name '*.segment' | sort)"

@@ -48,7 +48,7 @@ done
 warns --input predict zero new.csv -o scores.csv
 check "  and the number that is read as 0" grep -q 'feature seconds is 0 in these rows' "$err"
 expect_exit 0 "the model is exported with its tables" "$MTPS" export mean -o whole --with-joins
-expect_exit 0 "and without them" "$MTPS" export mean -o bare
+expect_exit 0 "and without them" "$MTPS" export mean -o bare --without-joins
 awk -F, 'NR == 1 || ($3 ~ /^v3..$/ && n++ < 10)' new.csv >few.csv
 both=(--set 'data.eval.files=[known.csv, new.csv]')
 for model in --ckpt=mean --bundle=whole --bundle=bare; do

@@ -104,11 +104,11 @@ RARE = {
                       "tasks": {"next": {"label": "click", "retrieve": {
                           "item": "item", "user_side": {"of": ["seen", "ages"], "layers": [16]},
                           "item_side": {"of": ["item"], "layers": [16]}}}}}, ["--with-counters"]),
-    # Without --with-joins, the item's vector is listed as an input, and still replaces the stored one.
+    # With --without-joins, the item's vector is listed as an input, and still replaces the stored one.
     "sent_vectors": ({"data": {"train": {"files": ["log"]}, "joins": [{"files": ["covers.txt"], "key": "item"}]},
                       "features": ["user", "item", {"name": "cover", "column": "item", "table": "covers"}],
                       "tables": {"covers": {"vectors": "cover", "dim": 4}},
-                      "model": {"type": "dnn", "bottom": {"layers": [8]}}}, []),
+                      "model": {"type": "dnn", "bottom": {"layers": [8]}}}, ["--without-joins"]),
 }
 
 
@@ -167,7 +167,7 @@ class Model(Trial):
         needs_states = self.retrieval_tasks or any("others" in counter for counter in data.get("counters", []))
         has_states = needs_states or data.get("counters") and self.dice.random() < 0.85
         has_joins = data.get("joins") and self.dice.random() < 0.75
-        return ["--with-counters" if has_states else "--without-counters", *["--with-joins"] * bool(has_joins)]
+        return ["--with-counters" if has_states else "--without-counters", "--with-joins" if has_joins else "--without-joins"]
 
     def export_versions(self, name, options, is_delta):
         shutil.rmtree(self.folder / name, ignore_errors=True)

@@ -95,11 +95,11 @@ printf 'user,slot\nu1,2\n' >asking.csv
 lacks() { ! grep -q -e "$1" "$err"; }
 expect_exit 0 "a score reads a table of items and slots" "$MTPS" train -c job.yaml --run-dir boosted --set data.counters=[] \
     --set 'data.joins=[{files: items.csv, key: item}, {files: boosts.csv, key: [item, slot]}]' --set 'ranking.scores.feed=next + boost'
-expect_exit 0 "an export without it" "$MTPS" export boosted -o bare --with-counters
-check "  warns" grep -q "lacks the side table .* such as boost, .* add --with-joins" "$err"
+expect_exit 0 "an export without it" "$MTPS" export boosted -o bare --without-joins
+check "  names its column" grep -q "each request must send .*boost" "$err"
 check "  but not of the item's table" lacks maker
-expect_exit 0 "its lists" "$MTPS" recommend bare -i asking.csv
-check "  come with the same advice" grep -q "no column 'boost'.*--with-joins" "$err"
+expect_exit 64 "its lists are refused" "$MTPS" recommend bare -i asking.csv
+check "  for want of it" grep -q "no column 'boost'.*left out" "$err"
 expect_exit 0 "an export with it" "$MTPS" export boosted -o whole --with-counters --with-joins
 check "  does not warn" lacks "side table"
 

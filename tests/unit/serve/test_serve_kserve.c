@@ -408,7 +408,11 @@ static void answers_hold_outputs(void **state)
     struct serve_sample *f = *state;
     struct jsonout out;
     char want[512];
-    size_t json = write_answer(f, "", &out);
+    write_answer(f, "", &out);
+    assert_non_null(memmem(out.text, out.n, "\"parameters\":{\"absent_inputs\":\"", 31));
+    f->ask.n_absent = 0;
+    jsonout_open(&out, &f->pad);
+    const size_t json = kserve_write(&f->ask, "m", 3, &out);
     const float *s = f->ask.scores;
     snprintf(want, sizeof want,
              "{\"model_name\":\"m\",\"model_version\":\"3\",\"id\":\"q\",\"outputs\":["

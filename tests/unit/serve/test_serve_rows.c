@@ -133,7 +133,9 @@ static void single_inputs_and_outputs_may_be_plain(void **state)
         jsonout_open(&out, &f->pad);
         rows_json_write(&f->ask, &out); /* two tasks have names all the same */
         assert_non_null(memmem(out.text, out.n, "\"click\":", 8));
+        assert_non_null(memmem(out.text, out.n, "\"absent_inputs\":[", 17));
         f->names.n_tasks = 1;
+        f->ask.n_absent = 0;
         jsonout_open(&out, &f->pad);
         rows_json_write(&f->ask, &out);
         f->names = all;
