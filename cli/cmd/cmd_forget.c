@@ -1,6 +1,7 @@
 /* mtps forget: erases ids from a run (docs/serve/erasing.md). The checkpoints of a finished run are
  * rewritten here. A followed job gets a request, which holds only the hashes of the ids. */
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -8,10 +9,13 @@
 #include "cli/cli.h"
 #include "cli/job/holdout.h"
 #include "cli/passes/pass_request.h"
+#include "cli/retrain/run_note.h"
 #include "cli/retrain/runs.h"
+#include "cli/retrain/stored_run.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/address.h"
 #include "common/base/os/presence.h"
 #include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
@@ -20,6 +24,8 @@
 #include "common/store/lock.h"
 #include "common/store/mirror/mirror.h"
 #include "common/store/run_dir.h"
+#include "data/prepared/learnt/record.h"
+#include "serve/versions/erasures.h"
 #include "worker/erase/erasure.h"
 
 enum { MOST_OPTIONS = 1024, MOST_FILE_BYTES = 256 << 20 };
@@ -82,7 +88,7 @@ static const struct cli_syntax command_line = {
     .about = "Erase ids, such as those of users, from a run: their embedding rows and the "
              "states of their counters. Later checkpoints, exports and versions do not "
              "have them. A followed job may be running or stopped. Raw logs, prepared "
-             "rows and earlier versions are not changed (docs/serve/erasing.md).\v"
+             "rows and earlier exports are not changed (docs/serve/erasing.md).\v"
              "Examples:\n"
              "  mtps forget runs/my --id user_id=42\n"
              "  mtps forget runs/my --ids user_id=users.txt"};
@@ -91,11 +97,12 @@ static const struct cli_syntax command_line = {
 
 struct forgetting {
     const struct args *args;
-    bool is_other; /* than the named run, but of the same `mtps retrain` */
+    bool is_other; /* than the named run, but of the same `mtps retrain`, or a pretraining */
     struct erasure_model model;
     uint64_t *hashes;
     size_t n, capacity;
     struct buffer unquoted;
+    double learnt_until; /* the time of the last row that the run has learnt, or NaN */
     /* The outcome. */
     struct ckpt_erasure done;
     bool is_counted; /* `done` has the numbers of this erasure */
@@ -269,12 +276,40 @@ static enum status rewrite_with_mirror(struct forgetting *f, const struct lock *
     return st;
 }
 
+static enum status add_to_folder(const struct forgetting *f, const char *folder, struct erasures *e, struct error *err)
+{
+    uint64_t *ids;
+    TRY(erasures_read(folder, e, err));
+    ARENA_WITH(mem_array, &e->arena, ids, f->n);
+    TRY(arena_status(&e->arena, "ids", err));
+    for (size_t i = 0; i < f->n; i++) ids[i] = erased_id_fingerprint(f->args->column, f->hashes[i]);
+    const struct added_erasures added = {{ids, .n = erased_sort(ids, f->n)},
+                                         fmax(f->learnt_until, runs_tested_beside(f->args->request.run_dir)),
+                                         .are_fresh = true};
+    TRY(erasures_add(e, &added, NULL, err));
+    return erasures_write(folder, e, err);
+}
+
+/* The folder would otherwise learn of the erasure only with the run's next version, and the run may be lost before. */
+static void tell_folder(const struct forgetting *f)
+{
+    char folder[PATH_MAX];
+    struct erasures e = {0};
+    struct error why;
+    if (f->is_other || !run_note_find_place(f->args->request.run_dir, f->model.settings, folder)) return;
+    if ((address_is(folder) || presence_may_be_dir(folder)) && add_to_folder(f, folder, &e, &why) != ST_OK)
+        log_line(LOG_WARN, "forget", "%s learns of the erasure only when this run is published again: %s", folder,
+                 why.text);
+    erasures_close(&e);
+}
+
 static enum status forget_finished(struct forgetting *f, struct error *err)
 {
     struct lock *lock;
     if (f->args->request.queues) return error_set(err, ST_USAGE, "--queue applies only to a job with --follow");
     TRY(lock_take(f->args->request.run_dir, 0, &lock, err));
     enum status st = rewrite_with_mirror(f, lock, err);
+    if (st == ST_OK) tell_folder(f);
     lock_release(lock);
     f->is_counted = true;
     return st;
@@ -348,15 +383,6 @@ static enum status print_outcome(const struct forgetting *f, struct error *err)
     return ST_OK;
 }
 
-static void warn_of_earlier_training(const char *run_dir, const char *name)
-{
-    char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%s/%s/" RUN_CHECKPOINTS, run_dir, name);
-    if (presence_may_be_dir(folder))
-        log_line(LOG_WARN, "forget", "%s/%s is a separate run and still has the ids; run mtps forget on it too",
-                 run_dir, name);
-}
-
 static void warn_of_moved_run(const char *run_dir)
 {
     char place[PATH_MAX];
@@ -401,12 +427,16 @@ static enum status run(struct forgetting *f, struct error *err)
         return ST_OK;
     }
     if (st == ST_OK) st = erasure_model_open(c, &f->model, err);
-    if (st == ST_OK) f->done = ckpt_last_erasure(c);
+    if (st == ST_OK) {
+        size_t n;
+        const struct named_array *state = ckpt_state(c, &n);
+        f->learnt_until = learnt_last_time(state, n);
+        f->done = ckpt_last_erasure(c);
+    }
     ckpt_close(c);
     TRY(st);
     if (!f->is_other) TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
-    warn_of_earlier_training(run_dir, RUN_PRETRAIN);
     warn_of_moved_run(run_dir);
     warn_of_replaced_checkpoints(run_dir);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
@@ -416,10 +446,8 @@ static enum status run(struct forgetting *f, struct error *err)
     return print_outcome(f, err);
 }
 
-/* After a rollback or with --force, a later night may go on from any run of its series. */
-static enum status forget_in(void *args, const char *run_dir, bool is_other, struct error *err)
+static enum status forget_one(struct args *a, const char *run_dir, bool is_other, struct error *err)
 {
-    struct args *a = args;
     /* If the named run is damaged, the first whole one takes its place. */
     struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
@@ -428,6 +456,21 @@ static enum status forget_in(void *args, const char *run_dir, bool is_other, str
     erasure_model_close(&f.model);
     mem_free(f.hashes);
     buffer_close(&f.unquoted);
+    return st;
+}
+
+/* After a rollback or with --force, a later night may go on from any run of its series. A pretraining is a run of its
+ * own, and is never followed. */
+static enum status forget_in(void *args, const char *run_dir, bool is_other, struct error *err)
+{
+    struct args *a = args;
+    char pretraining[PATH_MAX];
+    TRY(forget_one(a, run_dir, is_other, err));
+    run_dir_path(pretraining, run_dir, RUN_PRETRAIN);
+    if (!a->has_erased || !stored_run_may_have_checkpoint(pretraining)) return ST_OK;
+    a->request.queues = false;
+    const enum status st = forget_one(a, pretraining, true, err);
+    a->request.run_dir = run_dir;
     return st;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/holdout.h"
+#include "cli/job/kept_erasures.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
 #include "cli/job/own_files.h"
@@ -70,8 +71,9 @@ static enum status open_origin(struct job *j, struct run_start *start, struct ca
     if (start->ckpt) return ST_OK;
     const struct counted_files *c = &start->counted;
     TRY(carried_set_counted(*carried, (struct text){c->stored.text, c->stored.n}, c->starts_at_zero, err));
-    if (!start->erasures_from) return ST_OK;
-    TRY(inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err));
+    if (start->erasures_from) TRY(inherit_erased_ids(s, start->erasures_from, start->known_until, *carried, err));
+    const char *own = start->in_place ? s->follow.publish : NULL;
+    TRY(kept_erasures_take(s, start->published_in ? start->published_in : own, start->hot.ckpt, *carried, err));
     (*carried)->awaits_old_rows = start->awaits_old_rows || start->is_pretraining;
     if (start->is_pretraining) (*carried)->erased.n_rows = 0;
     return ST_OK;

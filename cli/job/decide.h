@@ -29,8 +29,9 @@ struct run_start {
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
-    bool awaits_old_rows; /* as in struct carried */
-    bool is_pretraining;  /* its rows are others, which no list of old rows has */
+    const char *published_in; /* a folder of versions whose erasures it keeps too; NULL: that of follow.publish */
+    bool awaits_old_rows;     /* as in struct carried */
+    bool is_pretraining;      /* its rows are others, which no list of old rows has */
     /* For `mtps retrain` (worker/counters/counted_files.h). The second is at the leader. */
     bool lists_counted_files, keeps_settings;
     struct stale_check stale; /* applies if the run has finished */

@@ -105,6 +105,7 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
     const bool is_from_scratch = j->leader && (r->is_from_scratch || runs_is_from_scratch(&r->runs, r->runs.number));
     if (j->leader && !is_from_scratch) find_source(&r->runs, source);
     place.start.keeps_settings = j->leader && same_place(source, r->runs.served) && runs_served_is_unchanged(&r->runs);
+    place.start.published_in = o->publish;
     if (j->leader) place.start.erasures_from = runs_with_erasures(&r->runs, erased);
     if (place.start.erasures_from) {
         place.start.known_until = runs_tested_until(&r->runs);
@@ -192,12 +193,14 @@ static enum status reissue(struct retraining *r, enum status night, struct error
     struct promotion *p = &r->promotion;
     struct error why = {0};
     const bool has_published = night == ST_OK && p->outcome == PROMOTION_PUBLISHED;
+    if (has_published) reissue_earlier(&r->runs, p->version);
     if (has_published || night == ST_STOPPED || night == ST_BUSY) return night;
     struct served_version newest;
     enum status st = *r->runs.live ? runs_find_version(&r->runs, &newest, &why) : ST_OK;
     if (st == ST_OK && *r->runs.live && newest.number == r->runs.version)
         st = reissue_if_due(&r->runs, &r->reissue, &why);
     if (r->reissue) p->version = r->reissue;
+    if (r->reissue) reissue_earlier(&r->runs, r->reissue);
     if (r->reissue && (night != ST_OK || st != ST_OK))
         log_line(LOG_WARN, "retrain", REISSUED, r->runs.live, (unsigned long long)r->reissue);
     if (st == ST_OK) return night;

@@ -1,5 +1,7 @@
 #include "cli/retrain/reissue.h"
 
+#include <inttypes.h>
+
 #include "build_id.h"
 #include "cli/job/scoring.h"
 #include "cli/predict/from_bundle.h"
@@ -9,11 +11,13 @@
 #include "data/prepared/fit/trained_model.h"
 #include "data/prepared/items/collect.h"
 #include "serve/export/export.h"
+#include "serve/versions/destination.h"
 #include "worker/erase/erasure.h"
 #include "worker/session/session.h"
 
 struct reissue {
     const struct run_series *runs;
+    const char *run; /* that is exported */
     struct ckpt *ckpt;
     struct erasure_model model;
     struct catalogue *catalogue; /* NULL without a retrieval task */
@@ -30,18 +34,22 @@ static void warn(UNUSED void *arg, const char *text)
 
 /* ---- whether one is due ---- */
 
+static enum status take_tables(struct reissue *g, const struct mtps_model *version, bool removes, struct error *err)
+{
+    struct served_tables_spec spec = {version, &g->model.settings->data, .removes = removes};
+    if (ckpt_last_erasure(g->ckpt).mark) spec.erased = ckpt_erased_ids(g->ckpt);
+    return served_tables_make(&spec, &g->tables, err);
+}
+
 /* A model without side tables needs nothing from its version, so that may be damaged. */
 static enum status open_served(struct reissue *g, bool removes, struct error *err)
 {
-    struct served_tables_spec spec = {.data = &g->model.settings->data, .removes = removes};
     const enum status st = from_bundle_open(g->runs->options->publish, MTPS_MMAP, &(struct common_args){0}, &g->served,
                                             &g->served_settings, err);
-    if (st == ST_DATA && !spec.data->n_joins) return ST_OK;
+    if (st == ST_DATA && !g->model.settings->data.n_joins) return ST_OK;
     if (st == ST_DATA) return error_hint(err, st, "remove the damaged version's folder, and run the command again");
     TRY(st);
-    spec.served = g->served;
-    if (ckpt_last_erasure(g->ckpt).mark) spec.erased = ckpt_erased_ids(g->ckpt);
-    return served_tables_make(&spec, &g->tables, err);
+    return take_tables(g, g->served, removes, err);
 }
 
 /* Only a reissue names an erasure. */
@@ -61,7 +69,7 @@ static enum status find_if_due(struct reissue *g, bool *is_due, struct error *er
     if (!erasure && g->model.settings->retrieve->catalogue == CATALOGUE_LOG) return ST_OK;
     TRY(open_served(g, true, err));
     *is_due = g->tables.n_removed || erasure != erasure_of(g->served);
-    return *is_due && catalogue.n ? catalogue_unpack(catalogue, &g->catalogue, err) : ST_OK;
+    return ST_OK;
 }
 
 /* ---- making it ---- */
@@ -94,7 +102,7 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     struct settings *s = g->model.settings;
     const struct text histories = state_stored_bytes(g->ckpt, HISTORIES_ARRAY);
     struct list_cfg files;
-    TRY(counted_list(g->runs->live, s->arena, &files, err));
+    TRY(counted_list(g->run, s->arena, &files, err));
     if (!files.n) return ST_OK;
     struct source_cfg *test = arena_take(s->arena, 1, sizeof *test);
     if (!test) return mem_error(err, "--test", sizeof *test);
@@ -102,7 +110,7 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     test->as_listed = true;
     spec->later_rows = test;
     spec->later_joins = s->data.joins;
-    TRY(counted_attach_tables(g->runs->live, s, err));
+    TRY(counted_attach_tables(g->run, s, err));
     if (!g->catalogue) return ST_OK;
     TRY(histories_open(s, &g->histories, err));
     if (histories.n) TRY(histories_merge(&g->histories, histories, HISTORIES_OWN_TURNS, err));
@@ -137,23 +145,25 @@ static struct export_spec spec_of_run(const struct reissue *g, const char *dir)
     return spec;
 }
 
-static enum status make(struct reissue *g, uint64_t *version, struct error *err)
+static enum status make(struct reissue *g, uint64_t version, struct error *err)
 {
+    const struct text catalogue = state_stored_bytes(g->ckpt, CATALOGUE_ARRAY);
     struct export_result result;
     struct export_spec spec = spec_of_run(g, g->runs->options->publish);
-    TRY(runs_announce_reissue(g->runs, &spec.version, err));
+    spec.version = version;
+    if (catalogue.n) TRY(catalogue_unpack(catalogue, &g->catalogue, err));
+    TRY(runs_announce_reissue(g->run, version, err));
     TRY(export_with_counted(g, &spec, &result, err));
     mem_free(result.path);
-    *version = result.version;
     return ST_OK;
 }
 
 /* ---- the whole ---- */
 
-static enum status open_live_run(struct reissue *g, struct error *err)
+static enum status open_run(struct reissue *g, struct error *err)
 {
     char *path;
-    TRY(ckpt_resolve_to_load(g->runs->live, NULL, NULL, &path, err));
+    TRY(ckpt_resolve_to_load(g->run, NULL, NULL, &path, err));
     enum status st = ckpt_open_to_load(path, &g->ckpt, err);
     mem_free(path);
     return st == ST_OK ? ckpt_read_state(g->ckpt, err) : st;
@@ -172,13 +182,14 @@ static void reissue_close(struct reissue *g)
 
 enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct error *err)
 {
-    struct reissue g = {.runs = r};
+    struct reissue g = {.runs = r, .run = r->live};
     bool is_due = false;
     *version = 0;
     if (!*r->live) return ST_OK;
-    enum status st = open_live_run(&g, err);
+    enum status st = open_run(&g, err);
     if (st == ST_OK) st = find_if_due(&g, &is_due, err);
-    if (st == ST_OK && is_due) st = make(&g, version, err);
+    if (st == ST_OK && is_due) st = make(&g, runs_next_reissue(r), err);
+    if (st == ST_OK && is_due) *version = runs_next_reissue(r);
     if (st == ST_OK && g.tables.doubt != ST_OK) {
         st = g.tables.doubt;
         *err = g.tables.why;
@@ -189,9 +200,9 @@ enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct
 
 enum status reissue_without_test(const struct run_series *r, const char *dir, struct error *err)
 {
-    struct reissue g = {.runs = r};
+    struct reissue g = {.runs = r, .run = r->live};
     struct export_result result = {0};
-    enum status st = open_live_run(&g, err);
+    enum status st = open_run(&g, err);
     if (st == ST_OK) st = erasure_model_open(g.ckpt, &g.model, err);
     if (st == ST_OK && g.model.settings->data.n_joins) st = open_served(&g, false, err);
     if (st == ST_OK) {
@@ -201,4 +212,48 @@ enum status reissue_without_test(const struct run_series *r, const char *dir, st
     mem_free(result.path);
     reissue_close(&g);
     return st;
+}
+
+/* ---- earlier versions ---- */
+
+struct renewal {
+    const struct run_series *runs;
+    char run[PATH_MAX]; /* of the version that was last asked for */
+};
+
+static bool has_run(void *renewal, const struct destination *d, uint64_t version)
+{
+    struct renewal *r = renewal;
+    return runs_find_publisher(r->runs, d, version, r->run);
+}
+
+static void renew(void *renewal, uint64_t version, const struct mtps_model *old)
+{
+    struct error why = {0}, *err = &why;
+    const struct renewal *r = renewal;
+    struct reissue g = {.runs = r->runs, .run = r->run};
+    enum status st = open_run(&g, err);
+    if (st == ST_OK) st = erasure_model_open(g.ckpt, &g.model, err);
+    if (st == ST_OK) st = take_tables(&g, old, true, err);
+    if (st == ST_OK) st = make(&g, version, err);
+    reissue_close(&g);
+    if (st == ST_OK)
+        log_line(LOG_INFO, "retrain", "version %" PRIu64 " is written again without its erased ids", version);
+    else
+        log_line(LOG_WARN, "retrain",
+                 "version %" PRIu64 " had erased ids, and is deleted, because %s "
+                 "cannot be exported in its place: %s",
+                 version, r->run, why.text);
+}
+
+void reissue_earlier(const struct run_series *r, uint64_t newest)
+{
+    struct renewal renewal = {.runs = r};
+    struct destination d;
+    struct error why;
+    if (destination_open(&d, r->options->publish, WRITER_REISSUE, &why) == ST_OK)
+        destination_sweep_erased(&d, newest, &(struct version_renewer){has_run, renew, &renewal});
+    else
+        log_line(LOG_WARN, "retrain", "earlier versions cannot be searched for erased ids: %s", why.text);
+    destination_close(&d);
 }

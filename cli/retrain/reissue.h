@@ -10,6 +10,10 @@
  * A broken table of items is an error, but the erasures are published all the same. */
 enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct error *err) MUST_USE;
 
+/* Leader, once this command has published the version `newest`. The earlier versions that have erased ids are reissued
+ * under their own numbers, so that a rollback still finds them. Those whose runs are gone are deleted. */
+void reissue_earlier(const struct run_series *r, uint64_t newest);
+
 /* Leader. Exports the served run into `dir` without the rows of --count-test. This copy stands in for the
  * served version when a night is repeated with the same test, for instance after a repair. */
 enum status reissue_without_test(const struct run_series *r, const char *dir, struct error *err) MUST_USE;

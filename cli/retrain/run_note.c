@@ -54,13 +54,37 @@ static bool find_working_folder(const char *run, char out[PATH_MAX])
     return is_found;
 }
 
+/* Takes the folder or address from the text of a note `settings`. */
+static bool parse_place(const char *note, char out[PATH_MAX])
+{
+    const char *space = upgrade_end_of_hash(note, SHA256_HEX - 1);
+    const char *end = space ? strrchr(space, '\n') : NULL;
+    if (end) snprintf(out, PATH_MAX, "%.*s", (int)(end - space - 1), space + 1);
+    return end != NULL;
+}
+
+bool run_note_find_place(const char *run, const struct settings *s, char out[PATH_MAX])
+{
+    char stored[PATH_MAX], folder[PATH_MAX];
+    char *note = run_note_read(run, "settings");
+    snprintf(stored, sizeof stored, "%s", s->follow.publish ? s->follow.publish : "");
+    const bool is_named = (note && parse_place(note, stored)) || *stored;
+    mem_free(note);
+    const bool has_folder = is_named && find_working_folder(run, folder);
+    if (!is_named || (!has_folder && !same_place(s->run_dir, run))) return false;
+    const bool is_relative = *stored != '/' && !address_is(stored);
+    if (is_relative && has_folder)
+        runs_path(out, folder, stored);
+    else
+        memcpy(out, stored, PATH_MAX);
+    /* Without the working folder, a relative path may lead to the versions of somebody else. */
+    return has_folder || !is_relative;
+}
+
 bool run_note_names_place(const char *run, const char *note, const char *place)
 {
     char stored[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];
-    const char *space = upgrade_end_of_hash(note, SHA256_HEX - 1);
-    const char *end = space ? strrchr(space, '\n') : NULL;
-    if (!end) return false;
-    snprintf(stored, sizeof stored, "%.*s", (int)(end - space - 1), space + 1);
+    if (!parse_place(note, stored)) return false;
     if (same_place(stored, place)) return true;
     return *stored != '/' && !address_is(stored) && find_working_folder(run, folder) &&
            same_place(runs_path(path, folder, stored), place);

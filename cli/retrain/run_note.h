@@ -2,6 +2,7 @@
 #ifndef MTPS_CLI_RETRAIN_RUN_NOTE_H
 #define MTPS_CLI_RETRAIN_RUN_NOTE_H
 
+#include <limits.h>
 #include <stdbool.h>
 
 #include "common/base/status.h"
@@ -13,5 +14,10 @@ bool run_note_begins_with(const char *dir, const char *name, const char *text);
 
 /* Whether the text of the run's note `settings` names this folder or address, under any spelling. */
 bool run_note_names_place(const char *run, const char *note, const char *place);
+
+/* Finds where a run with these settings has published, by `mtps retrain` or by --publish. False if it has not, if that
+ * cannot be told, or if the run is a copy. */
+struct settings;
+bool run_note_find_place(const char *run, const struct settings *s, char out[PATH_MAX]);
 
 #endif

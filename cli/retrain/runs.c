@@ -26,8 +26,7 @@
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
-#include "serve/versions/bucket_index.h"
-#include "serve/versions/version_folder.h"
+#include "serve/versions/destination.h"
 
 #define RUN_PREFIX "run-"
 
@@ -258,16 +257,21 @@ static bool has_published(const struct run_series *r, const char *run, const str
 
 /* A reissue never takes the number of a version that was rolled back, because at an address only the number tells which
  * run a version belongs to. */
-enum status runs_announce_reissue(const struct run_series *r, uint64_t *version, struct error *err)
+uint64_t runs_next_reissue(const struct run_series *r)
 {
     const uint64_t of_served = *r->served ? version_of_run(r, r->served) : 0;
-    char *before = run_note_read(r->live, "reissues"), *note;
+    return (of_served > r->version ? of_served : r->version) + 1;
+}
+
+enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err)
+{
+    if (has_reissued(run, &(struct served_version){.number = version})) return ST_OK;
+    char *before = run_note_read(run, "reissues"), *note;
     struct buffer text = {0};
-    *version = (of_served > r->version ? of_served : r->version) + 1;
-    buffer_printf(&text, "%s%" PRIu64 "\n", before ? before : "", *version);
+    buffer_printf(&text, "%s%" PRIu64 "\n", before ? before : "", version);
     mem_free(before);
     TRY(buffer_take(&text, &note, err));
-    enum status st = run_note_write(r->live, "reissues", note, err);
+    enum status st = run_note_write(run, "reissues", note, err);
     mem_free(note);
     return st;
 }
@@ -283,6 +287,16 @@ static bool has_lost_version(const struct run_series *r, const char *run)
     snprintf(parts, sizeof parts, "%s/%" PRIu64, r->options->publish, number);
     served_read(r->options->publish, number, &there);
     return *there.id ? !has_published(r, run, &there) : !presence_may_exist(parts);
+}
+
+/* A number may be used again after a rollback, so the newest run that claims it has the version. */
+bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX])
+{
+    struct served_version v = {.number = version};
+    if (!*d->address) served_read(d->folder.dir, version, &v);
+    for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;)
+        if (has_published(r, path_of_run(out, r, number), &v)) return true;
+    return false;
 }
 
 static enum status find_live(struct run_series *r, const struct served_version *newest, struct error *err)
@@ -522,20 +536,28 @@ void runs_close(struct run_series *r)
 
 /* ---- choosing a run ---- */
 
-/* publish.keep spares exported versions, and these may have users who were erased later. */
+static bool is_exported(const struct destination *d, uint64_t version)
+{
+    char folder[PATH_MAX], sums[PATH_MAX];
+    const struct bucket_version *object = bucket_index_version(&d->index, version);
+    if (*d->address) return object && !object->generation;
+    runs_path(sums, version_folder_version(&d->folder, version, folder), "SHA256SUMS");
+    return presence_is_found(sums, "remove this old version yourself");
+}
+
+/* publish.keep spares exported versions, and these may have users who are erased later. */
 static enum status remove_reissues(const struct run_series *r, const char *run, struct error *err)
 {
-    char folder[PATH_MAX], name[NOTE_SIZE], sums[PATH_MAX];
-    if (address_is(r->options->publish) || !version_of_run(r, run)) return ST_OK;
-    char *note = run_note_read(run, "reissues"), *at = note;
-    enum status st = ST_OK;
-    for (uint64_t number; st == ST_OK && (number = next_number(&at));) {
-        snprintf(name, sizeof name, "%" PRIu64, number);
-        runs_path(folder, r->options->publish, name);
-        const bool is_exported =
-            presence_is_found(runs_path(sums, folder, "SHA256SUMS"), "remove this old version yourself");
-        if (is_exported && number < r->version) st = file_remove_tree(folder, err);
-    }
+    char owner[PATH_MAX];
+    struct destination d;
+    char *note = version_of_run(r, run) ? run_note_read(run, "reissues") : NULL, *at = note;
+    if (!note) return ST_OK;
+    enum status st = destination_open(&d, r->options->publish, WRITER_REISSUE, err);
+    for (uint64_t number; st == ST_OK && (number = next_number(&at));)
+        if (number < r->version && is_exported(&d, number) && runs_find_publisher(r, &d, number, owner) &&
+            !strcmp(owner, run))
+            st = destination_remove(&d, number, err);
+    destination_close(&d);
     mem_free(note);
     return st;
 }
@@ -733,6 +755,13 @@ bool runs_is_in_series(const char *run)
 {
     char series[PATH_MAX];
     return is_in_series(run, series);
+}
+
+double runs_tested_beside(const char *run)
+{
+    char series[PATH_MAX];
+    if (!is_in_series(run, series)) return NAN;
+    return runs_tested_until(&(struct run_series){.options = &(struct retrain_options){.runs = series}});
 }
 
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg, struct error *err)

@@ -7,7 +7,7 @@
  *     test_name          a hash of the test files
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
- *     reissues           the numbers of its later versions (reissue.h)
+ *     reissues           the numbers of the versions that it was exported as (reissue.h)
  *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
@@ -95,8 +95,13 @@ enum status runs_find_version(const struct run_series *r, struct served_version 
 enum status runs_announce(const struct run_series *r, const struct served_version *version, struct error *err) MUST_USE;
 enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
 
-/* Chooses the number of the live run's next version, before that is written. */
-enum status runs_announce_reissue(const struct run_series *r, uint64_t *version, struct error *err) MUST_USE;
+/* The number for the live run's next version. */
+uint64_t runs_next_reissue(const struct run_series *r);
+/* Notes that a version is a reissue of the run, before it is written. */
+enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
+/* Finds the run that has published or reissued a version of --publish, which is open as `d`. */
+struct destination;
+bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 
 /* An erasure also covers the rows that were only tested before it, which a later night will learn. These
  * note the time of the current run's latest test row, and give the latest of all runs, or NaN. */
@@ -108,6 +113,8 @@ bool runs_has_known_test(const struct run_series *r);
 bool runs_has_counted_test(const struct run_series *r);
 
 bool runs_is_in_series(const char *run);
+/* Gives runs_tested_until() of the series that has this run, or NaN. */
+double runs_tested_beside(const char *run);
 /* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each
  * other run that has a checkpoint, after removing any refused version. ST_BUSY if a night is running. */
 typedef enum status runs_visitor(void *arg, const char *run, bool is_other, struct error *err);

@@ -6,20 +6,18 @@
 #include "common/base/log.h"
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/raw/join/raw_join.h"
-#include "serve/export/bundle_cells.h"
-#include "serve/publish/side_layers.h"
+#include "serve/export/erased_sides.h"
+#include "serve/export/side_layers.h"
 
 struct table_work {
     const struct served_tables_spec *spec;
     const struct join_cfg *cfg;
     const struct side_table *served;
-    const char *const *names; /* of its columns */
     bool lists_items;
     struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
     bool is_whole;
     struct raw_join *unfiltered; /* the same without `where`, or NULL */
     size_t n_hidden;             /* served keys that only `where` drops */
-    struct raw_join *cells;      /* today's rows, if an id is erased and they can be read */
     struct key_set viewed;       /* items that stay in the catalogue without a row */
 };
 
@@ -88,17 +86,6 @@ static enum status check_whole(const struct table_work *t, struct error *err)
     return error_hint(err, ST_DATA, "repair the items' side table, or use --force if that is intended");
 }
 
-/* The cells are read as an export reads them. A table that has lost a column still has its keys in t->listed. */
-static void read_cells(struct table_work *t)
-{
-    struct bad_rows bad = {.max = INFINITY};
-    struct error why;
-    uint64_t used = 0;
-    const struct raw_join_spec spec = {
-        .cfg = t->cfg, .names = t->names, .n = t->served->n_cells, .limit = t->spec->data->join_memory, .used = &used};
-    if (bundle_cells_read(t->spec->served->schema, spec, NULL, &bad, &t->cells, &why) != ST_OK) t->cells = NULL;
-}
-
 static enum status find_viewed(struct table_work *t, struct error *err)
 {
     const struct mtps_model *m = t->spec->served;
@@ -116,19 +103,6 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
-/* For a key that today's files list. */
-static bool has_erased_id(const struct table_work *t, uint64_t key)
-{
-    const struct side_table *files = raw_join_table(t->listed);
-    const size_t row = side_table_find_hash(files, key, INFINITY).row;
-    for (size_t k = 0; k < t->cfg->keys.n; k++) {
-        char room[VALUES_ID];
-        const struct text id = side_key(&t->spec->data->values, side_table_cell(files, row, files->n_cells + k), room);
-        if (erased_lists_id(&t->spec->erased, t->cfg->keys.v[k], side_table_hash(id))) return true;
-    }
-    return false;
-}
-
 /* A version has only the hash of a key of several columns, which cannot tell whether it has an erased id. */
 static void warn_of_kept_rows(const struct table_work *t)
 {
@@ -140,16 +114,21 @@ static void warn_of_kept_rows(const struct table_work *t)
              t->cfg->source.files.v[0], n);
 }
 
-static bool leaves(const void *table_work, uint64_t key)
+static bool is_unlisted(const struct table_work *t, uint64_t key)
+{
+    if (has_key(t->listed, key)) return false;
+    if (t->cfg->keys.n == 1 && (!t->lists_items || key_set_find(&t->viewed, key) != SET_NONE)) return false;
+    return t->is_whole || is_hidden(t, key);
+}
+
+static double leaves(const void *table_work, uint64_t key)
 {
     const struct table_work *t = table_work;
-    if (has_key(t->listed, key))
-        return t->spec->erased.n && has_erased_id(t, key) &&
-               !(t->cells && side_layers_agree(t->served, raw_join_table(t->cells), key));
-    if (t->cfg->keys.n > 1) return t->is_whole || is_hidden(t, key);
-    if (erased_lists_id(&t->spec->erased, t->cfg->keys.v[0], key)) return true;
-    if (!t->lists_items || key_set_find(&t->viewed, key) != SET_NONE) return false;
-    return t->is_whole || is_hidden(t, key);
+    if (is_unlisted(t, key)) return INFINITY;
+    if (t->cfg->keys.n > 1 && !t->listed) return NAN;
+    const struct erased_side erased = {&t->spec->erased, &t->spec->data->values, t->cfg,
+                                       t->listed ? raw_join_table(t->listed) : NULL};
+    return erased_side_until(&erased, key);
 }
 
 static enum status remove_keys(struct table_work *t, struct served_tables *out, struct side_table *rest,
@@ -158,7 +137,6 @@ static enum status remove_keys(struct table_work *t, struct served_tables *out, 
     struct error why = {0};
     enum status doubt = read_keys(t->spec->data, t->cfg, &t->listed, &why);
     if (t->listed && t->cfg->source.where.text && count_unlisted(t)) find_hidden(t);
-    if (t->listed && t->spec->erased.n) read_cells(t);
     if (doubt == ST_OK) doubt = check_whole(t, &why);
     t->is_whole = doubt == ST_OK;
     if (t->lists_items) {
@@ -200,13 +178,12 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     TRY(flatten(&stored->table, &out->arena, flat, err));
     out->v[join] = (struct export_table){flat, stored->names};
     const struct side_table whole = *flat;
-    struct table_work t = {spec, &spec->data->joins[join], &whole, stored->names,
+    struct table_work t = {spec, &spec->data->joins[join], &whole,
                            .lists_items = c->listing_table && c->tables[c->listing_table].join == join};
     if (!spec->removes || (!t.lists_items && (!spec->erased.n || t.cfg->source.items.given))) return ST_OK;
     const enum status st = remove_keys(&t, out, flat, err);
     raw_join_destroy(t.listed);
     raw_join_destroy(t.unfiltered);
-    raw_join_destroy(t.cells);
     key_set_close(&t.viewed);
     return st;
 }

@@ -2,7 +2,7 @@
  * why the night was refused. So every value comes from the served version, and the files only say which keys leave:
  *
  *   - an item that its table no longer lists, unless the table looks broken;
- *   - an erased id whose row has been deleted or changed, or whose table cannot be read. */
+ *   - an erased id (serve/export/erased_sides.h). */
 #ifndef MTPS_CLI_RETRAIN_SERVED_TABLES_H
 #define MTPS_CLI_RETRAIN_SERVED_TABLES_H
 

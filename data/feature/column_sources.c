@@ -1,8 +1,11 @@
 #include "data/feature/column_sources.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "common/config/config.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
@@ -30,6 +33,23 @@ size_t column_plain_feature(const struct schema *s, const char *name)
         if (!strcmp(s->plan->columns[p->column].name, name)) return f;
     }
     return SIZE_MAX;
+}
+
+const char *column_of_keys(const struct schema *s, size_t feature)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    if (p->store != STORE_SINGLE && p->store != STORE_MULTI) return NULL;
+    if (s->features[feature].cfg->bucketize) return NULL;
+    if (p->from == FROM_COLUMN) return s->plan->columns[p->column].name;
+    const bool is_column = p->from == FROM_EXPR && expr_is_column(p->expr.expr);
+    return is_column ? s->plan->columns[p->expr.inputs[0]].name : NULL;
+}
+
+uint64_t column_id_hash(const struct schema *s, size_t feature, uint64_t key)
+{
+    char digits[sizeof "18446744073709551615"];
+    if (s->features[feature].cfg->key != KEY_UINT64) return key;
+    return hash_id(digits, (size_t)snprintf(digits, sizeof digits, "%" PRIu64, key));
 }
 
 static enum status add_column(struct column_sources *c, const char *name, struct error *err);

@@ -46,4 +46,9 @@ static inline bool column_is_of_log(const struct schema *s, const char *name)
 /* The first feature that reads this column as it is, and that scoring has; or SIZE_MAX. */
 size_t column_plain_feature(const struct schema *s, const char *name);
 
+/* The column whose ids are the keys of the feature's embedding rows, or NULL. */
+const char *column_of_keys(const struct schema *s, size_t feature);
+/* Gives hash_id() of the id that has this key in such a feature. */
+uint64_t column_id_hash(const struct schema *s, size_t feature, uint64_t key);
+
 #endif

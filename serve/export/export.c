@@ -4,6 +4,7 @@
 #include "common/config/seen.h"
 #include "common/upgrade/misread_counters.h"
 #include "common/upgrade/stored_counters.h"
+#include "data/prepared/learnt/record.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
 #include "serve/export/export_impl.h"
@@ -444,13 +445,11 @@ static enum status write_card(const struct export *e, const char *temp, const ch
     return st;
 }
 
-/* An ONNX file is made from a bundle, which is removed again. */
-static enum status fill_folder(struct export *e, const char *temp, struct export_result *out,
+/* Writes the bundle to `path`. An ONNX file is made from one that lies outside the folder. */
+static enum status fill_folder(struct export *e, const char *temp, const char *path, struct export_result *out,
                                struct error *err)
 {
-    char path[PATH_MAX];
     struct stored_part file;
-    TRY(bucket_join(path, temp, BUNDLE_FILE, err));
     TRY(write_file(e, path, &file, err));
     if (e->spec->onnx) {
         TRY(export_onnx(e, path, temp, out, err));
@@ -459,7 +458,6 @@ static enum status fill_folder(struct export *e, const char *temp, struct export
     out->bytes = file.bytes;
     memcpy(out->id, file.id, sizeof out->id);
     TRY(write_card(e, temp, path, &file, err));
-    if (e->spec->onnx) TRY(file_remove_tree(path, err));
     if (e->spec->n_item_files) TRY(export_vectors(e, path, temp, err));
     return write_sums(temp, err);
 }
@@ -492,22 +490,30 @@ static bool has_same_files(const struct export *e, const char *temp)
 static enum status write_folder(struct export *e, struct export_result *out, struct error *err)
 {
     struct destination *d = e->destination;
-    char temp[PATH_MAX];
+    char temp[PATH_MAX], bundle[PATH_MAX];
+    size_t n_state;
+    const struct named_array *state = ckpt_state(e->ckpt, &n_state);
     enum status st = file_mkdirs(d->folder.dir, err);
     if (st != ST_OK) return error_hint(err, st, "-o must be a folder that exists or can be created; each "
                                                 "exported version becomes a subfolder of it");
     const struct new_version version = {.number = e->version,
                                         .name = e->spec->onnx ? NULL : e->settings->name,
                                         .temp = version_folder_temp(&d->folder, temp),
-                                        .beside = e->spec->triton ? EXPORT_TRITON_FILE : NULL};
+                                        .beside = e->spec->triton ? EXPORT_TRITON_FILE : NULL,
+                                        .bundle = bundle,
+                                        .erased = {e->erased, learnt_last_time(state, n_state)}};
+    TRY(bucket_join(bundle, temp, BUNDLE_FILE, err));
+    if (e->spec->onnx) version_folder_temp(&d->folder, bundle);
     st = file_mkdirs(temp, err);
-    if (st == ST_OK) st = fill_folder(e, temp, out, err);
+    if (st == ST_OK) st = fill_folder(e, temp, bundle, out, err);
     const bool repeats = st == ST_OK && e->may_repeat && has_same_files(e, temp);
     if (st == ST_OK && !e->may_repeat) st = destination_commit(d, &version, err);
     version_folder_discard(temp);
+    version_folder_discard(bundle);
     if (st != ST_OK || (e->may_repeat && !repeats)) return st;
     if (repeats && !e->spec->accepts_repeat) TRY(destination_check_free(d, e->version, err));
     warn_of_newer(e);
+    if (e->spec->writer == WRITER_EXPORT && !repeats) destination_sweep_erased(d, e->version, NULL);
     struct buffer path = {0};
     buffer_printf(&path, "%s/%llu", *d->address ? d->address : d->folder.dir, (unsigned long long)e->version);
     return buffer_take(&path, &out->path, err);

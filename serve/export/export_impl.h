@@ -72,6 +72,7 @@ struct export {
     struct export_join *joins;   /* [data.n_joins] */
     struct side_contents *sides; /* [data.n_joins] of those that were read */
     bool shares_sides;           /* some are left to the base */
+    struct erased_ids erased;    /* from the run; those of the folder are in `destination` */
     struct export_counters counters;
     struct catalogue_contents catalogue;
 };

@@ -10,12 +10,16 @@
 #include "data/raw/join/raw_join.h"
 #include "data/raw/join/replace_rule.h"
 #include "serve/export/bundle_cells.h"
+#include "serve/export/erased_sides.h"
+#include "serve/export/side_layers.h"
 
 struct export_join {
     const char **names; /* [n] columns that scoring reads */
     bool *is_plain;     /* [n] as bundle_cells_read() takes it */
     size_t n;
     struct raw_join *raw; /* owns the table; NULL: it has not been read */
+    struct side_table kept; /* that table without erased ids */
+    struct arena arena;     /* of `kept` */
 };
 
 /* `own` is the `missing` of the feature that reads the column, or NULL. */
@@ -142,6 +146,25 @@ static void warn_of_lost_nulls(const struct export *e, const struct raw_join_spe
     }
 }
 
+static double until_of_either(const void *erased_sides, uint64_t key)
+{
+    const struct erased_side *both = erased_sides;
+    return fmax(erased_side_until(&both[0], key), erased_side_until(&both[1], key));
+}
+
+/* A model of cleaned logs has no erasures, but its side tables may still have the ids that its folder has erased. */
+static enum status leave_out_erased(const struct export *e, const struct join_cfg *cfg, struct export_join *x,
+                                    struct error *err)
+{
+    const struct side_table *all = raw_join_table(x->raw);
+    const struct values_cfg *values = &e->settings->data.values;
+    const struct erased_side both[] = {{&e->erased, values, cfg, all},
+                                       {&e->destination->erasures.ids, values, cfg, all}};
+    x->kept = *all;
+    if (!both[0].ids->n && !both[1].ids->n) return ST_OK;
+    return side_layers_remove(all, until_of_either, both, &x->arena, &x->kept, err);
+}
+
 enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
                              uint64_t *used, struct error *err)
 {
@@ -156,14 +179,15 @@ enum status export_read_join(struct export *e, const struct data_cfg *data, size
     TRY(bad_rows_check(&bad, true, err));
     if (!raw_join_rows(x->raw)) warn_empty_table(e, cfg);
     warn_of_lost_nulls(e, &spec, x);
-    e->sides[join].table = raw_join_table(x->raw);
-    return ST_OK;
+    e->sides[join].table = &x->kept;
+    return leave_out_erased(e, cfg, x, err);
 }
 
 void export_drop_join(struct export *e, size_t join)
 {
     raw_join_destroy(e->joins[join].raw);
     e->joins[join].raw = NULL;
+    arena_close(&e->joins[join].arena);
     e->sides[join] = (struct side_contents){0};
 }
 
@@ -172,6 +196,7 @@ void export_close_joins(struct export *e)
     for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++) {
         struct export_join *x = &e->joins[j];
         raw_join_destroy(x->raw);
+        arena_close(&x->arena);
         mem_free(x->names);
         mem_free(x->is_plain);
     }
@@ -246,6 +271,8 @@ enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
     uint64_t used = 0;
+    e->erased = ckpt_erased_ids(e->ckpt);
+    TRY(destination_read_erasures(e->destination, err));
     if (e->spec->recount) TRY(recount(e->settings, err));
     else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     for (size_t j = 0; j < d->n_joins; j++) {

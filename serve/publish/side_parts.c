@@ -15,7 +15,7 @@
 #include "serve/infer/loaded_sides.h"
 #include "serve/infer/recommend/catalogue_rows.h"
 #include "serve/publish/compactor.h"
-#include "serve/publish/side_layers.h"
+#include "serve/export/side_layers.h"
 
 enum { MODEL_PARTS = 3 }; /* that the dense parameters and the catalogue take at most */
 
@@ -54,6 +54,11 @@ void side_parts_drop_layers(struct side_parts *p)
 {
     for (size_t i = 0; i < p->n_stacks; i++)
         if (i < STACK_OF_JOINS || p->stacks[i].n > 1) p->stacks[i].n = 0;
+}
+
+void side_parts_drop_tables(struct side_parts *p)
+{
+    for (size_t i = STACK_OF_JOINS; i < p->n_stacks; i++) p->stacks[i].n = 0;
 }
 
 /* ---- one side table ---- */

@@ -36,6 +36,8 @@ void side_parts_close(struct side_parts *p);
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
 /* Forgets the stacks whose older parts have rows that newer ones hide. */
 void side_parts_drop_layers(struct side_parts *p);
+/* Forgets the stacks of all side tables. */
+void side_parts_drop_tables(struct side_parts *p);
 
 struct side_source {
     const struct data_cfg *data;     /* its joins name the files */

@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "data/counters/arithmetic/key.h"
+#include "data/prepared/learnt/record.h"
 #include "data/prepared/retrieval/histories.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
@@ -29,6 +30,9 @@ enum {
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
 struct version_writer {
+    struct erasures erased; /* owns model.erased */
+    uint64_t erased_hash;   /* of the ids that the side tables lack */
+    double learnt_until;    /* of the staged version */
     const char *build;
     struct destination destination;
     const struct version_folder *folder; /* of the destination */
@@ -233,6 +237,32 @@ static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
     loaded_release(m);
 }
 
+static uint64_t hash_erased(const struct erased_ids *ids, uint64_t seed)
+{
+    if (!ids->n) return seed;
+    seed = hash_bytes(ids->fingerprints, ids->n * sizeof *ids->fingerprints, seed);
+    return hash_bytes(ids->until, ids->n * sizeof *ids->until, seed);
+}
+
+enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids, struct error *err)
+{
+    erasures_close(&w->erased);
+    TRY(erasures_add(&w->erased, &(struct added_erasures){*ids, .learnt_until = NAN}, NULL, err));
+    w->model.erased = w->erased.ids;
+    w->model.destination = &w->destination;
+    return ST_OK;
+}
+
+/* Side tables are read again once other ids must be left out of them. */
+static enum status note_erased(struct version_writer *w, struct error *err)
+{
+    TRY(destination_read_erasures(&w->destination, err));
+    const uint64_t hash = hash_erased(&w->destination.erasures.ids, hash_erased(&w->model.erased, 0));
+    if (hash != w->erased_hash) side_parts_drop_tables(&w->sides);
+    w->erased_hash = hash;
+    return ST_OK;
+}
+
 enum status version_writer_prepare(struct version_writer *w, const struct side_source *sides, uint64_t erasures,
                                    enum version_rows *needs, struct error *err)
 {
@@ -242,6 +272,7 @@ enum status version_writer_prepare(struct version_writer *w, const struct side_s
     struct new_version plan = {.name = w->own_name};
     TRY(admission_check(&w->destination, ADMIT_PLAN, &plan, err));
     TRY(export_rename(&w->model, plan.name, err));
+    TRY(note_erased(w, err));
     if (erasures != w->model.published.erasures || erasures == ERASURES_UNNAMED) {
         compactor_clear(c);
         side_parts_drop_layers(&w->sides);
@@ -431,15 +462,22 @@ static void discard_staged(struct version_writer *w)
     *w->staged.folder = '\0';
 }
 
+/* `mtps retrain` has no follow.publish. It sweeps the folder itself, because it can renew versions. */
 static enum status commit_staged(struct version_writer *w, bool is_tried_again, struct error *err)
 {
+    char bundle[PATH_MAX + 32];
+    snprintf(bundle, sizeof bundle, "%s/" BUNDLE_FILE, w->staged.folder);
     const struct part_ids *parts = w->spec.project ? NULL : &w->model.published.parts;
     const struct new_version version = {.number = w->staged.version.number,
                                         .name = w->model.settings->name,
                                         .temp = w->staged.folder,
                                         .parts = parts,
-                                        .is_tried_again = is_tried_again};
+                                        .is_tried_again = is_tried_again,
+                                        .bundle = bundle,
+                                        .erased = {w->model.erased, w->learnt_until},
+                                        .is_followed = *w->staged.version.job != '\0'};
     TRY(destination_commit(&w->destination, &version, err));
+    if (w->model.settings->follow.publish) destination_sweep_erased(&w->destination, version.number, NULL);
     w->served = w->staged.version;
     *w->staged.folder = '\0';
     return ST_OK;
@@ -478,6 +516,7 @@ static enum status write_version(struct version_writer *w, const struct version_
     memcpy(next.job, v->job, sizeof next.job);
     w->model.version = v->number;
     w->model.step = v->step;
+    w->learnt_until = learnt_last_time(v->dense.state, v->dense.n_state);
     published->job = v->job;
     published->run = v->run;
     published->withheld = v->withheld;
@@ -607,5 +646,6 @@ void version_writer_close(struct version_writer *w)
     /* No version may have come to use the last merged part. */
     if (has_written) remove_old(w, false, NULL);
     destination_close(&w->destination);
+    erasures_close(&w->erased);
     mem_free(w);
 }

@@ -41,6 +41,9 @@ enum version_rows {
     VERSION_ROWS_DIFFERENT, /* from those of version_writer_chain() */
     VERSION_ROWS_ALL        /* they replace all earlier ones */
 };
+/* Copies the ids that have been erased from the model. It comes before version_writer_prepare(). */
+enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids,
+                                       struct error *err) MUST_USE;
 /* Stores the side tables, and tells what the version must bring at least. A writer that has no
  * parts continues those of the served version if they have the same tables and counters.
  *

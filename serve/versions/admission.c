@@ -66,6 +66,8 @@ static const struct check {
     {ADMIT_PLAN, EXPORT | REISSUE | JOB, keeps_served_name},
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_highest},
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_free},
+    {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_check_erasures},
+    {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_record_erasures}, /* before a kill could lose them */
 };
 
 enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v, struct error *err)

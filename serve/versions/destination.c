@@ -167,6 +167,7 @@ void destination_close(struct destination *d)
     end_outage(d);
     lock_release(d->lock);
     known_versions_close(&d->known);
+    erasures_close(&d->erasures);
     bucket_index_close(&d->index);
     bucket_cache_close(&d->cache);
     if (d->is_temporary) version_folder_discard(d->folder.dir);
@@ -232,6 +233,13 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 }
 
 /* ---- uploading ---- */
+
+/* At an address, this follows the listing, which shows whether the erasures have changed. */
+static enum status admit_files(struct destination *d, const struct new_version *v, struct error *err)
+{
+    struct new_version written = *v;
+    return admission_check(d, ADMIT_FILES, &written, err);
+}
 
 static enum status check_generation(struct destination *d, struct error *err)
 {
@@ -314,6 +322,7 @@ static enum status upload(struct destination *d, const struct new_version *v, st
     } else {
         TRY(destination_check_free(d, v->number, err));
     }
+    TRY(admit_files(d, v, err));
     for (size_t i = 0; v->parts && i < v->parts->n; i++)
         TRY(upload_shared(d, version_folder_part(&d->folder, v->parts->v[i], path), err));
     if (v->beside) {
@@ -343,9 +352,7 @@ static enum status upload_unless_down(struct destination *d, const struct new_ve
 
 enum status destination_commit(struct destination *d, const struct new_version *v, struct error *err)
 {
-    struct new_version written = *v;
-    TRY(admission_check(d, ADMIT_FILES, &written, err));
-    if (*d->address) TRY(upload_unless_down(d, v, err));
+    TRY(*d->address ? upload_unless_down(d, v, err) : admit_files(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
     if (v->name == d->served.name) d->served.number = v->number; /* which spares the next version a look */
     return ST_OK;

@@ -12,8 +12,11 @@
 #include "common/base/background.h"
 #include "serve/versions/bucket_cache.h"
 #include "serve/versions/bucket_lease.h"
+#include "serve/versions/erasures.h"
 #include "serve/versions/model_name.h"
 #include "serve/versions/writer_kind.h"
+
+struct mtps_model;
 
 /* After the store has failed, a thread waits for it to answer again. Until then uploads fail at once,
  * since each could otherwise stop training for as long as a silent store takes to time out. */
@@ -23,10 +26,11 @@ struct store_outage {
     struct error why;
 };
 
-/* Callers may read the first two members. */
+/* Callers may read the first three members. */
 struct destination {
     struct version_folder folder;
-    char address[PATH_MAX]; /* without a final slash; empty for a folder */
+    char address[PATH_MAX];   /* without a final slash; empty for a folder */
+    struct erasures erasures; /* as of destination_read_erasures() */
 
     enum writer_kind writer;
     const char *mirror;          /* of a job, only while it claims the address */
@@ -41,6 +45,7 @@ struct destination {
     uint64_t uploaded;           /* the number of the last upload */
     struct named_version served; /* the newest bundle, when it was last looked for */
     struct store_outage outage;
+    uint64_t erasures_stamp; /* of the file that they were read from */
 };
 
 /* For an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close *d
@@ -92,6 +97,9 @@ struct new_version {
     const struct part_ids *parts; /* that it names, or NULL */
     const char *beside;           /* a file beside the versions that it needs, or NULL */
     bool is_tried_again;          /* by the caller if it fails, so it is given up early */
+    const char *bundle;           /* its file; for an ONNX graph, the one that it was made from */
+    struct added_erasures erased; /* from its model */
+    bool is_followed;
 };
 /* Makes the version appear, whole or not at all. After a failure at an address, it may exist there
  * all the same. ST_CANTCREATE if its number is taken, and ST_BUSY if a later job has taken the
@@ -108,6 +116,30 @@ void destination_note_upload(struct destination *d);
 #define DESTINATION_KEEP_ALL SIZE_MAX
 enum status destination_trim(struct destination *d, size_t keep, const struct part_ids *in_use,
                              struct error *err) MUST_USE;
+
+/* Removes a version at once. Its parts go with the next trimming, or with the last version of an earlier generation. */
+enum status destination_remove(struct destination *d, uint64_t version, struct error *err) MUST_USE;
+
+/* ---- erased ids ---- */
+
+/* Brings d->erasures up to date; at an address, as of the last listing. */
+enum status destination_read_erasures(struct destination *d, struct error *err) MUST_USE;
+/* These are rows of admission.c. ST_MISMATCH if the version has ids that the folder has erased, and that
+ * its run has not. */
+enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
+enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
+
+/* Somebody who can write some versions again, without the erased ids. */
+struct version_renewer {
+    bool (*owns)(void *arg, const struct destination *d, uint64_t version);
+    /* The version has been removed, but is still open as `old`. After a failure it stays removed. */
+    void (*renew)(void *arg, uint64_t version, const struct mtps_model *old);
+    void *arg;
+};
+/* Call it once version `clean` has been committed. It takes back the earlier versions that have newly erased ids, so
+ * that no rollback serves them: it renews or deletes those that were published, and warns of exports. `renewer` may be
+ * NULL. A failure is a warning, and the next call makes up for it. */
+void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 
 /* Training waits for the store, so work that can be tried again later ends after this time. */
 enum { DESTINATION_PATIENCE_S = 5 };

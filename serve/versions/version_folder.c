@@ -179,7 +179,7 @@ enum status version_folder_sweep(const struct version_folder *f, struct error *e
 }
 
 /* The rename comes first, so that no reader finds half a version. */
-static enum status remove_version(const struct version_folder *f, uint64_t version, struct error *err)
+enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err)
 {
     char path[PATH_MAX], temp[PATH_MAX];
     version_folder_version(f, version, path);
@@ -205,7 +205,7 @@ enum status version_folder_remove_damaged(const struct version_folder *f, struct
     enum status st = version_folder_list(f->dir, &all, err);
     for (size_t i = 0; st == ST_OK && i < all.n; i++) {
         version_folder_bundle(f, all.v[i], path);
-        if (version_folder_check(path, NULL, NULL) == ST_DATA) st = remove_version(f, all.v[i], err);
+        if (version_folder_check(path, NULL, NULL) == ST_DATA) st = version_folder_remove(f, all.v[i], err);
     }
     mem_free(all.v);
     TRY(st);
@@ -325,7 +325,7 @@ static enum status remove_others(const struct version_folder *f, const struct kn
     for (struct known_version *v = known->v; v < end; v++) {
         if (v->stays && v->is_hidden) return ST_OK;
         if (v->stays) continue;
-        TRY(remove_version(f, v->number, err));
+        TRY(version_folder_remove(f, v->number, err));
         v->n_parts = 0;
         v->is_published = false;
     }

@@ -60,6 +60,8 @@ enum status version_folder_commit(const struct version_folder *f, const char *te
 
 /* Removes a temporary file or folder, if it exists. */
 void version_folder_discard(const char *temp);
+/* Removes a version, if it exists, but not its parts. It needs no lock. */
+enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err) MUST_USE;
 /* Removes the temporary files that an earlier writer of the same kind has left. */
 enum status version_folder_sweep(const struct version_folder *f, struct error *err) MUST_USE;
 /* Verifies all versions and parts, and removes the damaged ones. */

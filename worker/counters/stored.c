@@ -55,10 +55,10 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
  * for it no row is new yet. */
 static double old_until(const struct state_erasing *g)
 {
-    const struct named_array *a = ckpt_find_state(g->ckpt, LEARNT_TIMES_ARRAY);
+    size_t n;
+    const struct named_array *state = ckpt_state(g->ckpt, &n);
     struct journal_position at;
-    const bool has_times = a && a->type == DTYPE_F64 && a->rows == 2;
-    const double last = has_times ? ((const double *)a->data)[1] : (double)NAN;
+    const double last = learnt_last_time(state, n);
     return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
 }
 

@@ -17,7 +17,6 @@
 #include "data/feature/column_sources.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
-#include "data/prepared/rows/erased_rows.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
 #include "worker/state/parts.h"
@@ -64,7 +63,7 @@ static bool reads_column(const struct schema *s, size_t feature, const char *col
 
 static bool is_keyed_by(const struct schema *s, size_t feature, const char *column)
 {
-    const char *own = erased_key_column(s, feature);
+    const char *own = column_of_keys(s, feature);
     return own && !strcmp(own, column);
 }
 
@@ -81,7 +80,7 @@ static bool keeps_ids_of(const struct counter_cfg *counter, const char *column)
 static bool lists_ids_of(const struct schema *s, size_t feature, const char *column)
 {
     if (s->plan->features[feature].store != STORE_MULTI) return false;
-    const char *own = erased_key_column(s, feature);
+    const char *own = column_of_keys(s, feature);
     for (size_t i = 0; own && column_is_of_log(s, own) && i < s->n_features; i++)
         if (is_keyed_by(s, i, column) && s->features[i].table == s->features[feature].table) return true;
     return false;
@@ -110,10 +109,10 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
                      "these ids until newer ones push them out",
                      c->name, column);
     for (size_t j = 0; j < data->n_joins; j++)
-        if (!data->joins[j].events.given && join_has_key(&data->joins[j], column))
+        if (data->joins[j].source.items.given && join_has_key(&data->joins[j], column))
             log_line(LOG_WARN, "forget",
-                     "the side table %s is joined on %s; delete the rows of these ids "
-                     "from its files, or bundles with side tables will keep them",
+                     "the statistics of lists in %s are joined on %s, and keep these ids; "
+                     "delete them from those files, and export with --recount",
                      data->joins[j].source.files.v[0], column);
 }
 

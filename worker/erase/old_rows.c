@@ -92,22 +92,31 @@ static enum status skip(struct dataset *d, const struct erased_ids *erased, bool
 
 static bool began_otherwise(struct ckpt *resumed, uint64_t n_rows)
 {
-    const struct named_array *a = resumed ? ckpt_find_state(resumed, "data_rows") : NULL;
+    const struct named_array *a = ckpt_find_state(resumed, "data_rows");
     return a && a->type == DTYPE_U64 && a->rows == 1 && *(const uint64_t *)a->data != n_rows;
 }
 
-/* An id that was erased from the resumed run itself is unsettled, and a stored run may have skipped no old row. Each
- * step leaves out less, so the checkpoint's number of rows tells which that run has taken. */
+/* A finished run keeps the rows that it has learnt, or it would seem to have another length. An id that was erased from
+ * the run itself is unsettled. Each step leaves out less, so the checkpoint's number of rows tells which the run has
+ * taken. A run with steps left goes on among the rows that remain. */
+static enum status skip_in_resume(struct session *s, struct ckpt *resumed, struct error *err)
+{
+    struct dataset *d = s->train;
+    const struct erased_ids *erased = &s->spec.carried->erased;
+    if (d->spec.one_pass || !began_otherwise(resumed, dataset_rows(d))) return ST_OK;
+    TRY(skip(d, erased, true, err));
+    if (began_otherwise(resumed, dataset_rows(d))) TRY(skip(d, NULL, false, err));
+    return session_total_steps(s) > ckpt_meta(resumed)->step ? skip(d, erased, false, err) : ST_OK;
+}
+
 enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error *err)
 {
     struct dataset *d = s->train;
     const uint64_t n_before = dataset_rows(d);
     if (!s->spec.carried || !s->spec.carried->erased.n) return ST_OK;
-    const struct erased_ids *erased = &s->spec.carried->erased;
     if (!resumed) TRY(list_rows(s, err));
-    TRY(skip(d, erased, false, err));
-    if (began_otherwise(resumed, dataset_rows(d))) TRY(skip(d, erased, true, err));
-    if (began_otherwise(resumed, dataset_rows(d))) TRY(skip(d, NULL, false, err));
+    TRY(skip(d, &s->spec.carried->erased, false, err));
+    if (resumed) TRY(skip_in_resume(s, resumed, err));
     const uint64_t n_left = dataset_rows(d);
     if (!n_left) {
         error_set(err, ST_DATA, "data.train: all %" PRIu64 " rows to learn are old rows of erased ids", n_before);
@@ -116,4 +125,33 @@ enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error 
     if (n_left < n_before && !d->spec.one_pass && !team_self(s->team))
         log_line(LOG_INFO, "data", "%" PRIu64 " old rows of erased ids are not trained on", n_before - n_left);
     return ST_OK;
+}
+
+/* ---- rows that were prepared before an erasure ---- */
+
+struct counting {
+    struct erased_ids erased;
+    uint64_t n;
+};
+
+static enum status count_slice(void *counting, const struct page_slice *s, UNUSED struct error *err)
+{
+    struct counting *c = counting;
+    for (size_t i = 0; i < s->n; i++) c->n += erased_row_find(&c->erased, s->page, s->rows[i], NAN) != ERASED_NOT;
+    return ST_OK;
+}
+
+enum status old_rows_count(const struct dataset *d, const struct erasure *e, uint64_t *n, struct error *err)
+{
+    struct cursor *cursor = NULL;
+    uint64_t *ids = mem_array(e->n + 1, sizeof *ids);
+    if (!ids) return mem_error(err, WHAT, e->n * sizeof *ids);
+    for (size_t i = 0; i < e->n; i++) ids[i] = erased_id_fingerprint(e->column, e->hashes[i]);
+    struct counting c = {.erased = {ids, .n = erased_sort(ids, e->n)}};
+    enum status st = cursor_open(d, &cursor, err);
+    if (st == ST_OK) st = cursor_walk_all(cursor, 0, dataset_rows_all(d), count_slice, &c, err);
+    cursor_close(cursor);
+    mem_free(ids);
+    *n = c.n;
+    return st;
 }

@@ -2,10 +2,14 @@
 #ifndef MTPS_WORKER_ERASE_OLD_ROWS_H
 #define MTPS_WORKER_ERASE_OLD_ROWS_H
 
+#include "worker/erase/erasure.h"
 #include "worker/session/session.h"
 
-/* Collective. Makes s->train leave out the old rows of the erased ids that have embedding rows. A run that
- * resumes from a checkpoint keeps the rows that it began with. */
+/* Collective. Makes s->train leave out the old rows of the erased ids that have embedding rows. It comes once the
+ * number of epochs is known, because a finished run keeps the rows that it has learnt. */
 enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error *err) MUST_USE;
+
+/* Counts the rows of a data set that have an id of this erasure. */
+enum status old_rows_count(const struct dataset *d, const struct erasure *e, uint64_t *n, struct error *err) MUST_USE;
 
 #endif

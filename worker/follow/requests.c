@@ -14,6 +14,7 @@
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
+#include "worker/erase/old_rows.h"
 
 enum { HASH_BYTES = 20, MOST_REQUEST_BYTES = 4096 + HASH_BYTES * REQUEST_MOST_IDS };
 
@@ -142,8 +143,30 @@ static enum status restore_pass(const struct schema *schema, const struct pass_r
     return st;
 }
 
-static enum status make_accept(const struct schema *schema, const struct pass_event *e, bool dropped_too,
-                               struct journal_record **out, struct error *err)
+/* The prepared rows of a pass cannot change, so they must have no id that has been erased since. */
+static enum status check_erasures(const struct schema *schema, const struct history *h, const struct pass_event *e,
+                                  struct error *err)
+{
+    char path[PATH_MAX];
+    struct dataset *rows = NULL;
+    uint64_t n = 0;
+    const struct journal_record *r = history_next_erasure(h, e->record->n);
+    if (!r) return ST_OK;
+    pass_file_path(schema->settings->run_dir, e->pass, path);
+    enum status st = pass_file_open(path, (struct text){0}, &(struct dataset_spec){.schema = schema}, 0, &rows, err);
+    for (; st == ST_OK && r && !n; r = history_next_erasure(h, r->n)) {
+        const struct erasure ids = {r->erasure.column, r->erasure.hashes.v, r->erasure.hashes.n, r->n};
+        st = old_rows_count(rows, &ids, &n, err);
+    }
+    dataset_close(rows);
+    if (st != ST_OK || !n) return st;
+    error_set(err, ST_DATA,
+              "pass %" PRIu64 " cannot be accepted: it has rows of ids that were erased after it was read", e->pass);
+    return error_hint(err, ST_DATA, "write its other rows to a new file");
+}
+
+static enum status make_accept(const struct schema *schema, const struct history *h, const struct pass_event *e,
+                               bool dropped_too, struct journal_record **out, struct error *err)
 {
     /* A pass that was set aside may be accepted, and with `dropped_too` a rolled-back one. */
     bool may_be_accepted = e->dropped ? dropped_too : e->aside;
@@ -152,6 +175,7 @@ static enum status make_accept(const struct schema *schema, const struct pass_ev
     accept.pass.aside = accept.pass.config = NULL;
     accept.pass.accepts.n = accept.pass.columns.n = 0;
     TRY(restore_pass(schema, &e->record->pass, err));
+    TRY(check_erasures(schema, h, e, err));
     return record_clone(&accept, out, err);
 }
 
@@ -161,7 +185,7 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
     struct history h;
     enum status st = history_read(schema->settings->run_dir, &h, err);
     const struct pass_event *e = history_find(&h, pass);
-    if (st == ST_OK) st = e ? make_accept(schema, e, dropped_too, record, err) : unknown_pass(pass, err);
+    if (st == ST_OK) st = e ? make_accept(schema, &h, e, dropped_too, record, err) : unknown_pass(pass, err);
     history_close(&h);
     return st;
 }

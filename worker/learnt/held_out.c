@@ -328,9 +328,9 @@ static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struc
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
     TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, &s->held_out->repeats, err));
-    if (!start.plan.is_idle) TRY(old_rows_skip(s, start.is_undecided ? NULL : resumed, err));
     take_plan(s, start.plan);
     if (s->is_idle) return ST_OK;
+    TRY(old_rows_skip(s, start.is_undecided ? NULL : resumed, err));
     if (!start.has_sample) TRY(learnt_add_sample(s->learnt, s->train, err));
     bool lacks_files = leads(s) && s->learnt->n_files == s->learnt->n_earlier;
     return team_agree(s->team, lacks_files ? learnt_add_files(s->learnt, s->train, err) : ST_OK, err);

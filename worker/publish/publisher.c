@@ -445,6 +445,8 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .counters = &v->counters};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
     name_run(r, v->contents.run);
+    TRY(version_writer_take_erased(p->writer, s->spec.carried ? &s->spec.carried->erased : &(struct erased_ids){0},
+                                   err));
     TRY(version_writer_prepare(p->writer, &sides, name_erasures(r), &v->rows, err));
     TRY(version_writer_take_catalogue(p->writer, s->catalogue, err));
     TRY(copy_statistics(v, r, err));

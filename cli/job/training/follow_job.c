@@ -14,6 +14,7 @@
 #include "cli/job/inherit.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
+#include "cli/job/kept_erasures.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/decisions.h"
@@ -147,7 +148,11 @@ static enum status open_carried(struct following *g, struct error *err)
     carried_follow(g->carried);
     if (!g->j->leader) return ST_OK;
     struct run_parts state = {.settings = s, .carried = g->carried};
-    return state_start(STATE_BEFORE_DATA, &state, state_origin_of(g), err);
+    TRY(state_start(STATE_BEFORE_DATA, &state, state_origin_of(g), err));
+    if (g->plan->checkpoint) return ST_OK;
+    const char *folder = g->stage.history.n_events ? g->request.replay : s->follow.publish;
+    if (folder) TRY(kept_erasures_copy(folder, s->run_dir, err));
+    return kept_erasures_take(s, s->run_dir, g->f->hot->ckpt, g->carried, err);
 }
 
 /* For a stage that awaits its first pass. */

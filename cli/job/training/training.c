@@ -119,8 +119,10 @@ static enum status pretrain(const struct training_options *a, struct job *j, str
     const bool run_has_pretrained = p->start.run && !p->start.run_resumes;
     if (!run_has_pretrained) {
         if (j->leader) log_line(LOG_INFO, "train", "pretraining in %s", s->pretrain.settings->run_dir);
+        const char *folder = p->start.published_in ? p->start.published_in : s->follow.publish;
         struct place earlier = {.start = {.erasures_from = p->start.erasures_from,
                                           .known_until = p->start.known_until,
+                                          .published_in = folder,
                                           .is_pretraining = true}};
         enum status st = train_earlier(a, j, s->pretrain.settings, &earlier, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");

@@ -517,3 +517,11 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
     if (l->n_files > LEARNT_MOST_FILES) forget_oldest(l, l->n_files - LEARNT_MOST_FILES);
     return ST_OK;
 }
+
+double learnt_last_time(const struct named_array *state, size_t n)
+{
+    for (const struct named_array *a = state; a < state + n; a++)
+        if (!strcmp(a->name, LEARNT_TIMES_ARRAY) && a->type == DTYPE_F64 && a->rows == 2)
+            return ((const double *)a->data)[1];
+    return NAN;
+}

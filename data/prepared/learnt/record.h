@@ -25,6 +25,8 @@ struct source_guard;
 #define LEARNT_PERIODS_ARRAY "learnt_periods"
 /* The array with the two numbers of learnt_times(), which bundles have too. */
 #define LEARNT_TIMES_ARRAY "learnt_times"
+/* The time of the last learnt row, from the state of a checkpoint or a version; or NaN. */
+double learnt_last_time(const struct named_array *state, size_t n);
 
 /* Beyond these numbers, the oldest files, samples and checksums are forgotten. A run whose data has an end
  * also lists all of its own files, and has room for those that its source still has. */

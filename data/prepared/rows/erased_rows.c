@@ -1,8 +1,6 @@
 #include "data/prepared/rows/erased_rows.h"
 
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/hash.h"
@@ -11,22 +9,12 @@
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/packed.h"
 
-const char *erased_key_column(const struct schema *s, size_t feature)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    if (p->store != STORE_SINGLE && p->store != STORE_MULTI) return NULL;
-    if (s->features[feature].cfg->bucketize) return NULL;
-    if (p->from == FROM_COLUMN) return s->plan->columns[p->column].name;
-    const bool is_column = p->from == FROM_EXPR && expr_is_column(p->expr.expr);
-    return is_column ? s->plan->columns[p->expr.inputs[0]].name : NULL;
-}
-
 /* ---- lists ---- */
 
 /* Labels, numbers, and joined or counted values may differ when a row comes again. */
 static bool identifies_rows(const struct schema *s, size_t feature)
 {
-    const char *column = erased_key_column(s, feature);
+    const char *column = column_of_keys(s, feature);
     return column && s->plan->features[feature].store == STORE_SINGLE && column_is_of_log(s, column);
 }
 
@@ -34,7 +22,7 @@ uint64_t erased_rows_kind(const struct schema *s)
 {
     uint64_t kind = 0;
     for (size_t f = 0; f < s->n_features; f++) {
-        const char *column = erased_key_column(s, f);
+        const char *column = column_of_keys(s, f);
         if (identifies_rows(s, f)) kind += hash_bytes(column, strlen(column), s->features[f].cfg->key);
     }
     return kind;
@@ -83,11 +71,7 @@ static void ask_of_feature(struct asking *a, size_t feature, const char *column)
 {
     const struct layout *l = a->page->layout;
     const struct column *keys = &a->page->columns[layout_column(l, feature)];
-    uint64_t key = column_key(keys, a->row);
-    char digits[VALUES_ID];
-    if (l->schema->features[feature].cfg->key == KEY_UINT64)
-        key = hash_id(digits, (size_t)snprintf(digits, sizeof digits, "%" PRIu64, key));
-    ask(a, column, key);
+    ask(a, column, column_id_hash(l->schema, feature, column_key(keys, a->row)));
 }
 
 /* A feed may know its users only by their histories. */
@@ -110,7 +94,7 @@ static enum erased_row ask_of_row(struct asking *a)
 {
     const struct schema *s = a->page->layout->schema;
     for (size_t f = 0; f < s->n_features; f++) {
-        const char *column = erased_key_column(s, f);
+        const char *column = column_of_keys(s, f);
         if (column && s->plan->features[f].store == STORE_SINGLE) ask_of_feature(a, f, column);
     }
     ask_of_user(a);

@@ -8,9 +8,6 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/prepared/rows/page.h"
 
-/* The column whose ids are the keys of the feature's embedding rows, or NULL. */
-const char *erased_key_column(const struct schema *s, size_t feature);
-
 /* A row with several erased ids has the last of these that applies. */
 enum erased_row {
     ERASED_NOT,

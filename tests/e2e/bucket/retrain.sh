@@ -30,4 +30,12 @@ for outcome in published unchanged; do
     expect_exit 0 "the same night after an erasure" night --hot --count-test
     same "  is $outcome, with the same counts" "$outcome 3 $counted" "$(json outcome <"$out") $(n_versions) $(scores_of "$STORE/job")"
 done
+
+export_elsewhere() { "$MTPS" export "$1" -o "$STORE/job"; }
+cp -aL runs/retrain/served unerased
+run "$MTPS" forget runs/retrain/served --id user=u7
+expect_error 78 "ids of user that were erased" "the address refuses a copy from before an erasure" export_elsewhere unerased
+expect_exit 0 "the night after that erasure" night --hot --count-test
+same "  has taken back the published versions, and keeps those of its runs" "0 job/1 job/2 job/3 job/4" \
+    "$(store_ls "$STORE/job" | grep -c 'generation.*/[0-9]*/model.mtps') $(store_ls "$STORE/job" | grep -o '[0-9]*/model.mtps' | sed 's|/.*||; s|^|job/|' | sort | xargs)"
 finish

@@ -41,8 +41,7 @@ expect_exit 0 "but on the new one" export_as 3 --delta-from out/2
 expect_exit 0 "an id that the model lacks" "$MTPS" forget runs/m --id "user='u1'"
 check "gets a warning" grep -q 'no embedding row for any of these ids' "$err"
 expect_exit 0 "a second erasure, of an item" "$MTPS" forget runs/m --id item=i5
-check "warns of its side table" grep -q 'the side table .*shops.csv is joined on item' "$err"
-check "and of the lists that have it" grep -q 'counter clicked lists values of item' "$err"
+check "warns of the lists that have it" grep -q 'counter clicked lists values of item' "$err"
 expect_exit 0 "(an export)" export_as 4
 same "adds to the first" "counter/item_rate table/item" "$(keys list out/4 | grep -vxFf - after | cut -d' ' -f1 | xargs)"
 same "(which stays)" none "$(keys search gone out/4/*)"

@@ -92,7 +92,7 @@ serves "  while the user's later rows count" u7 log/* test.csv
 next_day 6
 expect_exit 0 "the night that learns those" night --hot --force --keep 2
 same "  gives the user an embedding" 1 "$(has_embedding u7)"
-check "  and has deleted the version that was published again, with its run" test ! -e served/3 -a -e served/2
+check "  and has deleted the version that was published again, with its run" test ! -e served/3 -a -e served/5
 
 restore
 expect_error 77 'is running' "an erasure waits for the night" flock runs/lock "$MTPS" forget runs/served --id user=u7
@@ -227,14 +227,15 @@ for key in user '[video, user]'; do
     run "$MTPS" forget runs/served --id user=u7 --id user=u8
     sed -i 's/town-of-[67]\.//' towns.csv
     expect_exit 66 "a failed night has blanked rows with the key $key" clicks "${tables[@]}" --test none.csv
-    same "  and removes the one of an erased user" "6 8 9" "$(towns)"
+    same "  and removes those of the erased users" "6 9" "$(towns)"
 done
-sed -i '/^u8,/d; 150,$d' towns.csv
+run "$MTPS" forget runs/served --id user=u9
+sed -i '/^u9,/d; 150,$d' towns.csv
 run clicks "${tables[@]}" --test none.csv
 check "  but warns if such a table is cut off" grep -q 'towns.csv: the erasure may be incomplete' "$err"
-sed '1s/$/,video/; 2,$s/$/,v1/; /^u[78],/d' sound/towns.csv >towns.csv
+sed '1s/$/,video/; 2,$s/$/,v1/; /^u9,/d' sound/towns.csv >towns.csv
 run clicks "${tables[@]}" --test none.csv
-same "  and removes the row once the table is whole" "6 9" "$(towns)"
+same "  and removes the row once the table is whole" "6" "$(towns)"
 
 restore && rm -r runs served
 run night --set tasks.next.retrieve.catalogue=log

@@ -41,7 +41,8 @@ until_true test -d live/5
 for name in stopped queued killed; do catch_up "$name" >/dev/null 2>&1; done
 expect_exit 0 "a running job forgets a user" "$MTPS" forget runs/live --id "user=$user" --json
 same "and publishes a version" "1 6" "$(json rows <"$out") $(json version <"$out")"
-keys list live/5 >before
+keys list stopped/5 >before
+same "which replaces those with the user" live/6 "$(echo live/[0-9]*)"
 keys list live/6 >after
 grep -vxFf after before >gone
 same "with nothing new or changed" 0 "$(grep -cvxFf before after)"

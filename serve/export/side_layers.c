@@ -1,5 +1,5 @@
 /* All operations choose keys, and then copy all rows of these in the order of a bundle. */
-#include "serve/publish/side_layers.h"
+#include "serve/export/side_layers.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -115,13 +115,18 @@ enum status side_layers_remove(const struct side_table *layer, side_key_leaves *
                                struct arena *arena, struct side_table *out, struct error *err)
 {
     struct table_key *keys;
-    size_t n_keys = 0;
+    size_t n_keys = 0, n_rows = 0;
     ARENA_WITH(mem_array, arena, keys, layer->keys.n);
     TRY(arena_status(arena, WHAT, err));
-    for (size_t i = 0; i < layer->keys.n; i++)
-        if (!leaves(arg, layer->keys.keys[i])) keys[n_keys++] = key_at(layer, i);
+    for (size_t i = 0; i < layer->keys.n; i++) {
+        struct table_key key = key_at(layer, i);
+        const double until = leaves(arg, key.hash);
+        while (key.first < key.end && !isnan(until) && (!layer->first || layer->times[key.first] <= until)) key.first++;
+        if (key.first < key.end) keys[n_keys++] = key;
+        n_rows += key.end - key.first;
+    }
     *out = *layer;
-    return n_keys == layer->keys.n ? ST_OK : copy_keys(keys, n_keys, layer, arena, out, err);
+    return n_rows == layer->n_rows ? ST_OK : copy_keys(keys, n_keys, layer, arena, out, err);
 }
 
 static bool have_same_rows(struct table_key a, struct table_key b)
@@ -133,12 +138,6 @@ static bool have_same_rows(struct table_key a, struct table_key b)
             if (!raw_text_equal(cell_at(a.table, a.first, c), cell_at(b.table, b.first, c))) return false;
     }
     return true;
-}
-
-bool side_layers_agree(const struct side_table *a, const struct side_table *b, uint64_t hash)
-{
-    const struct table_key key = find_newest(a, 1, hash);
-    return key.table && have_same_rows(key, find_newest(b, 1, hash));
 }
 
 enum status side_layers_subtract(const struct side_table *whole, const struct side_table *layers, size_t n,

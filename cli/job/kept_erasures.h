@@ -1,0 +1,18 @@
+/* A new run keeps the erasures of the folder that it publishes into (serve/versions/erasures.h), so that it skips the
+ * old rows of those ids. Only the leader calls these functions. */
+#ifndef MTPS_CLI_JOB_KEPT_ERASURES_H
+#define MTPS_CLI_JOB_KEPT_ERASURES_H
+
+#include "data/prepared/fit/carried.h"
+
+/* Adds the ids of this folder or address, which may be NULL, to those of `run`. `source` is the checkpoint of the hot
+ * start, or NULL. ST_MISMATCH if that knows an id of the run, and would so bring it back. */
+enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
+                               struct error *err) MUST_USE;
+
+/* A followed job must begin alike each time, and in a replay, but its folder gains ids. So before its first pass it
+ * copies them into its run directory, and takes them from there. Ids without a time are left out, because such a job
+ * cannot tell their old rows. */
+enum status kept_erasures_copy(const char *folder, const char *run_dir, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,39 @@
+/* The erased ids that a folder of versions remembers in its file ERASED (docs/spec/bundle-format.md), so that they
+ * outlive the runs from which they were erased. The folder may be an address. */
+#ifndef MTPS_SERVE_VERSIONS_ERASURES_H
+#define MTPS_SERVE_VERSIONS_ERASURES_H
+
+#include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_erasure.h"
+
+#define ERASURES_FILE "ERASED"
+
+/* A zeroed struct has no ids. */
+struct erasures {
+    struct erased_ids ids;     /* `until` is never NULL if there are any */
+    struct erased_ids unswept; /* those of them that earlier versions may still have */
+    struct arena arena;
+};
+void erasures_close(struct erasures *e);
+
+/* Replaces *e, which has no ids if there is no such file. ST_DATA if the file is damaged. */
+enum status erasures_read(const char *folder, struct erasures *e, struct error *err) MUST_USE;
+/* The file is as readable as its folder, whatever the umask. */
+enum status erasures_write(const char *folder, const struct erasures *e, struct error *err) MUST_USE;
+
+struct added_erasures {
+    struct erased_ids ids;
+    double learnt_until; /* replaces an infinite `until`, unless it is NaN */
+    bool are_fresh;      /* they have just been erased, perhaps for a second time */
+};
+/* An id that is there already keeps the later of its finite times. A list of old rows replaces the earlier one.
+ * *has_changed may be NULL. */
+enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed,
+                         struct error *err) MUST_USE;
+
+/* Gives the ids of `wanted` that `had` lacks. With `by_time`, it also gives those of which `had` takes fewer rows for
+ * old. The result is in the arena. */
+enum status erasures_lacking(const struct erased_ids *wanted, const struct erased_ids *had, bool by_time,
+                             struct arena *arena, struct erased_ids *out, struct error *err) MUST_USE;
+
+#endif
