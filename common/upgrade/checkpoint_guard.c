@@ -65,3 +65,13 @@ void upgrade_guard_periods(struct periods *p, uint64_t version, struct unpacker 
     if (version != 2) return;
     for (size_t i = 0; i < PERIODS_KEPT; i++) p->begun[i] = isnan(p->v[i].earliest) ? p->written : p->v[i].earliest;
 }
+
+void upgrade_guard_baseline(struct baseline *base, struct unpacker *u)
+{
+    enum { RING = 64 };
+    const uint64_t *ring = unpack(u, RING, sizeof *ring), end = base->turn;
+    for (uint64_t turn = end > RING ? end - RING : 0; ring && turn < end; turn++) {
+        baseline_add_aside(base, (struct aside_pass){ring[turn % RING], turn, turn});
+        base->turn = turn;
+    }
+}

@@ -3,6 +3,7 @@
 #define MTPS_UPGRADE_CHECKPOINT_GUARD_H
 
 #include "data/prepared/learnt/passes.h"
+#include "worker/guard/baseline.h"
 #include "worker/guard/periods.h"
 
 /* Up to version 3, the guard's state had the passes, with its table of ids between them. This reads
@@ -10,6 +11,9 @@
 enum status upgrade_guard_passes(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
                                  struct error *err) MUST_USE;
 
+/* Reads the passes that version 1 has set aside. There each pass is a period, and `turn` is that of the next. A ring has the last 64
+ * passes; the sound ones among them are in no run, and so are never cleared. */
+void upgrade_guard_baseline(struct baseline *base, struct unpacker *u);
 /* Reads the periods of any version from 2 on. Version 2 ends before `begun`. */
 void upgrade_guard_periods(struct periods *p, uint64_t version, struct unpacker *u);
 

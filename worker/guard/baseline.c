@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/containers/array.h"
+#include "common/upgrade/checkpoint_guard.h"
 
 enum { PERIOD_BITS = 64 };
 /* A change of all items is accepted after so few periods, because the model is useless until it has
@@ -236,8 +237,7 @@ static void list_cleared(const struct baseline *base, uint64_t checksum, struct 
     }
 }
 
-/* Remembers a pass that is set aside, in place of the oldest if the list is full. */
-static void add_aside_pass(struct baseline *base, struct aside_pass pass)
+void baseline_add_aside(struct baseline *base, struct aside_pass pass)
 {
     assert(base->n_aside <= BASELINE_ASIDE);
     if (base->n_aside == BASELINE_ASIDE) memmove(base->aside, base->aside + 1, --base->n_aside * sizeof pass);
@@ -292,7 +292,7 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
     if (worst->n) explain_findings(worst, out);
     if (out->changed) list_cleared(base, r->checksum, out);
     if (out->aside)
-        add_aside_pass(base, (struct aside_pass){pass, base->turn, r->checksum});
+        baseline_add_aside(base, (struct aside_pass){pass, base->turn, r->checksum});
     else
         add_sound_pass(base, r, out->changed);
     return ST_OK;
@@ -325,25 +325,14 @@ static void unpack_aside(struct baseline *base, struct unpacker *u)
 {
     uint64_t n = unpack_u64(u);
     const struct aside_pass *passes = unpack(u, n, sizeof *passes);
-    for (size_t i = 0; passes && i < n; i++) add_aside_pass(base, passes[i]);
-}
-
-/* In version 1 each pass is a period, and `turn` is that of the next. A ring has the last 64
- * passes; the sound ones among them are in no run, and so are never cleared. */
-static void unpack_version_1(struct baseline *base, struct unpacker *u)
-{
-    const uint64_t *ring = unpack(u, PERIOD_BITS, sizeof *ring), end = base->turn;
-    for (uint64_t turn = end > PERIOD_BITS ? end - PERIOD_BITS : 0; ring && turn < end; turn++) {
-        add_aside_pass(base, (struct aside_pass){ring[turn % PERIOD_BITS], turn, turn});
-        base->turn = turn;
-    }
+    for (size_t i = 0; passes && i < n; i++) baseline_add_aside(base, passes[i]);
 }
 
 enum status baseline_unpack(struct baseline *base, uint64_t version, struct unpacker *u, struct error *err)
 {
     base->turn = unpack_u64(u);
     if (version == 1)
-        unpack_version_1(base, u);
+        upgrade_guard_baseline(base, u);
     else
         unpack_aside(base, u);
     uint64_t n = unpack_u64(u);

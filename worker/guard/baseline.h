@@ -71,5 +71,7 @@ enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, str
 void baseline_pack(const struct baseline *base, struct buffer *out);
 /* Fills an empty baseline from the guard's state of this version. Damaged bytes set u->bad. */
 enum status baseline_unpack(struct baseline *base, uint64_t version, struct unpacker *u, struct error *err) MUST_USE;
+/* Remembers a pass that is set aside, in place of the oldest if the list is full. */
+void baseline_add_aside(struct baseline *base, struct aside_pass pass);
 
 #endif

@@ -191,6 +191,7 @@ CHANGES = [
 ]
 
 HARMLESS = {
+    "a list that skips other items is kept with a warning, as e2e.released_lists tries": "features[].keep_missing_items",
     "they restart the features of the table, as e2e.vector_tables_training tries": "tables.TABLE.vectors tables.TABLE.center",
     "they choose which features exist; each is then compared by its name": "features[].names features[].except",
     "they apply only to new embedding rows, or to training from here on": "tables.TABLE.init* tables.TABLE.l2 tables.TABLE.admit* tables.TABLE.evict* tasks.TASK.tower.dropout *.id_dropout",

@@ -48,6 +48,11 @@ same "  so no change is named" 0 "$(cat added/logs/* | grep -c "$changes")"
 expect_exit 0 "a hot start with another \`missing\`" "$MTPS" train --from whole --run-dir other --set 'features.1.missing=[0, -1]'
 same "  warns that the scores change" 1 "$(grep -c "$changes" "$err")"
 
+expect_exit 0 "a hot start that turns the key off" "$MTPS" train --from whole --run-dir off --set features.1.keep_missing_items=false
+same "  warns of that too" 1 "$(grep -c "$changes" "$err")"
+expect_exit 0 "a new run with the key" "$MTPS" train job.yaml --run-dir on --set features.1.keep_missing_items=true
+warns "  reads the items as ids"
+
 expect_exit 0 "a new run, with the cache of these runs" "$MTPS" train job.yaml --run-dir new
 same "  does not warn" 0 "$(grep -c "$warning" "$err")"
 run "$MTPS" predict new bare.csv -o bare-scores.csv

@@ -10,6 +10,7 @@ from reading_files import CODECS, DEFAULTS, SPARSE, TABLES, Spelling, Writer
 
 # The keys under `data` and `features` that do not say how a scored row is read. All others must be drawn.
 NOT_READING = {
+    "features.keep_missing_items": "e2e.released_lists tries it with the stored models that have it",
     "data.holdout": "it chooses training rows",
     "data.valid.fraction": "it chooses training rows",
     "data.valid.by": "it chooses training rows",

@@ -69,6 +69,7 @@ key features.price.transform '[minmax]' '[]'
 key features.price.default 3
 key features.level.max_levels 2
 key features.user.missing '[u1, u2, u3]'
+elsewhere 'features[].keep_missing_items' # e2e.released_lists
 key features.level.training_only true
 on features.level.training_only=true
 key model.bias_tower.layers '[]' '[4, 4]'
