@@ -268,7 +268,7 @@ bool export_scoring_reads(const struct export *e, const char *column)
 }
 
 /* Every column that scoring reads, once, with its owner: -1 or a join. */
-static void put_columns(const struct export *e, struct members *h)
+static void put_columns(const struct export *e, struct header_members *h)
 {
     const struct schema_plan *p = e->schema->plan;
     json_t *list = members_list(h, "columns");
@@ -284,7 +284,7 @@ static void put_columns(const struct export *e, struct members *h)
 }
 
 /* Events and times are read by the names of the training rows' columns. No key can name one that is not UTF-8. */
-static void put_log_columns(const struct export *e, struct members *h)
+static void put_log_columns(const struct export *e, struct header_members *h)
 {
     if (!e->counters.n && !export_has_dated_join(e)) return;
     json_t *list = members_list(h, HISTORY_COLUMNS_MEMBER);
@@ -296,7 +296,7 @@ static void put_log_columns(const struct export *e, struct members *h)
 }
 
 /* Features of --shared, in order. */
-static void put_shared(const struct export *e, struct members *h)
+static void put_shared(const struct export *e, struct header_members *h)
 {
     for (size_t i = 0; i < e->schema->n_features; i++)
         if (settings_names_fit(&e->spec->shared, e->schema->features[i].name))
@@ -305,7 +305,7 @@ static void put_shared(const struct export *e, struct members *h)
 
 /* A version is known as a published one by its list of parts. So a projected one, which has taken in all that its
  * parts hold, still has an empty list. */
-static void put_published(const struct export *e, bool projected, struct members *h)
+static void put_published(const struct export *e, bool projected, struct header_members *h)
 {
     const struct export_published *p = &e->published;
     if (*p->job) members_set(h, "job", json_string(p->job));
@@ -320,7 +320,7 @@ static void put_published(const struct export *e, bool projected, struct members
         if (p->withheld[k]) members_append(h, withheld, json_string(e->settings->tasks[k].name));
 }
 
-static void put_checkpoint(const struct export *e, const struct digest *digest, struct members *h)
+static void put_checkpoint(const struct export *e, const struct digest *digest, struct header_members *h)
 {
     char hex[33];
     digest_hex(digest, hex);
@@ -337,7 +337,7 @@ enum status export_head(const struct export *e, bool projected, char **out, stru
     char *settings;
     if (e->ckpt) TRY(ckpt_digest(e->ckpt, &digest, err));
     TRY(settings_print_flow(e->settings, &settings, err));
-    struct members h = {json_object(), false};
+    struct header_members h = {json_object(), false};
     members_set(&h, "name", json_string(e->settings->name));
     members_set(&h, "model_version", members_count(e->version));
     members_set(&h, "step", members_count(e->step));

@@ -145,7 +145,7 @@ static bool differs_from_column(const struct export *e, const char *counter)
 }
 
 /* Of those counters, names the ones that training has computed. For the others, the files had a column. */
-static void put_computed(const struct export *e, struct members *h)
+static void put_computed(const struct export *e, struct header_members *h)
 {
     const struct data_cfg *data = &e->settings->data;
     for (size_t i = 0; i < data->n_counters; i++) {
@@ -155,7 +155,7 @@ static void put_computed(const struct export *e, struct members *h)
     }
 }
 
-void export_put_counters(const struct export *e, struct members *h)
+void export_put_counters(const struct export *e, struct header_members *h)
 {
     const struct export_counters *c = &e->counters;
     put_computed(e, h);

@@ -115,20 +115,20 @@ void export_close_joins(struct export *e);
 /* Writes export_result.left_out. It names the first columns, and counts the others. */
 void export_name_left_out(const struct export *e, char *out, size_t size);
 /* Writes all of them into the header. */
-void export_put_left_out(const struct export *e, struct members *h);
+void export_put_left_out(const struct export *e, struct header_members *h);
 /* One of them, into sides[join]; cfg is borrowed until export_drop_join(). *used: bytes of side tables in memory. */
 enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
                              uint64_t *used, struct error *err) MUST_USE;
 void export_drop_join(struct export *e, size_t join);
 bool export_has_dated_join(const struct export *e); /* inside the bundle */
-void export_put_joins(const struct export *e, struct members *h); /* members of the header */
+void export_put_joins(const struct export *e, struct header_members *h); /* members of the header */
 int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
 int export_side_table_of(const struct export *e, const char *column); /* the same, but no event log */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */
 /* Counters: which have their states stored (none without spec.with_counters). It comes before export_make_joins(). */
 enum status export_make_counters(struct export *e, struct error *err) MUST_USE;
 void export_close_counters(struct export *e);
-void export_put_counters(const struct export *e, struct members *h); /* members of the header */
+void export_put_counters(const struct export *e, struct header_members *h); /* members of the header */
 /* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
 struct followed_counts;
 enum status export_states_of_counts(const struct export *e, const struct followed_counts *counts, bool only_changed,
@@ -194,7 +194,7 @@ void export_card_counters(const struct export *e, const struct mtps_model *m, st
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);
 /* The header's "test_rows", if the run has data.holdout. */
-void export_put_test_rows(const struct export *e, struct members *h);
+void export_put_test_rows(const struct export *e, struct header_members *h);
 /* Users' text in a card, also in a cell of a table: it stays text, whatever it holds. */
 void export_put_cell(struct buffer *b, const char *text);
 void export_put_code(struct buffer *b, const char *text); /* in the letters of code */

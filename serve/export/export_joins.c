@@ -288,7 +288,7 @@ enum status export_read_joins(struct export *e, struct error *err)
 }
 
 /* The columns of side tables that named scores read. */
-static void put_score_columns(const struct export *e, struct members *h)
+static void put_score_columns(const struct export *e, struct header_members *h)
 {
     for (size_t c = 0; c < e->ranking->n_columns; c++) {
         int owner = export_owner(e, e->ranking->columns[c]);
@@ -296,7 +296,7 @@ static void put_score_columns(const struct export *e, struct members *h)
     }
 }
 
-static json_t *key_owners(const struct export *e, const struct list_cfg *keys, struct members *h)
+static json_t *key_owners(const struct export *e, const struct list_cfg *keys, struct header_members *h)
 {
     if (keys->n == 1) return json_integer(export_owner(e, keys->v[0]));
     json_t *owners = json_array();
@@ -305,7 +305,7 @@ static json_t *key_owners(const struct export *e, const struct list_cfg *keys, s
 }
 
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
-void export_put_joins(const struct export *e, struct members *h)
+void export_put_joins(const struct export *e, struct header_members *h)
 {
     bool has_joins = e->spec->with_joins;
     for (size_t j = 0; j < e->settings->data.n_joins; j++)

@@ -28,7 +28,7 @@ void export_name_left_out(const struct export *e, char *out, size_t size)
     if (n > MOST_NAMED) snprintf(out + at, size - at, " and %zu more", n - MOST_NAMED);
 }
 
-void export_put_left_out(const struct export *e, struct members *h)
+void export_put_left_out(const struct export *e, struct header_members *h)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (is_left_out(e, i)) members_add(h, BUNDLE_LEFT_OUT, json_string(e->columns.names[i]));

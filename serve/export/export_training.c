@@ -134,7 +134,7 @@ static struct settings *read_first_training(const struct export *e)
 }
 
 /* Only the first training knows the time at which newest() has split the rows. */
-void export_put_test_rows(const struct export *e, struct members *h)
+void export_put_test_rows(const struct export *e, struct header_members *h)
 {
     const struct settings *first = e->settings->holdout;
     struct settings *stored = NULL;

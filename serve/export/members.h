@@ -8,23 +8,23 @@
 
 #include "common/base/status.h"
 
-struct members {
+struct header_members {
     json_t *object;
     bool failed;
 };
 
-void members_set(struct members *h, const char *key, json_t *value);
+void members_set(struct header_members *h, const char *key, json_t *value);
 /* Gives a list without a reference to it. It is added if it is absent. */
-json_t *members_list(struct members *h, const char *key);
-void members_append(struct members *h, json_t *list, json_t *item);
+json_t *members_list(struct header_members *h, const char *key);
+void members_append(struct header_members *h, json_t *list, json_t *item);
 /* Appends to a list that is left out unless it has items. */
-void members_add(struct members *h, const char *key, json_t *item);
+void members_add(struct header_members *h, const char *key, json_t *item);
 
 json_t *members_count(uint64_t n);
 /* Gives [name, owner]. The owner is a side table, or negative for the main rows. */
 json_t *members_column(const char *name, int owner);
 
 /* Gives the members without braces (mem_free), and releases them. */
-enum status members_print(struct members *h, char **out, struct error *err) MUST_USE;
+enum status members_print(struct header_members *h, char **out, struct error *err) MUST_USE;
 
 #endif
