@@ -155,7 +155,7 @@ static enum status make(struct reissue *g, uint64_t version, struct error *err)
     TRY(runs_announce_reissue(g->run, version, err));
     TRY(export_with_counted(g, &spec, &result, err));
     mem_free(result.path);
-    return ST_OK;
+    return runs_note_reissue(g->run, version, result.id, err);
 }
 
 /* ---- the whole ---- */

@@ -238,9 +238,31 @@ static uint64_t version_of_run(const struct run_series *r, const char *run)
     return number;
 }
 
+static const char *name_reissue(char out[NOTE_SIZE], uint64_t version)
+{
+    snprintf(out, NOTE_SIZE, "reissue-%" PRIu64, version);
+    return out;
+}
+
+/* After a rollback, an export may take the number of a reissue. */
+static bool has_other_id(const char *run, const struct served_version *v)
+{
+    char name[NOTE_SIZE];
+    char *id = *v->id ? run_note_read(run, name_reissue(name, v->number)) : NULL;
+    const bool has = id && *id && strcmp(id, v->id) != 0;
+    mem_free(id);
+    return has;
+}
+
+enum status runs_note_reissue(const char *run, uint64_t version, const char *id, struct error *err)
+{
+    char name[NOTE_SIZE];
+    return run_note_write(run, name_reissue(name, version), id, err);
+}
+
 static bool has_reissued(const char *run, const struct served_version *v)
 {
-    if (*v->id && !v->is_exported) return false;
+    if ((*v->id && !v->is_exported) || has_other_id(run, v)) return false;
     char *note = run_note_read(run, "reissues"), *at = note;
     uint64_t number = next_number(&at);
     while (number && number != v->number) number = next_number(&at);
@@ -265,6 +287,7 @@ uint64_t runs_next_reissue(const struct run_series *r)
 
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err)
 {
+    TRY(runs_note_reissue(run, version, "", err));
     if (has_reissued(run, &(struct served_version){.number = version})) return ST_OK;
     char *before = run_note_read(run, "reissues"), *note;
     struct buffer text = {0};
@@ -292,8 +315,9 @@ static bool has_lost_version(const struct run_series *r, const char *run)
 /* A number may be used again after a rollback, so the newest run that claims it has the version. */
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX])
 {
-    struct served_version v = {.number = version};
-    if (!*d->address) served_read(d->folder.dir, version, &v);
+    struct served_version v;
+    served_read(d->folder.dir, version, &v);
+    v.number = version; /* also if it is damaged */
     for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;)
         if (has_published(r, path_of_run(out, r, number), &v)) return true;
     return false;
@@ -545,18 +569,26 @@ static bool is_exported(const struct destination *d, uint64_t version)
     return presence_is_found(sums, "remove this old version yourself");
 }
 
+/* Only its id tells whose a version is, so one at an address is fetched. */
+static enum status remove_if_of_run(const struct run_series *r, struct destination *d, uint64_t version,
+                                    const char *run, struct error *err)
+{
+    char owner[PATH_MAX];
+    const enum status st = destination_fetch(d, version, err);
+    if (st != ST_OK && st != ST_DATA && st != ST_NOINPUT) return st;
+    const bool is_own = runs_find_publisher(r, d, version, owner) && !strcmp(owner, run);
+    return is_own ? destination_remove(d, version, err) : ST_OK;
+}
+
 /* publish.keep spares exported versions, and these may have users who are erased later. */
 static enum status remove_reissues(const struct run_series *r, const char *run, struct error *err)
 {
-    char owner[PATH_MAX];
     struct destination d;
     char *note = version_of_run(r, run) ? run_note_read(run, "reissues") : NULL, *at = note;
     if (!note) return ST_OK;
     enum status st = destination_open(&d, r->options->publish, WRITER_REISSUE, err);
     for (uint64_t number; st == ST_OK && (number = next_number(&at));)
-        if (number < r->version && is_exported(&d, number) && runs_find_publisher(r, &d, number, owner) &&
-            !strcmp(owner, run))
-            st = destination_remove(&d, number, err);
+        if (number < r->version && is_exported(&d, number)) st = remove_if_of_run(r, &d, number, run, err);
     destination_close(&d);
     mem_free(note);
     return st;

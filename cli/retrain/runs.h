@@ -8,6 +8,7 @@
  *     tested_until       the time of its latest test row
  *     version            the number and the id of its version
  *     reissues           the numbers of the versions that it was exported as (reissue.h)
+ *     reissue-N          the id of such a version
  *     counted/           the test files that its version has counted (counted.h)
  *   current -> run-N   the run that is being trained or tested, for `mtps launch` and `mtps top`
  *   served -> run-N    the run whose version was published last
@@ -99,7 +100,9 @@ enum status runs_mark_served(const struct run_series *r, struct error *err) MUST
 uint64_t runs_next_reissue(const struct run_series *r);
 /* Notes that a version is a reissue of the run, before it is written. */
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
-/* Finds the run that has published or reissued a version of --publish, which is open as `d`. */
+/* Adds its id, once it is written. */
+enum status runs_note_reissue(const char *run, uint64_t version, const char *id, struct error *err) MUST_USE;
+/* Finds the run that has published or reissued a version of --publish, which `d` has fetched. */
 struct destination;
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 

@@ -113,11 +113,13 @@ same "  keeps the versions of its runs" "nightly/2 nightly/3 nightly/4" "$(echo 
 for version in 2 3 4; do lacks_user "  and version $version lacks the user" nightly/$version; done
 run "$MTPS" predict nightly/2 log/5.csv -o after.csv
 same_bytes "  but gives the others their scores" before.csv after.csv
+rm -r nightly/3 && run "$MTPS" export clean -o nightly --version 3
 expect_exit 0 "a night whose runs were lost just after the erasure" night --runs others --publish lost
 lacks_user "  skips the rows too" lost/4
 next_day 7 && expect_exit 0 "the user returns" night
 same "  with later rows" "u5 town-of-6." "$(has nightly/5 | xargs)"
 next_day 8 && run night
+check "  an export that has taken a reissue's number outlives that run" test -e nightly/3 -a ! -e nightly/2 -a ! -e runs/retrain/run-3
 check "  and the version stays for a rollback" test -e nightly/5 -a ! -e nightly/5/SHA256SUMS
 
 # ---- dated side tables, and a pass that waits while a user is erased
