@@ -184,7 +184,7 @@ run "$MTPS" eval runs/lists lists.csv --json
 check "0.6.0, lists: the checkpoint knows the rows that it has learnt" grep -q '"learnt":{"eval"' "$out"
 scores "  and gives the scores that it gave" scores/lists.csv --ckpt runs/lists --input lists-test.csv
 scores "  as does its bundle" scores/bundle-lists.csv --bundle bundles/lists --input lists-test.csv
-expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again --without-counters
+expect_exit 0 "  and a bundle that is exported now" "$MTPS" export runs/lists -o lists.again --with-counters
 scores "  gives the same scores" scores/bundle-lists.csv --bundle lists.again --input lists-test.csv
 expect_exit 0 "  the finished run is started again" "$MTPS" train -c lists.yaml
 same "  and has its digest" "$(cat scores/lists.digest)" "$(digest runs/lists)"
