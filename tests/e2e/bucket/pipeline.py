@@ -117,7 +117,8 @@ def check_operations(store, job, server):
         assert "version=23" not in job.log() and published(store, MODELS) == [22, 23, 24]
         deliver(23, 24)
         job.until_published(26)
-        assert len({name.split("/")[0] for name in store.ls(MODELS)}) == 1
+        assert len({name.split("/")[0] for name in store.ls(MODELS)} - {"ERASED"}) == 1
+        assert "ERASED" in store.ls(MODELS)
         server.until_serving(26)
         assert job.stop() == 75
 
