@@ -28,10 +28,10 @@ mtps_library(worker
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
     hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_idle.c hot/plan/hot_plan_sampled.c hot/plan/hot_source.c
     hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c hot/plan/hot_plan_funnel.c
-    hot/plan/rates.c
+    hot/plan/hot_plan_freeze.c hot/plan/rates.c
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c
     report/data_file.c report/decisions_file.c report/old_tasks.c
-    learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/new_rows.c
+    learnt/added_features.c learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/learners.c learnt/new_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/statistics.c report/tensorboard.c report/wait_times.c

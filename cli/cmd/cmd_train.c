@@ -121,7 +121,7 @@ static const struct cli_option options[] = {
      .codes = (const int[]){NEXT_LOAD_EMBEDDINGS, NEXT_LOAD_NETWORK, NEXT_LOAD_ALL},
      .needs = "from",
      .help =
-         "with --from: load the embeddings, the network or all (default: all; with FILE, its hot_start.mode, or else embeddings)"},
+         "with --from: load the embeddings, the network or all (default: all; with FILE, its hot_start.mode)"},
     {"dry-run", 'd', AS_FLAG(run.dry_run),
      .help =
          "prepare the data and print the job's resource needs and decisions, without training"},

@@ -283,7 +283,7 @@ static enum status hint_at_valid_rows(struct planner *p, const struct compare_ce
 static enum status check_rows(struct planner *p, const struct compare_cell *cell,
                               const struct settings *s)
 {
-    if (s->hot_start.from && s->hot_start.mode == HOT_ALL && auto_epochs_continue_unsplit(s)) {
+    if (planner_may_skip_rows(s) && auto_epochs_continue_unsplit(s)) {
         error_set(p->err, ST_USAGE,
                   "train.continued_epochs: 1 lets a hot start learn its validation rows, "
                   "so no rows are left to compare the variants on");
@@ -494,7 +494,7 @@ static enum status choose_folder(struct planner *p, struct compare_cell *cell)
 
 bool planner_may_skip_rows(const struct settings *s)
 {
-    return s->hot_start.from && s->hot_start.mode == HOT_ALL;
+    return s->hot_start.from && s->hot_start.mode >= HOT_SPARSE_SHARED;
 }
 
 enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)

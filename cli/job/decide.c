@@ -306,55 +306,32 @@ enum status decide_steps(struct job *j, struct run_start *start, struct error *e
 
 /* ---- the model ---- */
 
-/* The name of an old regression whose labels now have another scale or are all 0, or NULL. */
+/* The name of an old regression whose labels now have another scale, or NULL. */
 static const char *rescaled_task(const struct session *session)
 {
     const struct settings *s = session->spec.settings;
     for (size_t k = 0; session->changes && k < s->n_tasks; k++)
         if (loss_grows_with_label(s->tasks[k].loss) && !session->changes->tasks[k].is_converted &&
-            (session->changes->tasks[k].other_labels || fit_labels(session->fit, k) == FIT_LABELS_EQUAL))
+            session->changes->tasks[k].other_labels)
             return s->tasks[k].name;
     return NULL;
 }
 
 /* The rows are chosen before their labels are measured, so it is too late to give them to all tasks. */
-static void warn_of_masked_tasks(const struct session *session)
+static enum status check_masked_tasks(const struct session *session, struct error *err)
 {
     static const char MASKED[] = "rows.masked.";
     const size_t n = strlen(MASKED);
     const char *rescaled = rescaled_task(session);
-    const struct decision *d = decisions_first(session->spec.settings);
-    for (; rescaled && d; d = d->next)
-        if (!strncmp(d->name, MASKED, n) && strcmp(d->name + n, rescaled) != 0)
-            log_line(
-                LOG_WARN, "hot",
-                "hot start: task %s skips rows that it has learnt, while task %s learns very different labels from them; "
-                "this moves the shared layers and can ruin its scores, so set hot_start.relearn: true for this run",
-                d->name + n, rescaled);
-}
-
-static void warn_of_added_features(const struct session *session)
-{
-    if (!session->changes || !session->learnt || session->learnt->change != CHANGE_ADDS_FEATURES) return;
-    const char *first = NULL;
-    size_t n = 0;
-    for (size_t i = 0; i < session->schema->n_features; i++)
-        if (session->changes->features[i].old == SIZE_MAX && !n++) first = session->schema->features[i].name;
-    if (first)
-        log_line(LOG_WARN, "hot",
-                 "hot start: the added feature %s%s learns only from the new rows; "
-                 "a feature with many ids, such as the user, may need the old rows too: "
-                 "for that, set hot_start.relearn: true for one run",
-                 first, n > 1 ? ", like the other added ones," : "");
-}
-
-static void warn_of_growth(const struct session *session)
-{
-    if (session->learnt && session->learnt->change == CHANGE_GROWS)
-        log_line(LOG_WARN, "hot",
-                 "hot start: the grown model learns only from the new rows; "
-                 "its new weights may need the old rows too, above all if dim is much larger: "
-                 "for that, set hot_start.relearn: true for one run");
+    for (const struct decision *d = decisions_first(session->spec.settings); rescaled && d; d = d->next) {
+        if (strncmp(d->name, MASKED, n) != 0 || !strcmp(d->name + n, rescaled)) continue;
+        error_set(err, ST_MISMATCH,
+                  "hot start: task %s would learn very different labels from rows that task %s skips as learnt, "
+                  "which moves the shared layers and can ruin its scores",
+                  rescaled, d->name + n);
+        return error_hint(err, ST_MISMATCH, "set hot_start.relearn: true for this run, or list only the new rows");
+    }
+    return ST_OK;
 }
 
 static enum status start_model(struct job *j, struct run_start *start, struct error *err)
@@ -381,9 +358,7 @@ enum status decide_model(struct job *j, struct run_start *start, struct error *e
         st = model_limits_check(j->session->model, j->session->schema, j->session->tables, err);
     if (j->leader) decide_record(j->session, st == ST_OK ? start->hot.plan : NULL, start->ckpt);
     if (st == ST_OK && j->leader && !start->run) job_shape_warn(j);
-    if (st == ST_OK && j->leader) warn_of_masked_tasks(j->session);
-    if (st == ST_OK && j->leader && !start->run) warn_of_added_features(j->session);
-    if (st == ST_OK && j->leader && !start->run) warn_of_growth(j->session);
+    if (st == ST_OK && j->leader) st = check_masked_tasks(j->session, err);
     return job_agree(j, st, "planning the hot start", err);
 }
 

@@ -6,6 +6,7 @@
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
+#include "common/config/load/hot_mode.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
 #include "common/config/load/retrieval_defaults.h"
@@ -20,9 +21,13 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     const char *config = ckpt_meta(ckpt)->config;
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
     /* Imported rows are no model. They have no defaults to keep and serve no old task, so all tasks may shape them. */
-    if (hot_is_imported(ckpt)) return settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err);
+    if (hot_is_imported(ckpt)) {
+        TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
+        return hot_mode_choose(s, NULL, err);
+    }
     TRY(settings_inherit(s, config, INHERIT_WEIGHTS, err));
-    return own_dim_for_hot_start(s, config, err);
+    TRY(own_dim_for_hot_start(s, config, err));
+    return hot_mode_choose(s, config, err);
 }
 
 /* A followed job hot-starts from its own model when it gains a task. */

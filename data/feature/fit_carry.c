@@ -210,8 +210,19 @@ static size_t n_boundaries(const struct fit_pair *p)
     return feature_of(p->now, p->feature)->cfg->bucketize - 1;
 }
 
+/* Whether the values go on where the old ones end, as times do. They then belong to the last bucket. Another unit
+ * would multiply them. */
+static bool advances_like_time(const struct fit_pair *p)
+{
+    const struct fit_observed *then = observed(p->old, p->old_feature, 0);
+    const size_t n = n_boundaries(p);
+    return then->count > 0 && then->low > 0 && observed(p->now, p->feature, 0)->high < 1.5 * then->low &&
+           p->now->borders[p->feature][n / 2] >= p->old->borders[p->old_feature][n - 1];
+}
+
 static bool buckets_have_moved(const struct fit_pair *p)
 {
+    if (advances_like_time(p)) return false;
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
     const struct fit_observed *values = observed(p->now, p->feature, 0);
     size_t n = n_boundaries(p), buckets = 1, old_buckets = 1;
@@ -273,6 +284,19 @@ static bool are_similar_buckets(const struct fit_pair *p)
 bool fit_has_similar_buckets(const struct fit_pair *p)
 {
     return feature_of(p->now, p->feature)->cfg->bucketize && are_similar_buckets(p) && !buckets_have_moved(p);
+}
+
+/* No value's rank moves by more than a third of the buckets (the Kolmogorov distance). */
+bool fit_has_usable_buckets(const struct fit_pair *p)
+{
+    if (!feature_of(p->now, p->feature)->cfg->bucketize) return false;
+    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const size_t n = n_boundaries(p);
+    for (size_t i = 0; i < 2 * n; i++) {
+        const float x = i < n ? now[i] : old[i - n];
+        if (3 * fabs((double)fit_bucket(old, n, x) - (double)fit_bucket(now, n, x)) > (double)(n + 1)) return false;
+    }
+    return !buckets_have_moved(p);
 }
 
 /* As refit_column(). The buckets divide a span evenly. */

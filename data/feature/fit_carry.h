@@ -23,6 +23,9 @@ bool fit_is_outdated(const struct fit_pair *p);
 /* Whether the feature is bucketized, and the old boundaries suit the new values about as well
  * as new ones. Ask before fit_carry(). */
 bool fit_has_similar_buckets(const struct fit_pair *p);
+/* Whether it is bucketized, and the old boundaries still divide the new values well enough to keep
+ * their embeddings. Ask before fit_carry(). */
+bool fit_has_usable_buckets(const struct fit_pair *p);
 
 enum { FIT_NEW_INPUT = -1 };
 

@@ -67,6 +67,12 @@ bool task_columns_expects_absent(const struct settings *s, const char *column)
     return is_label && is_listed(optional, column) && (is_typed || is_frozen);
 }
 
+bool task_columns_may_come_later(const struct settings *s, const char *column)
+{
+    if (s && s->hot_start.from && !s->follow.enabled && task_columns_reader(s, column)) return true;
+    return task_columns_expects_absent(s, column);
+}
+
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t)
 {
     const struct list_cfg *optional = &s->data.optional_columns;

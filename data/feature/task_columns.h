@@ -23,7 +23,9 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
 /* Whether a label reads the column, and a hot start that loads the network lists it in data.optional_columns, as --from
  * does for old labels: on its command line, or with frozen weights. Its absence then needs no warning. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
-/* Whether the task's label reads such a column. */
+/* Whether single files may lack it without a warning. In a hot start, the older files lack the label of an added task. */
+bool task_columns_may_come_later(const struct settings *s, const char *column);
+/* Whether the task's label reads a column that is expected to be absent. */
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t);
 
 /* Whether these columns suffice for the label of at least one task. */

@@ -14,7 +14,7 @@ enum { OF_JOINS = OF_SIDE_TABLE | OF_EVENTS };
 bool old_files_stay_learnt(const struct hot_start_cfg *h)
 {
     const bool drops_rows = h->rows.min_count > 1 || h->rows.max_age;
-    return h->mode == HOT_ALL && !h->exclude.n && !h->n_perturb && !drops_rows;
+    return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
 /* Without states in the version, the comparison counts the files of data.train. */

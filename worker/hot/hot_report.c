@@ -304,11 +304,11 @@ static const char *verb_of(const struct hot_note *n)
     return "is";
 }
 
-static void warn_of_notes(const struct hot_note *notes, size_t n_notes)
+static void log_notes(const struct hot_note *notes, size_t n_notes)
 {
     for (const struct hot_note *n = notes; n_notes--; n++)
-        if (n->warns)
-            log_line(LOG_WARN, "hot", "hot start: %s %s %s: %s", n->name, verb_of(n),
+        if (n->warns || !strcmp(n->action, "frozen"))
+            log_line(n->warns ? LOG_WARN : LOG_INFO, "hot", "hot start: %s %s %s: %s", n->name, verb_of(n),
                      n->action, n->reason);
 }
 
@@ -366,8 +366,8 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
         log_line(LOG_DETAIL, "hot", "%s", line);
     mem_free(text);
     if (!h->plan->settings->split_by) log_summary(h, coverage, run_dir); /* the run itself follows */
-    warn_of_notes(h->plan->notes, h->plan->n_notes);
-    warn_of_notes(h->state.v, h->state.n);
+    log_notes(h->plan->notes, h->plan->n_notes);
+    log_notes(h->state.v, h->state.n);
     write_file(h, coverage, run_dir);
     return ST_OK;
 }

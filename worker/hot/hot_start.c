@@ -122,7 +122,7 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .n_tensors = n_tensors,
                           .graph = model_graph(s->model),
                           .changes = s->changes,
-                          .repeats_rows = s->repeats_rows};
+                          .freeze = s->freeze};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
@@ -297,8 +297,7 @@ struct loading {
  * they must be those that the source has scored with. */
 static bool must_keep_scores(const struct hot_plan *p, const struct session *s)
 {
-    for (size_t k = 0; k < p->settings->n_tasks; k++)
-        if (p->new_task[k]) return true;
+    if (hot_adds_task(p)) return true;
     for (size_t i = 0; s->rates && i < s->rates->n_dense; i++) {
         const struct wire_rate *rate = &s->rates->v[s->rates->dense[i]];
         if (rate->from > p->first_step || rate->scale == 0) return true;

@@ -48,6 +48,11 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
         enum status st = learnt_unpack_periods(into, &(struct unpacker){a->data, a->rows, false}, err);
         if (st != ST_OK) return error_wrap(err, st, "%s", ckpt_path(ckpt));
     }
+    a = ckpt_find_state(ckpt, LEARNT_POSITIVES_ARRAY);
+    if (a && a->type == DTYPE_U64 && a->cols == 2 && a->rows <= MIN_HASHES) {
+        into->positives.n = a->rows;
+        memcpy(into->positives.v, a->data, a->rows * sizeof *into->positives.v);
+    }
     if (ckpt_meta(ckpt)->step) return ST_OK;
     /* The run's own rows count from its first step on. */
     if (into->n_samples > into->n_earlier_samples && !into->passes)
@@ -382,6 +387,9 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     learnt_pack_periods(state->session->learnt, &periods);
     if (st == ST_OK) st = packed_status(&periods, "the record of learnt periods", err);
     state_arrays_take(out, LEARNT_PERIODS_ARRAY, &periods);
+    struct min_hashes *positives = &state->session->learnt->positives;
+    const struct named_array hashes = {LEARNT_POSITIVES_ARRAY, DTYPE_U64, positives->n, 2, 0, positives->v};
+    if (positives->n) state_arrays_copy(out, &hashes, 1);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
     if (learnt_times(state->session->learnt, times)) state_arrays_copy(out, &range, 1);

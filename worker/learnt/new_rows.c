@@ -11,7 +11,6 @@
 #include "common/config/decisions.h"
 #include "common/config/same_meaning.h"
 #include "common/config/seen.h"
-#include "data/feature/task_columns.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/label_counts.h"
 #include "data/prepared/learnt/match.h"
@@ -21,7 +20,9 @@
 #include "worker/counters/counted_files.h"
 #include "worker/counters/old_files.h"
 #include "worker/hot/plan/hot_changes.h"
+#include "worker/learnt/added_features.h"
 #include "worker/learnt/frozen_tasks.h"
+#include "worker/learnt/learners.h"
 #include "worker/state/train_state.h"
 
 /* ---- what the checkpoint has learnt ---- */
@@ -99,8 +100,8 @@ static enum status forget_periods(struct session *s, struct error *err)
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
-    if (change == CHANGE_OTHER && s->data.one_pass) return false;
-    return s->hot_start.has_relearn && !s->follow.enabled && !(s->train.has_max_steps && !s->train.max_steps);
+    if (change == CHANGE_OTHER && (s->data.one_pass || !s->hot_start.has_relearn)) return false;
+    return !s->follow.enabled && !(s->train.has_max_steps && !s->train.max_steps);
 }
 
 /* Only a warning depends on this, so a checkpoint without a readable state counts as finished. */
@@ -178,6 +179,9 @@ struct choice {
     struct buffer message;
     uint64_t *listed;
     bool may_mask, starts_over;
+    bool was_cut_short;          /* as in the record */
+    bool needs_old_rows;         /* for an added feature; it outlasts starts_over */
+    struct min_hashes positives; /* the checkpoint's */
     struct tally tally;
     struct learnt_verdict verdict, partial; /* for all tasks, and for some */
 };
@@ -192,6 +196,8 @@ static enum status share_record(struct choice *c, struct error *err)
         const struct file_decision files = counted_files_decision(&s->spec.settings->data, s->spec.carried);
         pack_u64(&c->message, files.reading == READ_NEW_FILES);
         pack_u64(&c->message, s->learnt->change);
+        pack_u64(&c->message, s->learnt->was_cut_short);
+        pack(&c->message, &s->learnt->positives, sizeof s->learnt->positives);
         slots_pack(&s->learnt->before, &c->message);
     }
     TRY(team_tell(s->team, &c->message, err));
@@ -201,6 +207,9 @@ static enum status share_record(struct choice *c, struct error *err)
     c->tasks_of_files = unpack_u64(&u);
     c->lacks_learnt_files = unpack_u64(&u) != 0;
     c->change = (enum model_change)unpack_u64(&u);
+    c->was_cut_short = unpack_u64(&u) != 0;
+    const struct min_hashes *positives = unpack(&u, 1, sizeof *positives);
+    if (positives) c->positives = *positives;
     enum status st = slots_unpack(&u, &c->before, err);
     if (st == ST_OK && c->before.tasks.n) st = slots_set_tasks(&c->before, s->spec.settings, err);
     return team_agree(s->team, st, err);
@@ -309,8 +318,6 @@ void new_rows_warn(const struct settings *s, struct repeated_rows repeats)
     const uint64_t n_learnt = repeats.n_learnt, n_rows = repeats.n_rows;
     const char *where = s->data.train.where.text;
     if (s->split_by) return; /* the run's own training has all rows, and warns */
-    /* The rows are new to all weights that learn. */
-    if (repeats.is_all && s->hot_start.new_task.only_new >= TASK_COLUMNS_WHOLE_RUN) return;
     if (repeats.is_all)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64 " training rows is new to the checkpoint, so the model may overfit; "
@@ -352,10 +359,6 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
         const uint64_t n = c->verdict.n_rows;
         *c->repeats =
             (struct repeated_rows){o.learnt + o.doubtful, n, .is_all = may_skip ? s->repeats_rows : o.learnt == n};
-    } else if (o.is_uncertain && may_skip && !s->spec.settings->hot_start.has_relearn) {
-        log_line(LOG_WARN, "hot",
-                 "hot start: data.one_pass trains again on files that the checkpoint has read, "
-                 "which may overfit; hot_start.relearn: false skips their learnt rows");
     } else if (o.is_uncertain && !may_skip && s->spec.settings->hot_start.has_relearn) {
         log_line(LOG_WARN, "hot",
                  "hot start: the changed model trains again on files that the checkpoint has read, which may overfit; "
@@ -410,6 +413,7 @@ static const char *why_skipped(const struct choice *c, bool may_skip)
     if ((c->plan->skips || c->plan->is_idle) && c->verdict.n_skipped)
         return "every task has learnt exactly these rows and labels";
     if (c->session->spec.settings->hot_start.relearn) return "hot_start.relearn is true";
+    if (c->needs_old_rows) return "an added feature has too many ids to learn them from the new rows";
     if (!may_skip) return "rows are skipped only if an unchanged model is loaded whole (mode: all)";
     if (!c->verdict.skipped) return "data.one_pass would have to read the files twice";
     return c->verdict.n_skipped ? "no row is new, so all are learnt again"
@@ -557,13 +561,15 @@ static enum status decide(struct choice *c, struct error *err)
 }
 
 /* Whether a freeze outlasts the first epoch is known only once the rows are chosen. This changes what
- * is recorded, and not what is skipped. */
+ * is recorded, and not what is skipped. A task that the rows cannot teach must never catch up on them. */
 static enum status record_frozen(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;
     const uint64_t n_rows = c->verdict.n_rows - (c->plan->skips ? c->verdict.n_skipped : 0);
-    if (!c->frozen_tasks || c->plan->is_idle) return ST_OK;
-    c->tally.frozen_throughout = frozen_in_run(s, s->hot, n_rows) & ~c->plan->new_tasks;
+    if ((!c->frozen_tasks && !s->freeze.learners) || c->plan->is_idle) return ST_OK;
+    const uint64_t tasks =
+        s->freeze.learners ? ~(s->freeze.learners | s->freeze.untaught) : frozen_in_run(s, s->hot, n_rows);
+    c->tally.frozen_throughout = tasks & ~c->plan->new_tasks;
     return judge(c, UINT64_MAX, &c->verdict, err);
 }
 
@@ -641,19 +647,73 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* A model that keeps its weights through a change continues only if it gets both new and learnt rows. Otherwise it
- * is trained on all rows, like any changed model. */
+/* A model that keeps its weights through a change continues only if it gets both new and learnt rows, or if it gains
+ * features together with a task. Otherwise it is trained on all rows, like any changed model. */
 static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
     TRY(judge(c, 0, &c->partial, err));
-    if (c->plan->skips && c->partial.has_news) return ST_OK;
+    const bool adds_features = c->change == CHANGE_ADDS_FEATURES;
+    if (adds_features && c->partial.n_skipped)
+        TRY(added_features_need_old_rows(s, c->partial.n_rows, c->partial.n_skipped, &c->needs_old_rows, err));
+    const bool continues = c->partial.has_news || (adds_features && learners_added(s));
+    if (c->plan->skips && continues && !c->needs_old_rows) return ST_OK;
     *c->plan = (struct learnt_plan){.new_tasks = c->plan->new_tasks};
     c->starts_over = true;
     s->repeats_rows = false;
     if (s->learnt) s->learnt->change = CHANGE_OTHER;
     if (keeps_periods_through(s->spec.settings, CHANGE_OTHER)) return ST_OK;
     return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
+}
+
+/* Collective. Finds whether rows without times are those of the checkpoint in another order, and records today's. */
+static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *out, struct error *err)
+{
+    const struct session *s = c->session;
+    const struct data_cfg *data = &s->spec.settings->data;
+    struct min_hashes today = {0};
+    if (!seen_clock(data) && !data->one_pass) TRY(min_hashes_of_positives(s->train, &today, err));
+    if (s->learnt) s->learnt->positives = today;
+    *out = !c->was_cut_short && min_hashes_repeat(&today, &c->positives);
+    if (!*out) return ST_OK;
+    TRY(judge(c, 0, &c->partial, err));
+    *out = 10 * (c->partial.n_rows - c->partial.n_skipped) > 9 * n_trained; /* the sums explain the others */
+    return ST_OK;
+}
+
+/* Collective, once the rows are selected. The samples also know a part of a period or a file, which its sum does not. */
+static enum status choose_learners(struct choice *c, bool may_skip, struct error *err)
+{
+    struct session *s = c->session;
+    const uint64_t added = learners_added(s);
+    const uint64_t n_rows = c->verdict.n_rows - (c->plan->skips ? c->verdict.n_skipped : 0);
+    bool is_reordered = false;
+    TRY(find_reordered(c, n_rows, &is_reordered, err));
+    if (!s->spec.settings->hot_start.from) return ST_OK;
+    TRY(judge(c, ~added, &c->partial, err));
+    struct learner_facts f = {&c->tally,
+                              &c->partial,
+                              n_rows,
+                              c->partial.n_rows - c->partial.n_skipped,
+                              .is_same_model = may_skip && !(c->plan->new_tasks & ~added),
+                              is_reordered};
+    if (may_skip && !f.n_new && !s->repeats_rows) f.n_new = n_rows; /* the sums only count the rows */
+    if (added && f.n_new && !c->was_cut_short && !c->partial.n_skipped) {
+        const struct learnt earlier = learnt_earlier(s->learnt);
+        struct learnt_overlap o;
+        TRY(overlap_find(&earlier, s->train, false, &o, err));
+        if (o.learnt + o.doubtful >= o.rows) f.n_new = 0;
+    }
+    return team_agree(s->team, learners_choose(s, &f, &s->freeze, err), err);
+}
+
+/* Whether the loaded weights are frozen for the whole run, so that the rows are new to all that learn. */
+static bool freezes_loaded(const struct choice *c)
+{
+    const struct settings *s = c->session->spec.settings;
+    const double n_frozen = (double)s->hot_start.new_task.only_new * (double)s->train.base_batch_size;
+    return c->session->freeze.learners ||
+           (n_frozen > 0 && n_frozen >= (double)dataset_expected_rows(c->session->train));
 }
 
 /* Collective. */
@@ -664,18 +724,32 @@ static enum status tell_choice(const struct choice *c, bool may_skip, struct err
     warn_of_trust(c);
     if (!team_self(s->team)) log_choice(c->plan, &c->verdict);
     if (s->learnt && may_skip) log_limits_of_record(c);
-    if (s->spec.settings->hot_start.relearn || c->plan->is_idle) return ST_OK;
+    if (s->spec.settings->hot_start.relearn || c->plan->is_idle || c->needs_old_rows || freezes_loaded(c)) return ST_OK;
     if (!c->plan->skips) TRY(look_for_repeats(c, may_skip, err));
     return team_agree(s->team, s->learnt ? add_repeats_of_change(c, err) : ST_OK, err);
 }
 
-/* One pass reads its files a second time only if it is told to skip rows. */
+/* Collective. One pass reads its files a second time only if it may have rows to skip or tasks to spare. */
+static enum status is_worth_reading(const struct choice *c, bool may_skip, bool *out, struct error *err)
+{
+    const struct session *s = c->session;
+    const struct settings *settings = s->spec.settings;
+    const struct learnt earlier = learnt_earlier(s->learnt);
+    struct learnt_overlap o;
+    *out = !settings->data.one_pass || (may_skip && settings->hot_start.has_relearn);
+    if (*out || !may_skip || !strcmp(settings->data.train.files.v[0], SOURCE_STREAM)) return ST_OK;
+    TRY(overlap_find(&earlier, s->train, false, &o, err));
+    *out = o.is_uncertain || o.learnt || learners_added(s);
+    return ST_OK;
+}
+
 static enum status choose(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
     const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
     const bool may_skip = c->plan->skips && !hot->relearn;
-    const bool reads = !s->spec.settings->data.one_pass || (may_skip && hot->has_relearn);
+    bool reads = false;
+    TRY(is_worth_reading(c, may_skip, &reads, err));
     c->plan->skips = may_skip && reads;
     if (reads) {
         review_features(c);
@@ -684,8 +758,9 @@ static enum status choose(struct choice *c, struct error *err)
         TRY(decide(c, err));
         if (may_skip && c->change != CHANGE_NONE) TRY(review_change(c, err));
         if (c->starts_over) return ST_OK;
-        TRY(record_frozen(c, err));
         TRY(apply(c, err));
+        if (!c->plan->is_idle) TRY(choose_learners(c, may_skip, err));
+        TRY(record_frozen(c, err));
     }
     if (hot->from) TRY(tell_choice(c, may_skip, err));
     if (s->learnt) swap_periods(&s->learnt->before, &c->before);
@@ -693,27 +768,29 @@ static enum status choose(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-static enum status select_rows(struct choice c, bool resumes, bool *starts_over, struct error *err)
+static void choice_close(struct choice *c)
 {
-    enum status st = share_record(&c, err);
-    if (st == ST_OK) st = resumes ? restore(&c, err) : choose(&c, err);
-    slots_close(&c.before);
-    learnt_destroy(c.files);
-    buffer_close(&c.message);
-    mem_free(c.listed);
-    tally_release(&c.tally);
-    learnt_verdict_close(&c.verdict);
-    learnt_verdict_close(&c.partial);
-    *starts_over = c.starts_over;
-    return st;
+    slots_close(&c->before);
+    learnt_destroy(c->files);
+    buffer_close(&c->message);
+    mem_free(c->listed);
+    tally_release(&c->tally);
+    learnt_verdict_close(&c->verdict);
+    learnt_verdict_close(&c->partial);
 }
 
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct repeated_rows *repeats,
                             struct error *err)
 {
-    for (bool again = true; again;)
-        TRY(select_rows((struct choice){.session = s, .plan = plan, .repeats = repeats}, resumes, &again, err));
-    return ST_OK;
+    struct choice c = {.starts_over = true};
+    enum status st = ST_OK;
+    while (st == ST_OK && c.starts_over) {
+        c = (struct choice){.session = s, .plan = plan, .repeats = repeats, .needs_old_rows = c.needs_old_rows};
+        st = share_record(&c, err);
+        if (st == ST_OK) st = resumes ? restore(&c, err) : choose(&c, err);
+        choice_close(&c);
+    }
+    return st;
 }
 
 /* The start of a run reports a record that cannot be read. */

@@ -13,6 +13,7 @@
 #include "data/feature/negatives.h"
 #include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
+#include "data/prepared/learnt/record.h"
 #include "data/raw/join/join_warnings.h"
 
 enum {
@@ -103,10 +104,11 @@ static void warn_moved_mean(const struct task_cfg *t, const struct weighted_labe
              what, t->name, plain, l->weighted_mean, ratio);
 }
 
-void warn_labels(const struct fit *fit, const struct settings *s)
+void warn_labels(const struct fit *fit, const struct settings *s, uint64_t spared)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
         enum fit_labels labels = fit_labels(fit, k);
+        if (spared & learnt_task_bit(k)) continue;
         if (labels == FIT_LABELS_ABSENT && task_columns_expects_no_label(s, &s->tasks[k])) continue;
         if (labels == FIT_LABELS_ABSENT && k > s->n_ranking_tasks)
             log_line(

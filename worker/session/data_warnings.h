@@ -14,8 +14,8 @@ void warn_bad_rows(const struct bad_rows *b);
 void warn_empty(const struct dataset *d, const char *what);
 
 /* Reports tasks whose training rows give no base rate, a row_weight that goes with the
- * label, and labels that contradict the funnel. */
-void warn_labels(const struct fit *fit, const struct settings *s);
+ * label, and labels that contradict the funnel. The labels of the `spared` tasks (learnt_task_bit()) harm nothing. */
+void warn_labels(const struct fit *fit, const struct settings *s, uint64_t spared);
 
 /* Reports features whose `standardize` rests on a few extreme values. */
 void warn_outliers(const struct fit *fit, const struct schema *schema);

@@ -12,6 +12,7 @@
 #include "data/prepared/retrieval/histories.h"
 #include "model/assemble/tables.h"
 #include "worker/client/crew.h"
+#include "worker/hot/plan/hot_freeze.h"
 #include "worker/state/parts.h"
 
 enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSION_INPUT = 8 };
@@ -81,6 +82,7 @@ struct session {
     bool continues_model; /* a hot start trains an unchanged model on new rows */
     bool is_idle;         /* it has no new rows, and takes no step */
     bool repeats_rows;    /* a hot start has no training row that is new to its checkpoint */
+    struct hot_freeze freeze; /* that the rows of a new hot start call for */
     struct held_out *held_out; /* whether valid and eval are new to it (worker/learnt), or NULL */
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
     bool keeps_shape;     /* a resumed run goes on in the shape of its checkpoint, ... */

@@ -523,9 +523,9 @@ static uint64_t note_losses(struct trainer *t)
     for (size_t i = 0; i < t->n_local; i++) {
         const struct batch *b = batches_of(t->batches, t->step)[i];
         for (size_t k = 0; k < t->n_tasks; k++) {
-            s->loss[i * t->n_tasks + k] =
-                t->lane[i].loss[k] / rates_loss(rates, k, t->step) * full;
-            s->labelled[i * t->n_tasks + k] = labelled_rows(t, b, k);
+            const double factor = rates_loss(rates, k, t->step);
+            s->loss[i * t->n_tasks + k] = factor > 0 ? t->lane[i].loss[k] / factor * full : 0;
+            s->labelled[i * t->n_tasks + k] = factor > 0 ? labelled_rows(t, b, k) : 0;
         }
         s->rows[i] = b->n_rows;
         rows += s->rows[i];

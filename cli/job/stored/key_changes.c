@@ -84,3 +84,12 @@ const char *key_changes_typed(const struct common_args *args, const char *key)
         if (!strncmp(args->sets[i], key, n) && args->sets[i][n] == '=') return args->sets[i] + n + 1;
     return NULL;
 }
+
+const char *key_changes_typed_scalar(struct arena *arena, const struct common_args *args, const char *key)
+{
+    const char *text = key ? key_changes_typed(args, key) : NULL;
+    const char *set = text ? arena_printf(arena, "%s=%s", key, text) : NULL;
+    struct assignment a;
+    if (!set || set_parse(arena, set, &a, &(struct error){0}) != ST_OK) return NULL;
+    return a.value->kind == NODE_SCALAR ? a.value->text : NULL;
+}

@@ -29,5 +29,7 @@ enum status key_changes_load(const struct key_changes *c, const char *file, stru
 
 /* The value that the command line gives this key last, or NULL. */
 const char *key_changes_typed(const struct common_args *args, const char *key);
+/* That value without its quotes, or NULL unless it is a scalar. `key` may be NULL. */
+const char *key_changes_typed_scalar(struct arena *arena, const struct common_args *args, const char *key);
 
 #endif

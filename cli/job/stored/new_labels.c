@@ -36,11 +36,18 @@ struct settling {
 
 /* ---- the added tasks ---- */
 
-static bool is_column(const char *text)
+/* The name of the task for a column: label_buy for label.buy. NULL without memory. */
+static const char *name_of_column(struct arena *arena, const char *column)
 {
-    for (const unsigned char *c = (const unsigned char *)text; *c; c++)
-        if (!isalnum(*c) && *c != '_' && *c != '-' && *c < 0x80) return false;
-    return *text != '\0';
+    char *name = arena_strdup(arena, column);
+    size_t n = 0;
+    for (const unsigned char *c = (const unsigned char *)column; name && *c; c++)
+        if (isalnum(*c) || *c == '_' || *c == '-' || *c >= 0x80)
+            name[n++] = (char)*c;
+        else if (n && name[n - 1] != '_' && c[1])
+            name[n++] = '_';
+    if (name) name[n] = '\0';
+    return name;
 }
 
 /* The length of NAME in NAME=LABEL, or 0. Comparisons such as `a==b`, `a>=b` and `a = b` have no name.
@@ -69,33 +76,22 @@ static enum status check_name(const struct settling *x, const char *name, struct
     return error_hint(err, ST_USAGE, "give the new task another name");
 }
 
-/* The scalar that the command line gives a key, without its quotes; or NULL. */
-static const char *typed_scalar(const struct settling *x, const char *key)
-{
-    const char *text = key ? key_changes_typed(x->spec->typed, key) : NULL;
-    const char *set = text ? arena_printf(x->arena, "%s=%s", key, text) : NULL;
-    struct assignment a;
-    if (!set || set_parse(x->arena, set, &a, &(struct error){0}) != ST_OK) return NULL;
-    return a.value->kind == NODE_SCALAR ? a.value->text : NULL;
-}
-
 /* Only the first = divides the text, so the label may have more. */
 static enum status read_task(struct settling *x, const char *text, struct error *err)
 {
-    const bool is_named = !is_column(text);
-    const size_t n = is_named ? name_length(text) : strlen(text);
-    if (!n) {
+    const size_t n = name_length(text);
+    const char *name = n ? arena_strndup(x->arena, text, n) : name_of_column(x->arena, text);
+    if (!name) return config_no_memory(err);
+    if (!*name || (!n && strpbrk(text, "=<>"))) {
         error_set(err, ST_USAGE, "%s: expected NAME=LABEL or a column, but got '%s'", x->spec->caller, text);
         return error_hint(err, ST_USAGE,
                           "give the task a name of letters, digits, _ and -, as in "
                           "like=is_like or 'good=rating >= 4'");
     }
-    struct added_task t = {.name = arena_strndup(x->arena, text, n),
-                           .label = is_named ? text + n + 1 : text,
-                           .key = arena_printf(x->arena, "tasks.%.*s", (int)n, text)};
+    struct added_task t = {name, n ? text + n + 1 : text, .key = arena_printf(x->arena, "tasks.%s", name)};
     TRY(arena_status(x->arena, "tasks", err));
     TRY(check_name(x, t.name, err));
-    t.typed_loss = typed_scalar(x, arena_printf(x->arena, "%s.loss", t.key));
+    t.typed_loss = key_changes_typed_scalar(x->arena, x->spec->typed, arena_printf(x->arena, "%s.loss", t.key));
     x->tasks[x->n_tasks++] = t;
     return ST_OK;
 }
@@ -209,7 +205,7 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
      * and a new one has its weights in the old tables. */
     x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && strcmp(settings_model_name(s), "lr") != 0;
     if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
-    const char *typed = typed_scalar(x, ONLY_NEW);
+    const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
     if (typed) x->found.is_frozen = strtod(typed, NULL) >= (double)TASK_COLUMNS_WHOLE_RUN;
     return ST_OK;
 }

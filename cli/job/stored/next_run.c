@@ -139,6 +139,27 @@ static void put_sets(struct buffer *text, const char *const *sets, size_t n)
         if (sets[i] && tells_runs_apart(sets[i])) buffer_printf(text, "\n%s", sets[i]);
 }
 
+/* The stored settings of a run (settings_destroy), or NULL. A file that cannot be read is for the training to report. */
+static struct settings *settings_of_run(const char *run)
+{
+    struct arena arena = {0};
+    struct settings *then = NULL;
+    const char *config = run ? named_run_config(&arena, run) : NULL;
+    if (config && settings_load(config, NULL, 0, &then, &(struct error){0}) != ST_OK) then = NULL;
+    arena_close(&arena);
+    return then;
+}
+
+/* A run that --run-dir names keeps its name, since a resume may change the keys that the name's hash covers. */
+static bool keeps_name(const char *source, const struct common_args *typed, struct key_changes *keys)
+{
+    struct settings *then = settings_of_run(key_changes_typed_scalar(keys->arena, typed, "run_dir"));
+    const bool keeps = then && same_place(then->hot_start.from, source);
+    if (keeps) key_changes_put_text(keys, "name", then->name);
+    settings_destroy(then);
+    return keeps;
+}
+
 /* The name NAME-from-XXXXXX has a hash of the source's checkpoint and of the command's keys. So the same command finds
  * its run again, and any other gets a new one. */
 static enum status put_name(const char *source, const struct settings *old, const struct common_args *typed,
@@ -146,6 +167,7 @@ static enum status put_name(const char *source, const struct settings *old, cons
 {
     enum { SUFFIX = sizeof "-from-123456" - 1 };
     char *checkpoint, hash[SHA256_HEX];
+    if (keeps_name(source, typed, keys)) return ST_OK;
     TRY(ckpt_peek(source, &checkpoint, err));
     const char *manifest = arena_printf(keys->arena, "%s/" MANIFEST_NAME, checkpoint);
     mem_free(checkpoint);
@@ -163,25 +185,15 @@ static enum status put_name(const char *source, const struct settings *old, cons
     return ST_OK;
 }
 
-/* True also if the run's file cannot be read, which is for the training to report. */
-static bool began_from(const char *run, const char *source)
-{
-    struct arena arena = {0};
-    struct settings *then = NULL;
-    const char *config = named_run_config(&arena, run);
-    const bool began = !config || settings_load(config, NULL, 0, &then, &(struct error){0}) != ST_OK ||
-                       same_place(then->hot_start.from, source);
-    settings_destroy(then);
-    arena_close(&arena);
-    return began;
-}
-
 enum status next_run_check_folder(const struct common_args *typed, const struct settings *s, struct error *err)
 {
     bool has_state = false;
     if (!typed->config && !key_changes_typed(typed, "run_dir") && !key_changes_typed(typed, "name")) return ST_OK;
     TRY(earlier_run_has_state(s->run_dir, &has_state, err));
-    if (!has_state || began_from(s->run_dir, s->hot_start.from)) return ST_OK;
+    struct settings *then = has_state ? settings_of_run(s->run_dir) : NULL;
+    const bool is_other = then && !same_place(then->hot_start.from, s->hot_start.from);
+    settings_destroy(then);
+    if (!is_other) return ST_OK;
     error_set(err, ST_USAGE, "--from starts a new run, but %s holds one that did not begin from %s", s->run_dir,
               s->hot_start.from ? s->hot_start.from : "there");
     return error_hint(err, ST_USAGE,

@@ -1,4 +1,6 @@
 /* Rules for `hot_start` that need no checkpoint. */
+#include "common/config/check/check_hot_start.h"
+
 #include <string.h>
 
 #include "common/config/config.h"
@@ -8,11 +10,29 @@
 static void fill_by_mode(struct settings *s)
 {
     struct hot_start_cfg *h = &s->hot_start;
-    if (!config_given(s, "hot_start.state.dense"))
-        h->state_dense = h->mode == HOT_ALL ? HOT_KEEP : HOT_RESET;
+    if (!config_given(s, "hot_start.state.dense")) h->state_dense = h->mode == HOT_ALL ? HOT_KEEP : HOT_RESET;
     if (!config_given(s, "hot_start.statistics"))
-        h->statistics = h->mode == HOT_COLD || h->mode == HOT_SPARSE ? HOT_STATISTICS_FIT
-                                                                     : HOT_STATISTICS_KEEP;
+        h->statistics = h->mode < HOT_SPARSE_SHARED ? HOT_STATISTICS_FIT : HOT_STATISTICS_KEEP;
+}
+
+/* `include` adds to the embeddings, so it would have no effect beside `all`. */
+bool hot_mode_is_open(const struct settings *s)
+{
+    return s->hot_start.from && !s->hot_start.include.n && !config_given(s, "hot_start.mode");
+}
+
+/* The tree gets the mode too, because checkpoints and the other ranks read it there. */
+enum status hot_mode_set(struct settings *s, enum hot_mode mode, struct error *err)
+{
+    struct node *section = node_get(s->tree->root, "hot_start");
+    const struct origin at = node_get(section, "mode")->at;
+    const char *name = hot_mode_name(mode);
+    struct node *value = node_scalar(s->arena, name, strlen(name), true, at);
+    if (!value) return config_no_memory(err);
+    section->items[node_find(section, "mode")] = value;
+    s->hot_start.mode = mode;
+    fill_by_mode(s);
+    return ST_OK;
 }
 
 static enum status read_factors(struct settings *s, struct error *err)
@@ -47,6 +67,7 @@ enum status check_hot_start(struct settings *s, struct error *err)
     struct hot_start_cfg *h = &s->hot_start;
     if (!h->given) return ST_OK;
     fill_by_mode(s);
+    if (hot_mode_is_open(s)) TRY(hot_mode_set(s, HOT_ALL, err));
     for (size_t i = 0; i < h->n_freeze; i++)
         if (!h->freeze[i].until) h->freeze[i].until = UINT64_MAX;
     /* A job that follows a log starts from its own checkpoint. */

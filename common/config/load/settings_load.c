@@ -4,6 +4,7 @@
 #include "common/base/os/file.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
+#include "common/config/load/hot_mode.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/load/own_dim.h"
@@ -339,6 +340,7 @@ enum status settings_inherit_apart(struct settings *s, struct inherited from, en
         return config_no_memory(err);
     enum status st = upgrade_keep_cell_rules(s, then, err);
     if (st == ST_OK && how == INHERIT_RUN) st = own_dim_keep(s, from.open_keys ? then : NULL, err);
+    if (st == ST_OK && how == INHERIT_RUN) st = hot_mode_keep(s, from.open_keys ? then : NULL, err);
     settings_destroy(then);
     return st;
 }

@@ -353,7 +353,7 @@ static bool loads_parts(const struct settings *s)
 
 static bool continues_model(const struct need_site *site)
 {
-    return site->s->hot_start.mode == HOT_ALL || site->command->retrains;
+    return site->s->hot_start.mode >= HOT_SPARSE_SHARED || site->command->retrains;
 }
 
 /* ---- the table ---- */

@@ -339,12 +339,25 @@ static const struct task_cfg *task_of_key(const char *key, const struct settings
     return NULL;
 }
 
+/* Whether the funnel of `b` is that of `a` with added tasks at its end, where they change no earlier step. */
+static bool only_extends_funnel(const struct settings *a, const struct settings *b)
+{
+    const struct sizes_cfg *x = &a->model.steps, *y = &b->model.steps;
+    for (size_t i = 0; i < x->n && i < y->n; i++)
+        if (strcmp(a->tasks[x->v[i]].name, b->tasks[y->v[i]].name) != 0) return false;
+    for (size_t i = x->n; i < y->n; i++)
+        for (size_t k = 0; k < a->n_tasks; k++)
+            if (!strcmp(a->tasks[k].name, b->tasks[y->v[i]].name)) return false;
+    return x->n && x->n <= y->n;
+}
+
 static void ignore_harmless(struct flat *f, const struct settings *a,
                             const struct settings *b)
 {
     for (struct flat_line *l = f->lines; l < f->lines + f->n; l++)
         if (!task_of_key(l->key, a) != !task_of_key(l->key, b) ||
-            !strcmp(l->key, "data.one_pass"))
+            !strcmp(l->key, "data.one_pass") || !strcmp(l->key, "seed") ||
+            (!strcmp(l->key, "model.funnel") && only_extends_funnel(a, b)))
             l->effect.shapes = 0;
 }
 
@@ -517,8 +530,8 @@ static enum status rename_tasks(struct arena *a, const struct settings *then,
 static bool keeps_weights(const struct flat_line *l, const struct hot_start_cfg *then,
                           const struct hot_start_cfg *now)
 {
-    static const char *const keys[] = {"seed",     "init",  "normal",      "uniform",
-                                       "constant", "dtype", "huber_delta", "list_weight"};
+    static const char *const keys[] = {"init",  "normal",      "uniform",    "constant",
+                                       "dtype", "huber_delta", "list_weight"};
     const char *key = l->option->key;
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (!strcmp(key, keys[i])) return true;

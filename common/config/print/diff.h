@@ -7,14 +7,14 @@
 enum model_change {
     CHANGE_NONE,
     CHANGE_ADDS_FEATURES,
-    /* No weight starts anew, as with a removed feature, a declared rename or another seed. */
+    /* No weight starts anew, as with a removed feature or a declared rename. */
     CHANGE_KEEPS_WEIGHTS,
     /* A model without retrieval gets more experts, wider layers or a larger dim, and otherwise keeps its weights. */
     CHANGE_GROWS,
     CHANGE_OTHER
 };
-/* How the model differs from the checkpoint's, apart from data.one_pass and the tasks that only one of them has.
- * A task that hot_start.rename gives another name is still the same task. */
+/* How the model differs from the checkpoint's, apart from data.one_pass, the seed and the tasks that only one of them
+ * has. A task that hot_start.rename gives another name is still the same task. */
 enum status settings_model_change(const struct settings *checkpoint, const struct settings *now, enum model_change *out,
                                   struct error *err) MUST_USE;
 

@@ -86,6 +86,7 @@ static const struct option hot_start_rows[] = {
      .help = "The checkpoint to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = modes, AT(hot_start_cfg, mode),
+     .def_text = "all if the network of `from` fits the model, otherwise sparse",
      .help = "Which parameters are loaded. cold: none. sparse: the embedding tables, and the "
              "weights of model.interactions. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "
@@ -118,7 +119,8 @@ static const struct option hot_start_rows[] = {
     {"relearn", OPTION_BOOL, .def_text = "only if none is new", AT(hot_start_cfg, relearn),
      FLAG(hot_start_cfg, has_relearn),
      .needs = {NEED_KNOWN_ROWS},
-     .help = "Whether `mode: all` trains an unchanged model on the examples that it has learnt. "
+     .help = "Whether a loaded network trains on the examples that it has learnt. "
+             "With true, mtps also freezes nothing by itself. "
              "With false and no new example, the run takes no step."},
     {"resize", OPTION_ENUM, .def = "error", .names = resizes, AT(hot_start_cfg, resize),
      .needs = {NEED_LOADED_PART},
@@ -132,7 +134,7 @@ static const struct option hot_start_rows[] = {
                                                    "loaded."},
     {"new_task", OPTION_GROUP, .group = &new_task,
      .help = "How tasks and experts that the checkpoint lacks are phased in."},
-    {"statistics", OPTION_ENUM, .def_text = "keep if mode is sparse+shared or all, otherwise fit",
+    {"statistics", OPTION_ENUM, .def_text = "keep if mode is sparse+shared or all; otherwise fit, except for buckets that still suit the values",
      .names = statistics, AT(hot_start_cfg, statistics),
      .help = "Source of the feature statistics (transforms, bucket boundaries and one_hot "
              "values). keep: the checkpoint. fit: the new training rows. The base rates of "

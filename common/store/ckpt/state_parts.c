@@ -15,7 +15,7 @@ static const struct {
     [STATE_OF_LOG] = {.others = {"joins", "counter_groups", "clock", "timeline", "erasure"}},
     [STATE_OF_LAYOUT] = {.others = {"lanes_batch_size", "columns", "data_rows", "data_paths", "later_rate",
                                     "fit/join/*"}},
-    [STATE_OF_LEARNT] = {.served = {"learnt_times"}, .others = {"learnt", "learnt_periods"}},
+    [STATE_OF_LEARNT] = {.served = {"learnt_times"}, .others = {"learnt", "learnt_periods", "learnt_positives"}},
     [STATE_OF_CALIBRATION] = {.served = {"calibration/*"}, .others = {"calibration_files"}},
     [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*"},
                              .others = {"observed/*", "limits/*", "weight_cap/*", "task_weight/*", "task_boost/*"}},

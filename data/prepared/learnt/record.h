@@ -13,6 +13,7 @@
 #include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/records.h"
+#include "data/prepared/learnt/min_hashes.h"
 #include "data/prepared/learnt/slots.h"
 #include "data/prepared/learnt/sample.h"
 #include "data/prepared/learnt/twin_files.h"
@@ -23,6 +24,8 @@ struct source_guard;
 #define LEARNT_ARRAY "learnt"
 /* The same for learnt_pack_periods(). */
 #define LEARNT_PERIODS_ARRAY "learnt_periods"
+/* The array with the entries of learnt.positives. */
+#define LEARNT_POSITIVES_ARRAY "learnt_positives"
 /* The array with the two numbers of learnt_times(), which bundles have too. */
 #define LEARNT_TIMES_ARRAY "learnt_times"
 /* The time of the last learnt row, from the state of a checkpoint or a version; or NaN. */
@@ -98,6 +101,8 @@ struct learnt {
     struct learnt_slots before, after;
     uint64_t frozen_tasks;      /* at the run's first step */
     struct buffer label_counts; /* of earlier runs (label_counts.h) */
+    /* Of the rows that a run without times has last trained on. They recognise a log that is sorted anew. */
+    struct min_hashes positives;
     /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
      * run before, and the tasks that were frozen in it. */
     uint64_t tasks_of_files, frozen_in_files;

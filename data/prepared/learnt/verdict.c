@@ -110,6 +110,13 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
 
+/* Entry i of the lists, for the group's training rows that are not skipped. */
+static uint64_t unskipped(const struct group *g, size_t i)
+{
+    if (g->skipped == TALLY_LISTED) return g->sums[LISTED_OR_TRAINING][i] - g->sums[LISTED][i];
+    return g->skipped ? 0 : g->sums[TRAINING][i];
+}
+
 static void count_group(const struct row_selection *j, const struct group *g, bool is_at_end)
 {
     struct learnt_verdict *v = j->out;
@@ -118,6 +125,10 @@ static void count_group(const struct row_selection *j, const struct group *g, bo
     if (g->skipped == TALLY_BY_CHUNK) return;
     if (g->skipped) v->hash = hash_pair(v->hash, 8 * g->place + g->skipped);
     v->n_rows += n;
+    for (size_t k = 0; k + 1 < j->width && k < MOST_MASKED_TASKS; k++) {
+        v->n_labelled[k] += unskipped(g, SLOT_LABELLED * j->width + 1 + k);
+        v->n_positive[k] += unskipped(g, SLOT_POSITIVE * j->width + 1 + k);
+    }
     if (g->skipped == TALLY_OFFERED) {
         v->n_skipped += n;
         v->n_unlisted += g->n_rows[LISTED_OR_TRAINING] - g->n_rows[LISTED];

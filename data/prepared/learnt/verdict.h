@@ -15,6 +15,7 @@
 #define MTPS_DATA_PREPARED_LEARNT_VERDICT_H
 
 #include "data/prepared/learnt/tally.h"
+#include "data/prepared/rows/overrides.h"
 
 struct learnt_verdict {
     uint8_t *skipped; /* by place, for tally_skip() */
@@ -29,6 +30,8 @@ struct learnt_verdict {
     uint64_t n_unlisted;  /* skipped rows that only their sums show to be learnt */
     bool has_news;        /* some offered row or label is new, if only for validation */
     uint64_t hash;        /* of `skipped` */
+    /* By task: the labels of the training rows that are not skipped, and those above 0. */
+    uint64_t n_labelled[MOST_MASKED_TASKS], n_positive[MOST_MASKED_TASKS];
 };
 
 /* With is_unsplit, the validation rows are training rows too. Only the labels of `tasks` count

@@ -246,7 +246,7 @@ static void warn_of_absent_column(const struct settings *s, const struct task_cf
                                   const char *path, const char *name)
 {
     char subject[PATH_MAX];
-    if (task_columns_expects_absent(s, name)) return;
+    if (task_columns_may_come_later(s, name)) return;
     snprintf(subject, sizeof subject, "%s %s", task->name, s->follow.enabled ? path : "");
     read_warn((struct read_warning){.subject = subject, .path = path},
               WARNED_PATH " has no column '%s', which task %s reads: its values are missing in all rows without it",

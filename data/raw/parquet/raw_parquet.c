@@ -160,7 +160,7 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
 static void warn_of_absent_column(const struct parquet_rows *r)
 {
     const char *name = arrow_rows_absent(r->rows);
-    if (name && !task_columns_expects_absent(r->spec.want->source->settings, name))
+    if (name && !task_columns_may_come_later(r->spec.want->source->settings, name))
         read_warn((struct read_warning){.path = r->path},
                   WARNED_PATH " has no column '%s': its values are missing in all rows without it", name);
 }

@@ -26,11 +26,12 @@ def tasks_of(label: Label) -> dict[str, str]:
     tasks: dict[str, str] = {}
     for text in texts(label):
         named = re.fullmatch(rf"({NAME})=(?!=)(.+)", text, re.S)
-        if not named and not re.fullmatch(NAME, text):
+        name = named[1] if named else "_".join(re.findall(NAME, text))
+        if not named and (not name or re.search("[=<>]", text)):
             raise Error(
                 f"label: '{text}' cannot be the name of a task", f"name it, as in label={{'my_task': {text!r}}}"
             )
-        tasks.update({named[1]: named[2]} if named else {text: text})
+        tasks[name] = named[2] if named else text
     return tasks
 
 

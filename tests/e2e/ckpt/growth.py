@@ -18,7 +18,6 @@ CONFIG = {
 INITIAL = {"adagrad": 1e-7, "rowwise_adagrad": 1e-7, "ftrl": 0}  # sums of squares
 OPTIMIZER, WIDER, WINDOW = "tables.default.optimizer=", "tables.default.dim=8", "data.train=[2.csv, 3.csv]"
 ROWWISE, NO_STEP = OPTIMIZER + "rowwise_adagrad", "train.max_steps=0"
-WARNING = "the grown model learns only from the new rows"
 STOPPED, MISMATCH = 75, 78  # exit codes
 FOLLOW = ["--follow", "follow.complete=rename", "follow.stop_when_idle=0"]
 numbers = itertools.count()
@@ -67,11 +66,10 @@ def a_grown_model_skips_learnt_rows():
         ([WIDER, 'features=[{names: ["*e*"], except: [user]}]'], 500),
         ([WIDER, "data.one_pass=true"], 500),
         ([WIDER, "data.train=2.csv"], 0),
-        ([WIDER, "hot_start.relearn=null"], 0),
+        ([WIDER, "hot_start.relearn=null"], 500),
         ([WIDER, "hot_start.relearn=true"], 0),
     ):
         assert skipped(hot(old, *keys)) == n_skipped, keys
-        assert Path("said").read_text().count(WARNING) == bool(n_skipped), keys
     retrieves = ["model=null", "data.user=user", "tasks={click: {label: click, retrieve: {item: item}}}"]
     assert skipped(hot(train(*retrieves), *retrieves, WIDER)) == 0
 
@@ -97,7 +95,7 @@ def a_night_with_the_whole_log_trains_from_scratch():
     night = ["retrain", "--hot", "--test=4.csv", "--publish=served", "guard.tolerance=0.5"]
     mtps(*night)
     log = mtps(*night, "data.train=[1.csv, 2.csv, 3.csv]", "model.experts.count=6")
-    assert "trained from scratch" in log and WARNING not in log, log
+    assert "trained from scratch" in log, log
 
 
 def sums_of_squares_carry_over():

@@ -87,7 +87,8 @@ bad 78 'no table or tensor of' "nothing loaded at all" --set hot_start.from=runs
 bad 78 'maps to no table or tensor' "a rename from another kind of part" "${from[@]}" --set 'hot_start.rename={task/like: table/user}'
 bad 78 'cannot copy gate/level0/like' "a gate to copy that is not there" --set hot_start.from=runs/ple \
     --set hot_start.mode=all --set model.type=ple --set model.experts.levels=3 --set hot_start.new_task.gate=like
-bad 78 'exclude every embedding row of' "rows of which the filter leaves none" --set hot_start.from=runs/mmoe --set hot_start.rows.min_count=100000
+bad 78 'exclude every embedding row of' "rows of which the filter leaves none" --set hot_start.from=runs/mmoe \
+    --set hot_start.mode=sparse --set hot_start.rows.min_count=100000
 bad 64 "needs 'from'" "no source" --set hot_start.mode=sparse
 expect_error 78 'but the checkpoint has dim' "said once under mpirun" ranks 3 "$MTPS" train -c small.yaml --servers 1 \
     --set data.eval=null --run-dir runs/bad-ranks "${from[@]}" --set tables.default.dim=3

@@ -67,8 +67,8 @@ says "a changed model keeps the loaded weights" 'no step improved'
 window 3 && run "${night[@]}" "${changed[@]}"
 skips "  and the rows that they have learnt" 1000
 restore && run "$MTPS" train -q job.yaml "${in_vain[@]}" --run-dir plain --set 'hot_start={from: runs/served, mode: all}'
-run "$MTPS" train -q job.yaml "${changed[@]}" --run-dir next --set 'hot_start={from: plain, mode: all}'
-says "  which a plain hot start repeats with a warning" 'learnt a second time'
+run "$MTPS" train job.yaml "${changed[@]}" --run-dir next --set 'hot_start={from: plain, mode: all}'
+says "  which a plain hot start skips too" 'rows are skipped as already learnt'
 
 begin --set data.time=null
 run "${removed[@]}" --set data.time=null

@@ -54,7 +54,6 @@ starts_from "  without a hot start" null
 sed -i 's/video]/video, tab]/' job.yaml
 restore && rm log/1.csv
 expect_exit 0 "a feature is added after a small old file was deleted" "${night[@]}"
-check "  with advice" grep -q 'feature tab learns only from the new rows.*relearn: true' "$err"
 starts_from "  which keeps what only the model knows" runs/run-1
 skips "  and repeats no row" 6000
 whole=$(scores)

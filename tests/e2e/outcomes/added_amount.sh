@@ -93,7 +93,10 @@ cut -d, -f1-5 3.csv >no-watch.csv
 expect_exit 0 "only a frozen task has validation labels" "$MTPS" train --from old --add-task watch --data only-watch.csv \
     --set data.valid=no-watch.csv --set train.epochs=4 --run-dir frozen
 check "  so all epochs run" jq -e '.best_step == 40' frozen/result.json
-expect_error 65 'auc of click is not defined' "a day without any click would ruin the watched task" hot zeros old "${watch[@]}" --set data.train=zeros.csv
+expect_exit 0 "a day without any click" hot zeros old "${watch[@]}" --set data.train=zeros.csv
+check "  leaves that task frozen" grep -q 'no positive label of task click' "$err"
+expect_error 65 'auc of click is not defined' "  since it would ruin it" hot ruined old "${watch[@]}" \
+    --set data.train=zeros.csv --set hot_start.relearn=true
 expect_error 65 'auc of click is not defined' "no task has validation labels" hot blind old --set data.valid=no-clicks.csv
 
 # ---- the loss of an old task ----

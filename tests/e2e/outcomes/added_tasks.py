@@ -31,7 +31,6 @@ ADVICE = {
     r"leave cart out of (model\.funnel)": lambda m: {m[1]: ["click", "buy"]},
 }
 # These warnings only say what has happened.
-WITHOUT_ADVICE = r"optimiser/dense is reset"
 
 
 def write_logs():
@@ -132,7 +131,7 @@ def advised_keys(warnings):
     keys = {}
     for warning in warnings:
         advice = [keys_of(found) for pattern, keys_of in ADVICE.items() if (found := re.search(pattern, warning))]
-        assert advice or re.search(WITHOUT_ADVICE, warning), f"the test cannot follow this warning: {warning}"
+        assert advice, f"the test cannot follow this warning: {warning}"
         keys.update(*advice)
     return keys
 

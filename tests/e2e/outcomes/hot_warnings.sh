@@ -45,7 +45,7 @@ same "a hot start deletes the ids that its checkpoint has not seen for evict.uns
     "$(videos night-4) $(videos night-5) $(videos night-6)"
 same "  and one file with wrong times does not make all of them old" 40 "$(videos night-7)"
 
-train idle hot_start.from=first 'hot_start.perturb={dnn: {shrink: 0.5}}' hot_start.new_task.ramp=5
+train idle hot_start.from=first hot_start.mode=sparse 'hot_start.perturb={dnn: {shrink: 0.5}}' hot_start.new_task.ramp=5
 says 1 "perturb is ignored: 'dnn' matches nothing that is loaded"
 says 1 'ramp is ignored: the model has no task'
 train busy 'hot_start={from: first, mode: all, perturb: {dnn: {shrink: 0.5}}, new_task: {ramp: 5}}' 'tasks.skip.label=1 - click'

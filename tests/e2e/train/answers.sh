@@ -66,7 +66,7 @@ watched "mpirun with its results in a file" 8 bash -c '"$@" >lines' - "${mpirun[
 same_bytes "  writes the lines that programs know" result lines
 
 rows 5001 8000 >new.csv
-hot=(--set hot_start.from=alone --set data.train=new.csv --set 'tasks.long={label: play > 10}')
+hot=(--set hot_start.from=alone --set hot_start.mode=sparse --set data.train=new.csv --set 'tasks.long={label: play > 10}')
 watched "a hot start" 29 "${train[@]}" "${hot[@]}" --run-dir hot
 check "  sums its plan up" grep -qE 'loads 4 of [0-9]+ tables and 0 of [0-9]+ dense tensors; new tasks: long' "$out"
 check "  keeps the advice" grep -q '^hot_start.mode=all would also load' "$out"

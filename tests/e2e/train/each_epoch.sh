@@ -61,7 +61,8 @@ expect_exit 0 "a table that is frozen" "${train[@]}" --run-dir frozen --set trai
 same "keeps its rows" 1024 "$(ids frozen | wc -l)"
 
 # The later rows have only half of the ids: 16 steps an epoch.
-hot=("${train[@]}" --set hot_start.from=anew --set 'data.train.where=part < 2 and id < 512'
+hot=("${train[@]}" --set hot_start.from=anew --set hot_start.mode=sparse --set hot_start.relearn=true
+    --set 'data.train.where=part < 2 and id < 512'
     --set 'tasks.high={label: kind > 3 and click}')
 MTPS_VERBOSE=1 expect_exit 0 "a hot start with a new task" "${hot[@]}" --run-dir hot
 same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
@@ -69,7 +70,6 @@ weights anew >anew.weights
 weights hot >hot.weights
 same "and changes those of its data" 512 "$(comm -13 anew.weights hot.weights | wc -l)"
 check "the plan says how" grep -q 'table/id .* each epoch as loaded' "$err"
-same "it knows that no row is new" 1 "$(grep -c 'none of the 1024 training rows is new.*id < 512' "$err")"
 
 # A step changes at most 64 of the 512 rows after they have been restored.
 scaled_by() { # FACTOR RUN: counts the rows that are this multiple of the loaded ones
@@ -87,7 +87,9 @@ same "to the same bits" "$(digest hot)" "$(digest hot-stopped)"
 expect_exit 0 "a further epoch" "${hot[@]}" --run-dir hot --set train.epochs=5
 expect_exit 0 "and five at once" "${hot[@]}" --run-dir five --set train.epochs=5
 same "give the same bits" "$(digest five)" "$(digest hot)"
-expect_exit 75 "without a new task" "${hot[@]}" --run-dir same-tasks --set tasks.high=null --until 33
+expect_exit 75 "without a new task" "${hot[@]}" --run-dir same-tasks --set tasks.high=null --until 33 \
+    --set hot_start.relearn=null
+same "it knows that no row is new" 1 "$(grep -c 'none of the 1024 training rows is new.*id < 512' "$err")"
 n=$(scaled_by 1 same-tasks)
 check "the rows return to the loaded values" test "$n" -ge 960 -a "$n" -lt 1024
 

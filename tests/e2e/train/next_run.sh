@@ -50,7 +50,8 @@ expect_exit 0 "such a run is trained anew" train again --fresh
 same "  also without a warning" "$(grep -cE 'has no column|has a label' "$err" || true)" 0
 expect_error 65 "no column 'click'" "old tasks without labels need all their weights" \
     train --from runs/small --add-task like --data likes --load embeddings
-expect_error 65 "no column 'click'" "  also where a file chooses what is loaded" train small.yaml --from runs/small --data likes
+expect_error 65 "no column 'click'" "  also where a file chooses what is loaded" \
+    train small.yaml --from runs/small --data likes --set hot_start.mode=sparse
 
 check "Python adds the same task" env PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 MTPS_PROGRAM="$MTPS" \
     python3 -c 'import mtps; mtps.Run("runs/small").add_task("like", "likes", run_dir="python", workers=1)'

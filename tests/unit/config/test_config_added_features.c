@@ -34,7 +34,7 @@ static void each_change_has_its_kind(UNUSED void **state)
         {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x, b]")}, CHANGE_ADDS_FEATURES},
         {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, x]")}, CHANGE_OTHER},
         {{"features=[{names: [a, b, c, x]}]", "model=" MODEL("[a, b, c]")}, CHANGE_OTHER},
-        {{"features=[{names: [a, b, c, x]}]", "seed=77"}, CHANGE_OTHER},
+        {{"features=[{names: [a, b, c, x]}]", "seed=77"}, CHANGE_ADDS_FEATURES},
         {{"features=[{names: [a, b, x]}]"}, CHANGE_OTHER},
         {{"features=[{names: [a, b]}, {name: c, dim: 2}, {name: x}]"}, CHANGE_OTHER},
         {{"features=[{names: [a, b]}, {name: c, column: d}, {name: x}]"}, CHANGE_OTHER},

@@ -74,6 +74,7 @@ static void refused(const char *const *old_sets, const char *const *new_sets, co
 
 #define FROM "hot_start.from=x"
 #define ALL FROM, "hot_start.mode=all"
+#define SPARSE FROM, "hot_start.mode=sparse"
 #define BUY "tasks={click: {label: click}, buy: {label: buy}, like: {label: like}}"
 
 /* Each mode loads more than the one before. */
@@ -86,7 +87,7 @@ static void modes_load_what_they_say(void **state)
     is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode cold");
     assert_int_equal(p.hot.plan->n_loaded, 0);
     pair_close(&p);
-    pair_open(&p, NULL, SETS(FROM));
+    pair_open(&p, NULL, SETS(SPARSE));
     is(&p, "table/user", HOT_LOADED, "");
     assert_true(find(&p, "table/user")->keep_state);
     is(&p, "tower/click/layer0/w", HOT_INITIALISED, "mode sparse");
@@ -444,7 +445,7 @@ static void another_label_restarts_an_output(void **state)
     is(&p, "tower/click/layer1/w", HOT_LOADED, "");
     assert_false(find(&p, "tower/click/layer1/w")->keep_state || find(&p, "table/user")->keep_state);
     pair_close(&p);
-    pair_open(&p, NULL, SETS(FROM, "tasks.like.label=buy")); /* no tower would be loaded */
+    pair_open(&p, NULL, SETS(SPARSE, "tasks.like.label=buy")); /* no tower would be loaded */
     assert_true(p.st == ST_OK && !p.hot.plan->n_notes);
     pair_close(&p);
 }
@@ -514,11 +515,11 @@ static void moved_values_are_noticed(void **state)
     pair_open(&p, SETS(label, young), SETS(ALL, label, old, "hot_start.rename={task/like: task/like}"));
     says(&p, "task/like", "kept", "mean target has moved");
     pair_close(&p);
-    pair_open(&p, SETS(buckets, young), SETS(FROM, buckets, old));
+    pair_open(&p, SETS(buckets, young), SETS(SPARSE, buckets, old));
     says(&p, "feature/age", "refitted", "boundaries have moved");
     assert_int_equal(find(&p, "table/age")->action, HOT_INITIALISED);
     pair_close(&p);
-    pair_open(&p, SETS(buckets), SETS(FROM, buckets, "data.train.where=click"));
+    pair_open(&p, SETS(buckets), SETS(SPARSE, buckets, "data.train.where=click"));
     is(&p, "table/age", HOT_LOADED, "");
     pair_close(&p);
 }
@@ -538,12 +539,12 @@ static void buckets_keep_their_boundaries_or_lose_their_rows(void **state)
     static const struct {
         const char *expr;
         bool stay;
-    } drifts[] = {{"age + 0.5", true}, {"age - 0.5", true}, {"age + 4", false}, {"age - 4", false}};
+    } drifts[] = {{"age + 0.5", true}, {"age - 0.5", true}, {"age + 4", true}, {"age + 20", false}, {"age - 20", false}};
     for (size_t i = 0; i < sizeof drifts / sizeof *drifts; i++) {
         struct pair p;
         char now[80];
         snprintf(now, sizeof now, "features.age={expr: '%s', bucketize: 8}", drifts[i].expr);
-        pair_open(&p, SETS("features.age={bucketize: 8}"), SETS(FROM, now, "hot_start.rename={feature/age: feature/age}"));
+        pair_open(&p, SETS("features.age={bucketize: 8}"), SETS(SPARSE, now, "hot_start.rename={feature/age: feature/age}"));
         bool same = !memcmp(boundaries_of_age(&p.old), boundaries_of_age(&p.new), 7 * sizeof(float));
         assert_int_equal(same, drifts[i].stay);
         assert_int_equal(find(&p, "table/age")->action, same ? HOT_LOADED : HOT_INITIALISED);

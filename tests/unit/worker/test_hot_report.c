@@ -244,7 +244,7 @@ static void a_plan_without_a_row_is_refused(void **state)
     struct planned p = {0};
     struct error err;
     hot_sample_check(hot_start_open(path, &p.hot, &err), &err);
-    hot_sample_open(&dir, SETS("hot_start.from=x", "hot_start.rows.min_count=41"), NULL, &p.side);
+    hot_sample_open(&dir, SETS("hot_start.from=x", "hot_start.mode=sparse", "hot_start.rows.min_count=41"), NULL, &p.side);
     hot_sample_check(hot_start_plan(&p.hot, p.side.session, &err), &err);
     assert_int_equal(hot_coverage_make(&p.hot, p.side.session, NULL, &p.coverage, &err), ST_MISMATCH);
     assert_non_null(strstr(err.text, "exclude every embedding row of"));

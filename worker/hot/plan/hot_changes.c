@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/config.h"
 #include "common/config/print/diff.h"
 #include "common/config/same_meaning.h"
 #include "data/feature/missing_items.h"
@@ -172,7 +173,8 @@ static bool keeps_statistics(const struct comparing *g, const struct fit_pair *p
         bool names_it = f->kind == FEATURE_ID || !strncmp(pattern, "feature/", 8);
         if (names_it && hot_fits(pattern, name, g->settings, NULL)) return false;
     }
-    return h->statistics == HOT_STATISTICS_KEEP || fit_has_similar_buckets(p);
+    if (h->statistics == HOT_STATISTICS_KEEP || fit_has_similar_buckets(p)) return true;
+    return !config_given(g->settings, "hot_start.statistics") && fit_has_usable_buckets(p);
 }
 
 static void say_carried(struct comparing *g, struct hot_note *note, const struct fit_carried *k)
@@ -180,7 +182,7 @@ static void say_carried(struct comparing *g, struct hot_note *note, const struct
     if (k->unfounded)
         hot_say(g, note, "refitted", false, "the checkpoint's statistics came from %s", k->unfounded);
     else if (k->other_buckets)
-        hot_say(g, note, "refitted", true,
+        hot_say(g, note, "refitted", false,
                 "its bucket boundaries have moved, so its embedding rows restart; to keep "
                 "both, set hot_start.statistics=keep");
     else if (k->full_levels)
@@ -396,7 +398,7 @@ static bool disturbs_block(const struct model_cfg *m, const char *feature, bool 
     return false;
 }
 
-static bool has_feature(const struct settings *s, const char *name)
+bool hot_has_feature(const struct settings *s, const char *name)
 {
     for (size_t i = 0; i < s->n_features; i++)
         if (settings_names_fit(&s->features[i].names, name) && !settings_names_fit(&s->features[i].except, name))
@@ -429,7 +431,7 @@ static enum status review_blocks(const struct schema *now, const struct settings
     if (!carries) return mem_error(err, "blocks", m->n_blocks);
     for (size_t i = 0; m->n_blocks && i < (adds ? now->n_features : then->n_features); i++) {
         const char *name = adds ? now->features[i].name : then->features[i].names.v[0];
-        if (has_feature(then, name) != has_feature(now->settings, name) && disturbs_block(m, name, carries))
+        if (hot_has_feature(then, name) != hot_has_feature(now->settings, name) && disturbs_block(m, name, carries))
             *change = CHANGE_OTHER;
     }
     mem_free(carries);

@@ -68,6 +68,9 @@ bool hot_is_imported(struct ckpt *ckpt);
 enum status hot_model_change(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                              enum model_change *out, struct error *err) MUST_USE;
 
+/* Whether an entry of `features` has the name, or a pattern for it. */
+bool hot_has_feature(const struct settings *s, const char *name);
+
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c, struct text name);
 

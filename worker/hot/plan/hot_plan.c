@@ -569,7 +569,8 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     if (pl->ckpt) n += ckpt_n_tables(pl->ckpt) + ckpt_n_tensors(pl->ckpt);
     p->targets = arena_take(p->arena, n + 1, sizeof *p->targets);
     p->new_task = arena_take(p->arena, p->settings->n_tasks + 1, sizeof *p->new_task);
-    if (!p->targets || !p->new_task) return hot_no_memory(pl);
+    p->is_learner = arena_take(p->arena, p->settings->n_tasks + 1, sizeof *p->is_learner);
+    if (!p->targets || !p->new_task || !p->is_learner) return hot_no_memory(pl);
     TRY(list_now(pl, m));
     if (!pl->ckpt) {
         for (size_t i = 0; i < p->n; i++) p->targets[i].reason = "mode cold";
@@ -589,7 +590,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     hot_note_idle_keys(pl);
     hot_note_sampled(pl);
     hot_drop_spent_wait(pl);
-    if (m->repeats_rows) hot_spare_old_tasks(pl);
+    TRY(hot_apply_freeze(pl, &m->freeze));
     TRY(find_min_steps(pl));
     list_skipped(pl);
     TRY(arena_status(p->arena, "plan of the hot start", pl->err));
@@ -668,6 +669,13 @@ static void advise(struct hot_plan *p, const struct hot_model *m)
     if (make_plan(p->settings, &h, m, p->ckpt, p->path, &all, &unused) == ST_OK)
         p->advice = what_all_adds(p, all);
     hot_plan_destroy(all);
+}
+
+bool hot_adds_task(const struct hot_plan *p)
+{
+    for (size_t k = 0; k < p->settings->n_tasks; k++)
+        if (p->new_task[k]) return true;
+    return false;
 }
 
 bool hot_is_pretrained(const struct hot_plan *p)

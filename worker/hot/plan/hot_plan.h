@@ -13,6 +13,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "model/model.h"
 #include "worker/hot/plan/hot_changes.h"
+#include "worker/hot/plan/hot_freeze.h"
 
 enum hot_action {
     HOT_LOADED,
@@ -66,6 +67,7 @@ struct hot_plan {
     const char *advice; /* what mode `all` would load beyond this plan, or NULL */
     uint64_t only_new;  /* hot_start.new_task.only_new, if it applies; UINT64_MAX: the whole run */
     bool *new_task; /* [n_tasks] nothing of it is in the checkpoint */
+    bool *is_learner; /* [n_tasks] its own parts train although only_new is UINT64_MAX */
     /* Above 0 for a hot start within a run, whose steps continue here. The steps in `hot_start`
      * count from it. */
     uint64_t first_step;
@@ -86,7 +88,7 @@ struct hot_model {
     size_t n_tensors;
     const struct graph *graph;
     const struct hot_changes *changes; /* borrowed; NULL: none are known */
-    bool repeats_rows; /* the checkpoint has learnt every training row */
+    struct hot_freeze freeze;
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits
@@ -96,5 +98,6 @@ struct hot_model {
 enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt,
                           const char *path, struct hot_plan **out, struct error *err) MUST_USE;
 void hot_plan_destroy(struct hot_plan *p);
+bool hot_adds_task(const struct hot_plan *p);
 
 #endif

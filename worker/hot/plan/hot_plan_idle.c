@@ -43,8 +43,8 @@ static void note_new_task(struct planning *pl)
 {
     static const char no_task[] = "the model has no task that the checkpoint lacks; remove it";
     const struct hot_plan *p = pl->p;
-    bool adds_task = false, loads_gate = false, adds_expert = false;
-    for (size_t k = 0; k < p->settings->n_tasks; k++) adds_task |= p->new_task[k];
+    const bool adds_task = hot_adds_task(p);
+    bool loads_gate = false, adds_expert = false;
     for (size_t i = p->n_tables; i < pl->now.n; i++) {
         const struct hot_target *t = &p->targets[i];
         if (t->action != HOT_LOADED || !hot_is_gate(t)) continue;

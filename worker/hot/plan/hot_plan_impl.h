@@ -71,8 +71,9 @@ enum status hot_drop_spent_renames(struct planning *pl) MUST_USE;
 bool hot_was_excluded(const struct planning *pl, const char *pattern);
 void hot_note_repeated(struct planning *pl);
 void hot_drop_spent_wait(struct planning *pl);
-/* For a run on rows that are all learnt: may freeze the loaded parts. */
-void hot_spare_old_tasks(struct planning *pl);
+
+/* hot_plan_freeze.c: it needs the actions and shapes of all targets. ST_DATA if a task would be ruined instead. */
+enum status hot_apply_freeze(struct planning *pl, const struct hot_freeze *freeze) MUST_USE;
 
 /* hot_plan_idle.c: warns of keys for which this checkpoint leaves nothing to do. It needs the actions of all targets. */
 void hot_note_idle_keys(struct planning *pl);

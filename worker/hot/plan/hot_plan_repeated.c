@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "worker/hot/plan/hot_plan_impl.h"
-#include "worker/hot/plan/rates.h"
 
 /* Adds an entry for the table of biases of each renamed retrieval task, unless the user has written one. */
 static void add_renames_of_biases(struct planning *pl, struct pairs_cfg *renames)
@@ -106,36 +105,4 @@ void hot_drop_spent_wait(struct planning *pl)
         if (p->targets[i].action != HOT_LOADED) return;
     p->only_new = 0;
     hot_note_once(pl, (struct hot_note){"hot_start.new_task.only_new", "ignored", "no table or tensor is new", false});
-}
-
-static bool only_adds_tasks(const struct hot_plan *p)
-{
-    bool adds_task = false;
-    for (const struct hot_target *t = p->targets; t < p->targets + p->n; t++) {
-        const bool is_added = t->task != SIZE_MAX && p->new_task[t->task];
-        if (!is_added && (t->action != HOT_LOADED || t->resized)) return false;
-        /* The new task's column of such a table could not be spared from freezing. */
-        if (t->is_table && t->columns) return false;
-        adds_task |= is_added;
-    }
-    return adds_task;
-}
-
-/* evict.each_epoch says that a table memorises labels. Its loaded rows have done so for these very
- * examples, and further training would teach the old tasks to trust them. */
-void hot_spare_old_tasks(struct planning *pl)
-{
-    struct hot_plan *p = pl->p;
-    const struct hot_start_cfg *h = pl->h;
-    const bool user_decides =
-        p->only_new || h->n_freeze || h->lr_scale.n || h->n_perturb || h->rows.min_count > 1 || h->rows.max_age;
-    if (user_decides || !only_adds_tasks(p)) return;
-    bool memorises = false;
-    for (size_t i = 0; i < p->n_tables; i++) memorises |= rates_epoch_start(p, &p->targets[i]) == EPOCH_RESTORES;
-    if (!memorises) return;
-    p->only_new = UINT64_MAX;
-    hot_note_once(pl, (struct hot_note){"loaded parts", "frozen",
-                                        "they have learnt these rows, so only the new tasks train; "
-                                        "hot_start.relearn: true trains all",
-                                        true});
 }

@@ -30,11 +30,12 @@ static struct optimizer_cfg optimizer_of(const struct settings *s, const char *n
     return is_wide ? s->model.wide_optimizer : s->train.optimizer;
 }
 
-/* The plan gives only the first reason for each action on tables, and on tensors. */
+/* The plan gives only the first reason for each action on tables, and on tensors. A reset is to be expected beside a
+ * new task. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
-    hot_note_once(pl, (struct hot_note){name, action, reason, !t->keep_state});
+    hot_note_once(pl, (struct hot_note){name, action, reason, !t->keep_state && !hot_adds_task(pl->p)});
 }
 
 static void reset(struct planning *pl, struct hot_target *t, const char *reason)

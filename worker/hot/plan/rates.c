@@ -16,6 +16,13 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "rates", 0);
 }
 
+/* The tasks of lr share no weight, but each has a column in every table. So a freeze leaves the tables alone, and
+ * silences the frozen tasks' losses instead. */
+static bool shares_only_tables(const struct settings *s)
+{
+    return !strcmp(settings_model_name(s), "lr");
+}
+
 static enum status create(const struct rates_model *m, struct rates **out, struct error *err)
 {
     struct arena *arena;
@@ -30,6 +37,7 @@ static enum status create(const struct rates_model *m, struct rates **out, struc
                             .n_dense = m->n_params,
                             .n_tables = m->n_tables,
                             .n_tasks = m->settings->n_tasks,
+                            .silences_frozen = shares_only_tables(m->settings),
                             .arena = arena};
         if (r->dense && r->tables && r->ramped) {
             *out = r;
@@ -103,9 +111,7 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
     return ST_OK;
 }
 
-/* An fm block leaves out the weights of its only task, which are 1. Beside a second task they appear, and
- * count as loaded. */
-static bool was_implied(const struct hot_plan *plan, const struct hot_target *t)
+bool rates_was_implied(const struct hot_plan *plan, const struct hot_target *t)
 {
     return !t->source && t->block && t->block->kind->flags & BLOCK_ALL_TASKS && t->tensor->init == TENSOR_CONSTANT &&
            t->task != SIZE_MAX && !plan->new_task[t->task] && plan->then && plan->then->n_ranking_tasks == 1 &&
@@ -126,9 +132,9 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
         for (size_t j = 0; j < h->freeze[i].names.n; j++)
             if (hot_fits(h->freeze[i].names.v[j], t->name, s, &plan->features))
                 rate.from = shape_steps(&s->train, h->freeze[i].until);
-    /* A gate that a new task has copied must learn at some time. */
-    if (plan->only_new == UINT64_MAX && t->task != SIZE_MAX && plan->new_task[t->task]) return rate;
-    if ((t->action == HOT_LOADED || was_implied(plan, t)) && rate.from < plan->only_new) rate.from = plan->only_new;
+    if (t->task != SIZE_MAX && plan->is_learner[t->task]) return rate;
+    if (plan->only_new == UINT64_MAX && t->is_table && shares_only_tables(s)) return rate;
+    if ((t->action == HOT_LOADED || rates_was_implied(plan, t)) && rate.from < plan->only_new) rate.from = plan->only_new;
     return rate;
 }
 
@@ -274,8 +280,8 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
     r->ramp_from = plan->first_step + plan->only_new;
     r->ramp = shape_steps(&plan->settings->train, n->ramp);
     /* A ramp that never begins records which tasks train alone. */
-    const bool marks = n->ramp || r->ramp_from == UINT64_MAX;
-    for (size_t k = 0; k < r->n_tasks; k++) r->ramped[k] = marks && plan->new_task[k];
+    for (size_t k = 0; k < r->n_tasks; k++)
+        r->ramped[k] = r->ramp_from == UINT64_MAX ? plan->is_learner[k] : n->ramp && plan->new_task[k];
     return ST_OK;
 }
 
@@ -488,6 +494,7 @@ const uint8_t *rates_sole_tasks(const struct rates *r)
 
 double rates_loss(const struct rates *r, size_t task, uint64_t step)
 {
+    if (rates_sole_tasks(r) && r->silences_frozen) return r->ramped[task];
     if (!r || !r->ramped[task] || step < r->ramp_from) return 1;
     uint64_t since = r->ramp_done + step - r->ramp_from + 1;
     return since < r->ramp ? (double)since / (double)r->ramp : 1;

@@ -27,6 +27,7 @@ struct rates {
     uint8_t *ramped; /* [n_tasks] 1: its loss weight rises */
     size_t n_dense, n_tables, n_tasks;
     uint64_t ramp_from, ramp, ramp_done;
+    bool silences_frozen; /* only the losses of rates_sole_tasks() count */
     struct named_array *arrays; /* as checkpoints hold them */
     size_t n_arrays;
     struct arena *arena; /* owns all of it */
@@ -41,6 +42,10 @@ struct rates_model {
     const struct settings *settings;
     uint64_t epoch_rows; /* 0: unknown, or the run has no epochs */
 };
+
+/* An fm block leaves out the weights of its only task, which are 1. Beside a second task they appear, and
+ * count as loaded. */
+bool rates_was_implied(const struct hot_plan *plan, const struct hot_target *t);
 
 /* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or without epochs, too. */
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
@@ -58,7 +63,7 @@ enum status rates_read(struct ckpt *ckpt, const struct rates_model *m, struct ra
 void rates_destroy(struct rates *r);
 
 enum status rates_put(const struct rates *r, struct client *client, struct error *err) MUST_USE;
-/* [n_tasks] 1 for the new tasks, if all others are frozen for the whole run; else NULL. r may be NULL. */
+/* [n_tasks] 1 for the tasks that learn, if all others are frozen for the whole run; else NULL. r may be NULL. */
 const uint8_t *rates_sole_tasks(const struct rates *r);
 /* Factor of a task's loss in a step; r may be NULL. */
 double rates_loss(const struct rates *r, size_t task, uint64_t step);

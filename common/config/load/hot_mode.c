@@ -1,0 +1,39 @@
+#include "common/config/load/hot_mode.h"
+
+#include "common/config/check/check_hot_start.h"
+#include "common/config/config.h"
+#include "common/config/print/diff.h"
+
+static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode, struct error *err)
+{
+    if (s->holdout && hot_mode_is_open(s->holdout)) TRY(hot_mode_set(s->holdout, mode, err));
+    return hot_mode_set(s, mode, err);
+}
+
+/* The plan of the hot start reports a configuration that cannot be read. */
+enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
+{
+    struct settings *then = NULL;
+    enum model_change change = CHANGE_OTHER;
+    enum status st = config ? settings_parse(config, "checkpoint", NULL, 0, &then, &(struct error){0}) : ST_USAGE;
+    if (st == ST_NOMEM) return config_no_memory(err);
+    const bool is_pretraining = st == ST_OK && s->pretrain.given && !then->pretrain.given;
+    st = st == ST_OK && !is_pretraining ? settings_model_change(then, s, &change, err) : ST_OK;
+    settings_destroy(then);
+    *out = change != CHANGE_OTHER && (change != CHANGE_GROWS || s->hot_start.resize == HOT_RESIZE_PAD);
+    return st;
+}
+
+enum status hot_mode_choose(struct settings *s, const char *config, struct error *err)
+{
+    bool fits = false;
+    if (!hot_mode_is_open(s)) return ST_OK;
+    TRY(hot_mode_network_fits(s, config, &fits, err));
+    return set_for_both_trainings(s, fits ? HOT_ALL : HOT_SPARSE, err);
+}
+
+enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err)
+{
+    return then && then->hot_start.given && hot_mode_is_open(s) ? set_for_both_trainings(s, then->hot_start.mode, err)
+                                                                : ST_OK;
+}

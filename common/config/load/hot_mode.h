@@ -1,0 +1,16 @@
+/* The default of hot_start.mode. With hot_start.from it is `all`, unless the checkpoint's network does not fit the
+ * model. `config` is the checkpoint's configuration. */
+#ifndef MTPS_CONFIG_LOAD_HOT_MODE_H
+#define MTPS_CONFIG_LOAD_HOT_MODE_H
+
+#include "common/config/settings.h"
+
+/* For a new hot start, after the other keys are inherited. */
+enum status hot_mode_choose(struct settings *s, const char *config, struct error *err) MUST_USE;
+/* Gives a run that goes on the mode that it began with. `then` may be NULL. */
+enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
+
+/* Whether the checkpoint's network can be loaded, and computes what it did. */
+enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err) MUST_USE;
+
+#endif

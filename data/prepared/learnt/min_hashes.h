@@ -1,0 +1,35 @@
+/* The smallest hashes of a data set's rows (a bottom-k sketch). They estimate how many distinct rows it has, and how
+ * many of them another data set has too, in whatever order. Checkpoints store them, so the hash must not change. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_MIN_HASHES_H
+#define MTPS_DATA_PREPARED_LEARNT_MIN_HASHES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+struct dataset;
+
+enum { MIN_HASHES = 1024 };
+
+struct min_hashes {
+    struct min_hash {
+        uint64_t hash, n_rows;
+    } v[MIN_HASHES]; /* ascending */
+    size_t n;
+};
+
+/* These two are collective, and read the selected rows. The first hashes the value of one feature. */
+enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struct min_hashes *out,
+                                  struct error *err) MUST_USE;
+/* Hashes the log's own features in the rows whose first label is above 0. The same users may be shown the same items
+ * every day, but they do not like the same ones. */
+enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *out, struct error *err) MUST_USE;
+
+/* Estimates the number of distinct values. */
+double min_hashes_distinct(const struct min_hashes *m);
+/* Whether `now` has most of the rows of `then`, which chance cannot explain, and they are a notable part of it. */
+bool min_hashes_repeat(const struct min_hashes *now, const struct min_hashes *then);
+
+#endif

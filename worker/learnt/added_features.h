@@ -1,0 +1,12 @@
+/* Decides whether the new rows suffice for the features that a hot start adds. */
+#ifndef MTPS_WORKER_LEARNT_ADDED_FEATURES_H
+#define MTPS_WORKER_LEARNT_ADDED_FEATURES_H
+
+#include "worker/session/session.h"
+
+/* Collective, before any of the `n_rows` training rows is skipped. *out is true if the ids of an added feature recur,
+ * but seldom in the rows that are not learnt. The log then names the feature. */
+enum status added_features_need_old_rows(const struct session *s, uint64_t n_rows, uint64_t n_learnt, bool *out,
+                                         struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,200 @@
+#include "worker/learnt/learners.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/config/config.h"
+#include "common/config/load/hot_mode.h"
+#include "common/config/needs/writers.h"
+#include "common/config/seen.h"
+#include "common/kinds/loss.h"
+#include "data/prepared/learnt/record.h"
+#include "worker/hot/plan/hot_changes.h"
+#include "worker/hot/plan/hot_names.h"
+
+enum {
+    MANY_LABELS = 25,     /* chance does not explain the lack of so many */
+    MANY_POSITIVES = 100, /* nor does a quiet day of a rare task */
+    FAR_FEWER = 20,       /* the factor by which a class has shrunk if it counts as gone */
+    FEW_NEW = 100,        /* fewer new rows than one in so many cannot hold the old tasks in place */
+    LONG_STRETCH = 10     /* a stretch is long if it has one of so many labels */
+};
+
+/* The checkpoint's rate of labelled rows and its mean label; NULL if it lacks the task. */
+static const double *past_rates(const struct session *s, size_t task)
+{
+    const struct settings *settings = s->spec.settings;
+    char name[HOT_NAME];
+    snprintf(name, sizeof name, "fit/task/%s", settings->tasks[task].name);
+    const struct named_array *a = hot_past_task(&(struct hot_past){settings, s->hot}, name);
+    return a && a->type == DTYPE_F64 && a->rows >= 2 ? a->data : NULL;
+}
+
+/* The old tasks that would learn, or the added ones. */
+static uint64_t tasks_of_age(const struct session *s, bool are_old)
+{
+    const struct settings *settings = s->spec.settings;
+    uint64_t tasks = 0;
+    if (!s->hot || !settings->hot_start.from || settings->hot_start.mode == HOT_COLD) return 0;
+    for (size_t k = 0; k < settings->n_tasks && k < MOST_MASKED_TASKS; k++)
+        if (settings->tasks[k].weight > 0 && (past_rates(s, k) != NULL) == are_old) tasks |= learnt_task_bit(k);
+    return tasks;
+}
+
+uint64_t learners_added(const struct session *s)
+{
+    return tasks_of_age(s, true) ? tasks_of_age(s, false) : 0;
+}
+
+/* ---- the labels of an added task ---- */
+
+struct labels {
+    double n, n_positive;
+};
+
+static void add_labels(const struct tally *t, const struct tally_entry *e, size_t task, struct labels *to)
+{
+    const size_t width = slots_width(t->record);
+    if (!(e->kind & TALLY_OFFERED)) return;
+    to->n += (double)e->sums[SLOT_LABELLED * width + 1 + task];
+    to->n_positive += (double)e->sums[SLOT_POSITIVE * width + 1 + task];
+}
+
+/* By how many positives the first rows fall short, beyond a few stray ones; 0 unless they are a long stretch. */
+static double lack_of(struct labels first, struct labels all)
+{
+    if (LONG_STRETCH * first.n <= all.n) return 0;
+    return all.n_positive * first.n / all.n - FAR_FEWER * first.n_positive;
+}
+
+/* The number of labels in a first stretch of time that lacks its positives, or 0. The order of files says nothing, so
+ * without times the stretch is what the checkpoint has learnt. */
+static double count_early_zeros(const struct tally *t, size_t task, bool has_clock)
+{
+    struct labels all = {0}, first = {0}, worst = {0};
+    for (size_t i = 0; i < tally_count(t); i++) add_labels(t, tally_at(t, i), task, &all);
+    for (size_t i = 0; i < tally_count(t); i++) {
+        const struct tally_entry *e = tally_at(t, i), *next = i + 1 < tally_count(t) ? tally_at(t, i + 1) : NULL;
+        if (has_clock ? e->place < tally_place_of_file(t, 0) : e->kind & TALLY_LISTED) add_labels(t, e, task, &first);
+        const bool may_end = !next || (has_clock && next->first != e->first);
+        if (may_end && lack_of(first, all) > lack_of(worst, all)) worst = first;
+    }
+    return lack_of(worst, all) >= MANY_LABELS ? worst.n : 0;
+}
+
+static enum status check_added_label(const struct settings *s, const struct tally *t, size_t task, struct error *err)
+{
+    const struct task_cfg *cfg = &s->tasks[task];
+    if (cfg->present.text && !strcmp(cfg->present.text, "true")) return ST_OK;
+    const double n = count_early_zeros(t, task, seen_clock(&s->data) != NULL);
+    if (n == 0) return ST_OK;
+    error_set(err, ST_DATA,
+              "task %s: its %.0f oldest rows have next to no positive label, unlike the later ones, "
+              "so its scores would be too low",
+              cfg->name, n);
+    return error_hint(err, ST_DATA,
+                      "if the label did not exist yet, leave it empty there, or say when it is known in "
+                      "tasks.%s.present, as in \"date > 20220430\"; if the zeros are true, set that key to true",
+                      cfg->name);
+}
+
+/* ---- the labels of an old task ---- */
+
+/* Why the new rows cannot teach an old task, or NULL. They count as a whole, since a file may hold one class. A day
+ * without labels or without positives is an ordinary day for a loaded task, unless another is added from it. */
+static const char *why_untaught(const struct session *s, const struct learner_facts *f, size_t task, bool adds_task)
+{
+    const double *past = past_rates(s, task);
+    const double n = (double)f->of_old_tasks->n_labelled[task], n_positive = (double)f->of_old_tasks->n_positive[task];
+    const bool needs_labels = adds_task || s->spec.settings->hot_start.mode == HOT_SPARSE;
+    if (n == 0) return needs_labels && past[0] * (double)f->n_new >= MANY_LABELS ? "no label" : NULL;
+    if (!loss_is_binary(s->spec.settings->tasks[task].loss)) return NULL;
+    if (n * (1 - past[1]) - FAR_FEWER * (n - n_positive) >= MANY_LABELS) return "next to no negative label";
+    return adds_task && n * past[1] - FAR_FEWER * n_positive >= MANY_POSITIVES ? "next to no positive label" : NULL;
+}
+
+static void find_untaught(const struct session *s, const struct learner_facts *f, bool adds_task,
+                          struct hot_freeze *out)
+{
+    const struct settings *settings = s->spec.settings;
+    const uint64_t old = tasks_of_age(s, true);
+    for (size_t k = 0; k < settings->n_ranking_tasks; k++) {
+        const char *why = old & learnt_task_bit(k) ? why_untaught(s, f, k, adds_task) : NULL;
+        if (!why) continue;
+        if (!out->untaught)
+            out->reason =
+                arena_printf(settings->arena, "the new rows have %s of task %s", why, settings->tasks[k].name);
+        out->untaught |= learnt_task_bit(k);
+    }
+}
+
+/* ---- the choice ---- */
+
+static bool user_decides(const struct settings *s)
+{
+    const struct hot_start_cfg *h = &s->hot_start;
+    return h->new_task.only_new || value_is_typed(config_node(s, "hot_start.new_task.only_new")) || h->n_freeze ||
+           h->lr_scale.n || h->n_perturb;
+}
+
+/* A new network would learn to trust embeddings that have memorised these rows, frozen or not. */
+static enum status check_network_is_loaded(const struct session *s, uint64_t n_rows, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    bool fits = false;
+    if (settings->hot_start.mode != HOT_SPARSE || settings->hot_start.include.n) return ST_OK;
+    TRY(hot_mode_network_fits(settings, ckpt_meta(s->hot)->config, &fits, err));
+    if (!fits) return ST_OK;
+    error_set(err, ST_DATA,
+              "hot start: the embeddings have learnt these %" PRIu64 " rows, so a new network would overfit on them",
+              n_rows);
+    return error_hint(err, ST_DATA,
+                      "use --load all (hot_start.mode: all), or list new rows; "
+                      "hot_start.relearn: true trains anyway");
+}
+
+static enum status refuse_untaught(const struct hot_freeze *freeze, struct error *err)
+{
+    error_set(err, ST_DATA, "hot start: %s, so they would ruin it", freeze->reason);
+    return error_hint(err, ST_DATA, "%s; hot_start.relearn: true trains anyway",
+                      freeze->learners ? "use --load all (hot_start.mode: all), which can freeze it, or drop the task"
+                                       : "add the other rows of those days");
+}
+
+static enum status refuse_reordered(struct error *err)
+{
+    error_set(err, ST_DATA,
+              "hot start: data.train has learnt rows in another order, so they cannot be told from the new ones, "
+              "and would overfit the model");
+    return error_hint(err, ST_DATA,
+                      "set data.time and train from scratch once, or list only the new rows; "
+                      "hot_start.relearn: true trains on all");
+}
+
+enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
+                            struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const uint64_t added = learners_added(s);
+    struct hot_freeze freeze = {0};
+    *out = freeze;
+    for (size_t k = 0; k < settings->n_ranking_tasks; k++)
+        if (added & learnt_task_bit(k)) TRY(check_added_label(settings, f->tally, k, err));
+    if (settings->hot_start.relearn) return ST_OK;
+    if (f->is_reordered && f->is_same_model && !added) return refuse_reordered(err);
+
+    find_untaught(s, f, added != 0, &freeze);
+    TRY(arena_status(settings->arena, "the tasks of the hot start", err));
+    freeze.learners = added ? added : tasks_of_age(s, true) & ~freeze.untaught;
+    if (freeze.untaught && (!freeze.learners || settings->hot_start.mode == HOT_SPARSE))
+        return refuse_untaught(&freeze, err);
+    if (user_decides(settings)) return ST_OK;
+    if (!freeze.untaught) {
+        if (!added || (FEW_NEW * f->n_new >= f->n_rows && !f->is_reordered)) return ST_OK;
+        if (!f->is_same_model) return check_network_is_loaded(s, f->n_rows, err);
+        freeze.reason = f->n_new ? "they have learnt too many of these rows" : "they have learnt these rows";
+    }
+    *out = freeze;
+    return ST_OK;
+}

@@ -1,0 +1,30 @@
+/* Decides which tasks of a hot start learn, so that adding a task harms no other (docs/spec/hot-start-rules.md).
+ * An old task overfits on rows that it has learnt, and is ruined by rows that cannot teach it. Leaving its labels out is
+ * not enough, since the shared layers would still move. So all parts that do not belong to a learner are frozen.
+ *
+ * Local, and the same at every worker. */
+#ifndef MTPS_WORKER_LEARNT_LEARNERS_H
+#define MTPS_WORKER_LEARNT_LEARNERS_H
+
+#include "data/prepared/learnt/verdict.h"
+#include "worker/hot/plan/hot_freeze.h"
+#include "worker/session/session.h"
+
+/* What the comparison with the checkpoint's record says of the rows that the run trains on. */
+struct learner_facts {
+    const struct tally *tally;
+    const struct learnt_verdict *of_old_tasks;
+    uint64_t n_rows;
+    uint64_t n_new;     /* of those, the old tasks have not learnt so many */
+    bool is_same_model; /* it is loaded whole, and has at most gained tasks and features */
+    bool is_reordered;  /* learnt rows are among the new ones, and cannot be told from them */
+};
+
+/* The tasks (learnt_task_bit()) that the session's hot start adds to a trained model. */
+uint64_t learners_added(const struct session *s);
+
+/* ST_DATA if the rows would ruin a task, and freezing cannot prevent that. The reason is in the settings' arena. */
+enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
+                            struct error *err) MUST_USE;
+
+#endif
