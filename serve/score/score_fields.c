@@ -103,7 +103,7 @@ static bool is_sent(const struct row_scoring *s, size_t place)
     const struct user_list *lists = s->model->catalogue.lists;
     const bool is_vector = vector_tables_use_column(s->model->settings, name);
     if ((s->spec->vectors || is_vector) && is_own_column(s, name)) return true;
-    if (s->spec->joins_files && score_columns_in_side_table(&s->files, name)) return true;
+    if (s->spec->joins_files && (score_columns_in_side_table(&s->files, name) || is_own_column(s, name))) return true;
     const bool is_joined = place < s->model->inputs.n && score_columns_have(&s->files, name);
     if (sent_vectors_is_stored(s->model, place) && !is_joined) return false;
     for (size_t i = 0; i < s->model->catalogue.n_lists; i++)

@@ -157,7 +157,8 @@ def check_own_column():
 def check_library():
     import mtps_infer
 
-    model = mtps_infer.Model("bundle")
+    mtps("export", "run", "-o", "bare", "--without-joins")
+    model = mtps_infer.Model("bare")
     assert list(model.inputs) == ["user_id", "video_id", "genre", "emb"], model.inputs
     assert_close([s["click"] for s in model.score(SENT)], scores("run", "sent.csv"))
     assert [row["emb"]["value"] for row in model.features(SENT[:3])] == [row["emb"] for row in SENT[:3]]
