@@ -47,7 +47,8 @@ def check_transfers(store, job, server):
     with case("an idle server only lists"):
         first = len(store.requests())
         until(lambda: len(store.requests()) >= first + 2, "two more requests")
-        assert all(method == "GET" and "prefix=" in path for method, path, *_ in store.requests()[first:])
+        asked = [r for r in store.requests()[first:] if "/STARTED" not in r[1]]  # The job renews its lease meanwhile.
+        assert all(method == "GET" and "prefix=" in path for method, path, *_ in asked), asked
 
     with case("with a fifth of the requests failing, the versions are those of a local folder"):
         store.set(fail=0.2)
