@@ -59,7 +59,8 @@ static enum status open_input(struct merging *m, size_t i, struct error *err)
     for (size_t t = 0; t < shape->n_tables; t++)
         TRY(lookup_open(m->files[i], shape->name[t], shape->dim[t], &unused, 0, false,
                         &m->inputs[t * m->spec->n_inputs + i], err));
-    for (size_t c = 0; c < shape->n_counters; c++)
+    const size_t n_counters = version_parts_is_slice(m->spec->inputs[i].buckets) ? 0 : shape->n_counters;
+    for (size_t c = 0; c < n_counters; c++)
         TRY(counter_states_open(m->files[i], shape->counters[c], false, &m->states[c * m->spec->n_inputs + i], err));
     return check_cancel(m, err);
 }

@@ -55,33 +55,20 @@ static enum status feed_table(void *arg, size_t table, struct table_output *out,
     return st;
 }
 
-static enum status feed_no_states(UNUSED void *arg, UNUSED size_t counter, UNUSED struct table_output *out,
-                                  UNUSED struct error *err)
-{
-    return ST_OK;
-}
-
-enum status row_slice_write(const struct listed_rows *rows, const struct row_shape *like, const char *path,
+enum status row_slice_write(const struct listed_rows *rows, enum section_type type, const char *path,
                             struct chain_part *out, struct error *err)
 {
     char head[96];
     struct arena arena = {0};
     struct listed_rows source = *rows;
-    struct state_size *no_states;
     uint64_t *counts;
-    ARENA_ARRAY(&arena, no_states, like->n_counters + 1);
     ARENA_ARRAY(&arena, counts, rows->n_tables + 1);
     for (size_t t = 0; counts && t < rows->n_tables; t++) counts[t] = rows->tables[t].n;
     snprintf(head, sizeof head, ROW_PART_HEAD ", \"" PARTS_BUCKETS "\": [%zu, %zu]", rows->buckets.first,
              rows->buckets.end);
-    const struct row_shape shape = {rows->n_tables, rows->name,       rows->dim,
-                                    like->type,     like->n_counters, like->counters};
-    const struct table_source tables = {.shape = &shape,
-                                        .counts = counts,
-                                        .has_removed = true,
-                                        .feed = feed_table,
-                                        .arg = &source,
-                                        .states = {no_states, feed_no_states, NULL}};
+    const struct row_shape shape = {.n_tables = rows->n_tables, .name = rows->name, .dim = rows->dim, .type = type};
+    const struct table_source tables = {
+        .shape = &shape, .counts = counts, .has_removed = true, .feed = feed_table, .arg = &source};
     const struct contents part = {.head = head, .shares = true, .rows = &tables};
     out->buckets = rows->buckets;
     enum status st = arena_status(&arena, WHAT, err);

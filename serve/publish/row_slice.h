@@ -10,9 +10,8 @@
 /* The name of a server's slice in its temporary folder. */
 #define ROW_SLICE_FILE "slice-%zu"
 
-/* Creates and syncs the file. After a failure there is none. `like` gives the type of the rows and
- * the names of the counters. Their sections are empty, and only older readers look for them. */
-enum status row_slice_write(const struct listed_rows *rows, const struct row_shape *like, const char *path,
+/* Creates and syncs the file. After a failure there is none. */
+enum status row_slice_write(const struct listed_rows *rows, enum section_type type, const char *path,
                             struct chain_part *out, struct error *err) MUST_USE;
 
 /* The parts that hold a published model's rows. */

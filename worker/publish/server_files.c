@@ -1,5 +1,5 @@
-/* A WIRE_VERSION_FILES has its action, the type of the stored rows, a folder, a list of parts
- * and the names of the counters. A part travels as {id, bytes, first bucket, end of the buckets}.
+/* A WIRE_VERSION_FILES has its action, the type of the stored rows, a folder and a list of parts.
+ * A part travels as {id, bytes, first bucket, end of the buckets}.
  * The replies are:
  *
  *   SUBTRACT  the number of keys of each table
@@ -44,8 +44,6 @@ static void put_request(const void *request, struct buffer *b)
     wire_put_text(b, q->folder);
     wire_put(b, q->chain.n);
     for (size_t i = 0; i < q->chain.n; i++) put_part(b, &q->chain.parts[i]);
-    wire_put(b, q->chain.shape->n_counters);
-    for (size_t i = 0; i < q->chain.shape->n_counters; i++) wire_put_text(b, q->chain.shape->counters[i]->name);
 }
 
 enum status server_files_subtract(struct client *c, const struct row_chain *chain, size_t n_tables, uint64_t *counts,
@@ -94,30 +92,9 @@ static enum status answer_write(const struct listed_rows *rows, size_t server, c
     char path[PATH_MAX + 32];
     struct chain_part part;
     snprintf(path, sizeof path, "%s/" ROW_SLICE_FILE, q->folder, server);
-    TRY(row_slice_write(rows, q->chain.shape, path, &part, err));
+    TRY(row_slice_write(rows, q->chain.shape->type, path, &part, err));
     put_part(reply, &part);
     return ST_OK;
-}
-
-/* Only the names of the counters are filled in. */
-static enum status get_counters(struct wire_reader *r, struct arena *arena, struct row_shape *out, struct error *err)
-{
-    const uint64_t n = wire_get(r);
-    const struct counter_cfg **list;
-    struct counter_cfg *counters;
-    if (n > BUNDLE_MAX_SECTIONS) r->bad = true;
-    if (r->bad) return ST_OK;
-    ARENA_ARRAY(arena, list, n + 1);
-    ARENA_ARRAY(arena, counters, n + 1);
-    for (size_t i = 0; list && counters && i < n; i++) {
-        char name[BUNDLE_MAX_NAME] = "";
-        wire_get_text(r, name, sizeof name);
-        counters[i].name = arena_strdup(arena, name);
-        list[i] = &counters[i];
-    }
-    out->n_counters = n;
-    out->counters = list;
-    return arena_status(arena, "counters to publish", err);
 }
 
 static enum status answer(const struct listed_rows *rows, size_t server, const struct files_request *q,
@@ -138,18 +115,14 @@ enum status server_files_answer(const struct listed_rows *rows, size_t server, s
 {
     char folder[PATH_MAX];
     struct chain_part parts[PARTS_MAX_OF_ROWS];
-    struct arena arena = {0};
     const uint64_t action = wire_get(r), type = wire_get(r);
     wire_get_text(r, folder, sizeof folder);
     const uint64_t n = wire_get(r);
     bool is_row_type = type == SECTION_F32 || type == SECTION_F16 || type == SECTION_I8;
     if (action > FORGET || !is_row_type || n > PARTS_MAX_OF_ROWS) r->bad = true;
     for (size_t i = 0; !r->bad && i < n; i++) get_part(r, &parts[i]);
-    struct row_shape shape = {.type = (enum section_type)type};
+    const struct row_shape shape = {.type = (enum section_type)type};
     const struct files_request request = {(enum action)action, folder, {NULL, &shape, parts, n}};
-    enum status st = get_counters(r, &arena, &shape, err);
-    if (st == ST_OK) st = wire_close(r, err);
-    if (st == ST_OK) st = answer(rows, server, &request, reply, err);
-    arena_close(&arena);
-    return st;
+    TRY(wire_close(r, err));
+    return answer(rows, server, &request, reply, err);
 }

@@ -31,6 +31,8 @@ struct fixture {
     struct compactor compactor;
     uint64_t keys[KEYS]; /* in the order of their mixed hash */
     float value[KEYS];   /* of all weights of the row; 0: it has none */
+    float counted[KEYS]; /* the values that the states stand for; slices leave them alone */
+    bool has_slices;
     uint64_t random;
 };
 
@@ -105,24 +107,26 @@ static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
     assert_int_equal(version_folder_add_part(c->folder, temp, stored.id, NULL), ST_OK);
     compactor_add(c, &(struct chain_part){stored, {0, N_BUCKETS}});
     state_lists_close(&states);
+    memcpy(f->counted, f->value, sizeof f->counted);
 }
 
 static void check_states(const struct fixture *f, struct bundle *const *files, size_t n_rows)
 {
     struct counter_states layers[PARTS_MAX_OF_ROWS];
     struct text found[KEYS];
-    size_t stored = 0;
+    size_t stored = 0, n = 0;
     for (size_t i = 0; i < f->compactor.n; i++) {
-        assert_int_equal(counter_states_open(files[i], &counter, false, &layers[i], NULL), ST_OK);
-        layers[i].is_checked = true; /* these bytes are no real states */
-        if (i) layers[i - 1].base = &layers[i];
-        stored += layers[i].keys.n;
+        if (version_parts_is_slice(f->compactor.chain[i].buckets)) continue;
+        assert_int_equal(counter_states_open(files[i], &counter, false, &layers[n], NULL), ST_OK);
+        layers[n].is_checked = true; /* these bytes are no real states */
+        if (n) layers[n - 1].base = &layers[n];
+        stored += layers[n++].keys.n;
     }
-    assert_int_equal(stored, n_rows);
+    if (!f->has_slices) assert_int_equal(stored, n_rows);
     counter_states_find_all(layers, f->keys, KEYS, found);
     for (size_t i = 0; i < KEYS; i++) {
         uint64_t room[DIM];
-        struct text want = state_of(f->value[i], room);
+        struct text want = state_of(f->counted[i], room);
         assert_int_equal(found[i].n, want.n);
         if (want.n) assert_memory_equal(found[i].s, want.s, want.n);
     }
@@ -154,7 +158,7 @@ static size_t check_chain(const struct fixture *f)
         const float *row = lookup_row(layers, f->keys[i], places[i], scratch);
         assert_true(fabsf(row[DIM - 1] - f->value[i]) <= 1e-3f * f->value[i]);
     }
-    if (c->shape.n_counters) check_states(f, files, stored);
+    check_states(f, files, stored);
     for (size_t i = 0; i < c->n; i++) bundle_close(files[i]);
     return stored;
 }
@@ -286,7 +290,7 @@ static void add_slice(struct fixture *f, const struct row_chain *published, cons
     char temp[PATH_MAX];
     struct chain_part slice;
     version_folder_temp(c->folder, temp);
-    assert_int_equal(row_slice_write(&rows, &c->shape, temp, &slice, NULL), ST_OK);
+    assert_int_equal(row_slice_write(&rows, c->shape.type, temp, &slice, NULL), ST_OK);
     assert_int_equal(version_folder_add_part(c->folder, temp, slice.file.id, NULL), ST_OK);
     compactor_add(c, &slice);
     mem_free(lists[1].keys);
@@ -300,6 +304,7 @@ static void add_slices(struct fixture *f, size_t n_servers)
     float before[KEYS];
     memcpy(parts, c->chain, sizeof parts);
     memcpy(before, f->value, sizeof before);
+    f->has_slices = true;
     for (size_t i = 0; i < KEYS; i++) {
         uint64_t draw = hash_mix(++f->random) % 30;
         if (draw < 3) f->value[i] = draw ? (float)(1 + f->random % 100000) : 0;
@@ -313,7 +318,6 @@ static void test_slices_hold_the_differences_and_are_merged(void **state)
     struct fixture *f = *state;
     struct compactor *c = &f->compactor;
     c->shape.type = SECTION_I8;
-    c->shape.n_counters = 0;
     add_part(f, 1, 0);
     for (size_t v = 0; v < 24; v++) {
         add_slices(f, 2 + v % 4);
