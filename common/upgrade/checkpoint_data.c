@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/upgrade/release.h"
 #include "data/feature/fit_impl.h"
+#include "data/prepared/cache/digest.h"
 #include "data/prepared/fit/carried_team.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/learnt/changed.h"
@@ -17,8 +18,8 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
 {
     /* An empty digest is one that cannot be computed. */
     char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "";
-    TRY(dataset_released_digest(s->train, train, err));
-    if (has_valid_files) TRY(dataset_released_digest(s->valid, valid, err));
+    TRY(digest_released(s->train, NULL, train, err));
+    if (has_valid_files) TRY(digest_released(s->valid, NULL, valid, err));
     snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files ? "+" : "", valid);
     if (*train && (*valid || !has_valid_files)) return ST_OK;
     /* From here on, a return before the last leaves a digest that differs from the checkpoint's. */

@@ -77,9 +77,6 @@ enum { DATASET_DIGEST = 33 }; /* with the final 0 */
 const char *dataset_digest(const struct dataset *d);
 /* Whether a checkpoint's digest is of the first kind, which hashes whole files. */
 bool dataset_digest_is_released(const char *digest);
-/* Computes that kind, by reading the files. It is "" for Parquet, whose old digest depended on
- * the old reader. */
-enum status dataset_released_digest(const struct dataset *d, char out[DATASET_DIGEST], struct error *err) MUST_USE;
 
 /* The largest U_f (batch.h) of a batch of `rows`, for each id feature. For a list it is
  * also the largest N. */

@@ -103,8 +103,3 @@ void digest_list_paths(const struct dataset *train, const struct dataset *valid,
     if (valid) add_paths(&valid->inputs, 0, valid->inputs.n_files, out);
     add_paths(&train->inputs, train->inputs.n_files, train->inputs.n_all, out);
 }
-
-enum status dataset_released_digest(const struct dataset *d, char out[DATASET_DIGEST], struct error *err)
-{
-    return digest_released(d, NULL, out, err);
-}

@@ -16,7 +16,8 @@ enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 enum status digest_of_listed(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                              struct error *err) MUST_USE;
 
-/* Leader. The same for dataset_released_digest(). */
+/* Leader. Reads the files for the digest that dataset_digest_is_released() recognises. It is "" for Parquet, where it
+ * depended on another reader. */
 enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                             struct error *err) MUST_USE;
 

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
 from mtps import advice, drafts, hot, inputs, kept_drafts, labels, models, saving, sides, splits
-from mtps import notices, tables, unused, validation, vectors
+from mtps import notices, tables, unused, upgrade, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
 from mtps.config import arguments, assign, draft, find, joined, overridden, settings_of, with_changes, with_files
 from mtps.labels import Classes
@@ -94,12 +94,7 @@ class Estimator(Routing, Shorthands):
         self._take_shorthands({"model": model, "epochs": epochs, "workers": workers})
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        # A pickle of an earlier release lacks some of these attributes.
-        self.random_state = None
-        if "model_" in state:
-            vars(self).update(_trained_set=dict(state["set"] or {}), _trained_sides=None, _tables={}, _row_weights={})
-            vars(self).update(_findings=validation.Findings({}, {}), _learnt_files=[])
-        vars(self).update(state)
+        vars(self).update(upgrade.estimator_state(state))
 
     # ---- training ----
 

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, hot, models, notices, numbered_columns, splits, tables
+from mtps import advice, calls, hot, models, notices, numbered_columns, splits, tables, upgrade
 from mtps.config import (
     ConfigLike,
     Data,
@@ -136,8 +136,7 @@ class Run:
         return other
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        # A stored pickle may have only a `_path`, and not know its model.
-        vars(self).update({"_place": state.get("_path"), "_pickled_model": None, **state})
+        vars(self).update(upgrade.run_state(state))
 
     @property
     def _path(self) -> str:

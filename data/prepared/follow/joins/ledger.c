@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "common/upgrade/checkpoint_joins.h"
 #include "data/prepared/follow/joins/copies.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
@@ -29,16 +30,11 @@ struct table_entry {
     uint64_t since; /* the first pass that had it */
 };
 
-/* A stored ledger may list the files of an event log as "BYTES MODIFIED HASH" by their paths. */
-struct file_text {
-    const char *path, *text;
-};
-
 struct log_entry {
     const char *id;
     struct stored_log {
         struct ledger_log log;
-        LIST_OF(file_text) read;
+        struct released_files read;
     } stored;
 };
 
@@ -66,15 +62,12 @@ static const struct codec TABLE_CODEC = CODEC(struct table_entry,
 static const struct codec SIDE_CODEC = CODEC(struct table_entry,
     FIELD(struct table_entry, id, REQUIRED),
     FIELD_OBJECT(struct table_entry, version, SIDE_VERSION_CODEC, REQUIRED));
-static const struct codec FILE_TEXT_CODEC = CODEC(struct file_text,
-    FIELD(struct file_text, path, REQUIRED),
-    FIELD(struct file_text, text, REQUIRED));
 static const struct codec STORED_LOG_CODEC = CODEC(struct stored_log,
     FIELD(struct ledger_log, from, REQUIRED),
     FIELD(struct ledger_log, until, REQUIRED),
     FIELD_LIST(struct ledger_log, unknown, TIME_SPAN_CODEC, OPTIONAL),
     FIELD_LIST(struct ledger_log, batches, EVENT_BATCH_CODEC, REQUIRED),
-    FIELD_MAP(struct stored_log, read, FILE_TEXT_CODEC, OPTIONAL));
+    FIELD_MAP(struct stored_log, read, RELEASED_FILE_CODEC, OPTIONAL));
 static const struct codec LOG_CODEC = CODEC(struct log_entry,
     FIELD(struct log_entry, id, REQUIRED),
     FIELD_OBJECT(struct log_entry, stored, STORED_LOG_CODEC, REQUIRED));
@@ -180,36 +173,6 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 
 /* ---- opening and saving ---- */
 
-/* Gives a batch without stretches one that has no beginning. Of a file in the list `read`,
- * only the end is known. */
-static void complete_batch(struct ledger *l, struct event_batch *b)
-{
-    if (b->stretches.n || !(b->last > LEDGER_NEVER) || !MAKE_ROOM(l, b->stretches, 1)) return;
-    b->stretches.v[b->stretches.n++] =
-        (struct time_stretch){.first = LEDGER_NEVER, .last = b->last, .reached = b->last};
-}
-
-/* Turns a stored list of read files into batches. Those that the job no longer
- * held are taken to end just before the current period. */
-static void upgrade_log(struct ledger *l, struct stored_log *s)
-{
-    struct event_batches *batches = &s->log.batches;
-    size_t n_held = batches->n;
-    if (!s->read.n || !MAKE_ROOM(l, *batches, s->read.n)) return;
-    for (const struct file_text *f = s->read.v; f < s->read.v + s->read.n; f++) {
-        struct event_batch b = {.file = {.path = f->path, .complete = true}, .last = nextafter(s->log.from, -INFINITY)};
-        char *end;
-        size_t i = 0;
-        while (i < n_held && strcmp(batches->v[i].file.path, f->path) != 0) i++;
-        b.file.bytes = strtoull(f->text, &end, 10);
-        b.file.modified_ns = strtoll(end, &end, 10);
-        b.file.hash = strtoull(end, NULL, 16);
-        if (i == n_held) batches->v[batches->n++] = b;
-    }
-    for (size_t i = 0; i < batches->n; i++) complete_batch(l, &batches->v[i]);
-    s->read.n = 0;
-}
-
 /* Gives `to` the contents of `from`, which may be the same, in a new arena. */
 static enum status refill(struct ledger *to, const struct ledger *from, struct error *err)
 {
@@ -246,7 +209,8 @@ enum status ledger_open(struct text saved, struct ledger **out, struct error *er
         l->tables.n = l->sides.n;
         l->sides.n = 0;
     }
-    for (size_t i = 0; i < l->events.n; i++) upgrade_log(l, &l->events.v[i].stored);
+    for (size_t i = 0; i < l->events.n; i++)
+        upgrade_event_log(&l->arena, &l->events.v[i].stored.read, &l->events.v[i].stored.log);
     return status_of(l, err);
 }
 
@@ -300,7 +264,7 @@ static void add_batch(struct ledger *l, struct event_batches *all, struct event_
         retire(l, all->v[i].hash);
     }
     if (!b.hash) *expired += unused_events(&b);
-    complete_batch(l, &b);
+    upgrade_event_batch(&l->arena, &b);
     all->v[i] = b;
     all->n += i == all->n;
 }

@@ -1,0 +1,23 @@
+"""The reader of pickles: it gives the state that an earlier release has stored today's attributes.
+
+It is this package's part of common/upgrade. Old pickles also import mtps_infer._names.Tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+
+def estimator_state(stored: Mapping[str, Any]) -> dict[str, Any]:
+    from mtps.validation import Findings  # it imports mtps.run, which imports this module
+
+    added: dict[str, Any] = {"random_state": None}
+    if "model_" in stored:
+        added.update(_trained_set=dict(stored["set"] or {}), _trained_sides=None, _tables={}, _row_weights={})
+        added.update(_findings=Findings({}, {}), _learnt_files=[])
+    return {**added, **stored}
+
+
+def run_state(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """The first pickles have only a `_path`, and do not know their model."""
+    return {"_place": stored.get("_path"), "_pickled_model": None, **stored}
