@@ -42,7 +42,7 @@ const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 /* Whether the task's labels are amounts of any sign, rather than classes or items. */
 bool label_rules_apply_to(const struct task_cfg *t);
 
-/* Labels such as ratings are learnt well as they are, and servers of every release can score them. */
+/* Labels such as ratings are learnt well as they are. */
 bool label_rules_is_usual_size(struct label_scale s);
 
 /* A rating has no unit, and the binary tasks beside it are usually its thresholds. They gain from its

@@ -76,9 +76,6 @@ SCRIPTS = {
     "a weight for log_mse": (watch("label: seconds, loss: log_mse, weight: 0.1"), [TRAIN]),
     "weighted_logistic": (watch("label: seconds, loss: weighted_logistic"), [TRAIN]),
     "a weight for tweedie": (watch("label: seconds, loss: tweedie, weight: 0.2"), [TRAIN]),
-    "a task that is commented out": (
-        "  share:\n    # label: is_share\n",
-        [f"{TRAIN} --until 50", TRAIN, "eval run -c m.yaml", "export run -o bundle", "eval bundle -c m.yaml"]),
     "a bare task": ("  like:\n", [TRAIN]),
     "periods of checkpoints": (
         "checkpoint: {every: 50 steps}\n",

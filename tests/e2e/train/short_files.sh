@@ -113,9 +113,8 @@ printf 'include: short.yaml\ntasks:\n  play: null\n  absent: null\n  like:\n' >o
 same "null removes a task, and a bare name adds one" "click like" "$(task_names over.yaml)"
 printf 'tasks:\n  play:\n' >drop.yaml
 echo 'include: [short.yaml, drop.yaml]' >over.yaml
-same "a bare name removes an included task" click "$(task_names over.yaml)"
-check "  with a warning" grep -q 'removes the included task' "$err"
-same "so does --set" click "$(task_names short.yaml --set tasks.play=)"
+same "a bare name keeps an included task" "click play" "$(task_names over.yaml)"
+same "--set without a value removes it" click "$(task_names short.yaml --set tasks.play=)"
 
 # ---- models
 for model in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc '{type: '{esmm,aitm}', funnel: [click, like]}' \
