@@ -8,7 +8,7 @@
 struct released_files {
     struct released_file {
         const char *path, *text; /* "BYTES MODIFIED HASH" */
-    } *v;
+    } * v;
     size_t n;
 };
 extern const struct codec RELEASED_FILE_CODEC;

@@ -4,7 +4,7 @@
 
 static void put_data(const struct synth_options *o, const char *kind, FILE *f)
 {
-    fprintf(f, "version: 2\nname: synth-%s\nvars: {dir: \"%s\"}\n\ndata:\n", kind,
+    fprintf(f, "name: synth-%s\nvars: {dir: \"%s\"}\n\ndata:\n", kind,
             o->dir);
     fprintf(f, "  format: %s\n", o->tsv ? "tsv" : "csv");
     fprintf(f, "  train: {files: [\"${dir}/%s\"]}\n",

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
-from mtps import advice, frames, notices, tables
+from mtps import advice, frames, notices, tables, upgrade
 from mtps.program import Error, Reword, absolute, call, without_warnings
 from mtps_infer import _foreign
 
@@ -371,11 +371,11 @@ class Setup:
         """Whether the call gives the rows of train, eval or valid."""
         return self.sets(f"data.{role}.files")
 
-    def ids(self) -> tuple[str, str]:
-        """Two hashes of the settings that affect the model. The first covers all keys, so a written default does
-        not change it. The second covers only the written ones, so a new key or default does not."""
+    def ids(self) -> list[str]:
+        """Hashes of the settings that affect the model. The first covers all keys, so a written default does
+        not change it. The others cover only the written ones, so a new key or default does not."""
         every, written = ({key: x[key] for key in x if key not in OPERATIONAL} for x in (self.settings, self._written))
-        return hash_of(json.dumps(every)), hash_of(json.dumps(written))
+        return [hash_of(json.dumps(keys)) for keys in (every, written, upgrade.as_drafted(written))]
 
     def has_default(self, group: str, key: str) -> bool:
         return key not in self._written.get(group, {})

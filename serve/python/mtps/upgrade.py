@@ -1,4 +1,4 @@
-"""The reader of pickles: it gives the state that an earlier release has stored today's attributes.
+"""Reads the pickles and the ids of calls that earlier releases have stored.
 
 It is this package's part of common/upgrade. Old pickles also import mtps_infer._names.Tasks."""
 
@@ -21,3 +21,8 @@ def estimator_state(stored: Mapping[str, Any]) -> dict[str, Any]:
 def run_state(stored: Mapping[str, Any]) -> dict[str, Any]:
     """The first pickles have only a `_path`, and do not know their model."""
     return {"_place": stored.get("_path"), "_pickled_model": None, **stored}
+
+
+def as_drafted(written: Mapping[str, Any]) -> dict[str, Any]:
+    """The written keys as earlier drafts had them. The id of such a draft's call is a hash of these."""
+    return {"version": 2, **written}

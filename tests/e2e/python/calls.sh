@@ -25,6 +25,9 @@ assert train(seed=1, **{"train.clip_norm": 0}) == "runs/job-2", "a written defau
 assert train(**{"train.staleness": 1}) == "runs/job-3"
 PYTHON
 expect_exit 0 "each call finds its own run" "$python" calls.py
+check "  (the stored file has a version)" grep -qx 'version: 2' job.yaml
+sed -i '/^version: 2/d' job.yaml
+expect_exit 0 "  also if the file lacks it, as a new draft does" "$python" calls.py
 scores "  and the stored one keeps its scores" scores/call.csv runs/job log.csv
 
 stored=(study/cells/*/seed-*)
