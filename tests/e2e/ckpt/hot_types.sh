@@ -15,7 +15,7 @@ for type in share_bottom omoe mmoe cgc ple lr fm dnn wide_deep deepfm two_tower;
         same_scores "the old tasks' scores are those of before" "$type" "$type-$mode" click finish
     done
     expect_exit 0 "$type, mode sparse" train "$type-sparse" "${of_type[@]}" \
-        --set "hot_start.from=runs/$type" --set train.max_steps=0
+        --set "hot_start.from=runs/$type" --set hot_start.mode=sparse --set train.max_steps=0
     differ "keeps no function" "$type" "$type-sparse" click
 done
 

@@ -76,7 +76,7 @@ for kind in concat:3000 norm:0; do
     skips "  and ${kind#*:} rows are skipped" "${kind#*:}"
 done
 restore && rm log/1.csv
-expect_exit 1 "another change of the model overfits" "${night[@]}" --set seed=11
+expect_exit 1 "another change of the model overfits" "${night[@]}" --set "tables.default.init={normal: 0.011}"
 restore && sed -i 100,199d log/2.csv
 run "${night[@]}"
 starts_from "  as it does if a few later rows are gone" runs/run-1
@@ -156,7 +156,7 @@ same "a table that has matched a steady minority loses one night" "0:0 0:0 65:1 
 same "  as does one that has mostly matched over half" "0:0 0:0 65:1" "$(tables 13 16 7)"
 same "a list of offers is published, with a warning only after it has matched most rows" "0:0 0:0 0:1 0:0" "$(tables 6 14 8 0)"
 
-# All views stay, but the event log of likes loses its first day. Another seed is a changed model.
+# All views stay, but the event log of likes loses its first day. Other initial values are a changed model.
 sed -i 's/{files: videos.csv, key: video}/{files: likes, key: request, events: {wait: 10 min, flag: liked}}/; s/, topic]/]/' job.yaml
 rm -r runs served && mkdir likes
 for d in 1 2 3 4 5; do day $d | awk -F, 'NR == 1 || $4 && NR % 2' | cut -d, -f1,2 >likes/$d.csv; done
@@ -164,13 +164,13 @@ liked=("${night[@]}" --set 'model={type: lr}' --set 'tasks.like={label: liked}' 
 expect_exit 0 "a task with labels from an event log" "${liked[@]}"
 mv likes/1.csv expired.csv
 for run in 1 2; do
-    expect_exit 0 "  changes its model after likes have expired" "${liked[@]}" --set seed=1$run
+    expect_exit 0 "  changes its model after likes have expired" "${liked[@]}" --set "tables.default.init={normal: 0.01$run}"
     check "  says so" grep -q '25% of the labels that task like has learnt are gone' "$err"
     starts_from "  and keeps them" runs/run-$run
 done
 cp test.csv log/5.csv && day 6 >test.csv
 liked+=(--set 'features=[{name: tab, dim: 2}, video]')
-expect_exit 0 "  gains a feature, before the others and with a table of its own" "${liked[@]}" --set seed=12
+expect_exit 0 "  gains a feature, before the others and with a table of its own" "${liked[@]}" --set "tables.default.init={normal: 0.012}"
 skips "  and learns only the new day" 12000
 cp expired.csv likes/1.csv
 run "${liked[@]}"
@@ -180,8 +180,8 @@ rm -r runs served likes/1.csv && mv log/5.csv test.csv
 counted=("${night[@]}" --set 'data.counters=[{name: rate, of: video, mean: liked}]' --set 'features=[video, {name: rate, kind: dense}]')
 expect_exit 0 "only a counter reads the likes, which begin late" "${counted[@]}"
 for d in 5 6 7; do set_clicks $d 0 >log/$d.csv; done && day 8 >test.csv
-expect_exit 1 "  and a night is refused" "${counted[@]}" --set seed=11
-run "${counted[@]}" --set seed=12
+expect_exit 1 "  and a night is refused" "${counted[@]}" --set "tables.default.init={normal: 0.011}"
+run "${counted[@]}" --set "tables.default.init={normal: 0.012}"
 starts_from "  so the next one is repeated from scratch" null
 
 # Without times, the place of a row in the log is all that its labels are counted by.
@@ -200,9 +200,9 @@ with_likes 1 1 >log/7.csv && with_likes 2 1 >log/8.csv && with_likes 4 1 >test.c
 expect_exit 0 "a log without times" "${night[@]}"
 cp -a runs served log saved
 with_likes 3 0 >log/10.csv
-run "${night[@]}" --set seed=11
+run "${night[@]}" --set "tables.default.init={normal: 0.011}"
 starts_from "  loses no likes when a new file sorts first" null
 restore && with_likes 1 0 >log/7.csv && with_likes 3 1 >log/9.csv
-run "${night[@]}" --set seed=11
+run "${night[@]}" --set "tables.default.init={normal: 0.011}"
 starts_from "  but does when an old file lacks them" runs/run-1
 finish

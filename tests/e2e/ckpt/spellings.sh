@@ -43,7 +43,7 @@ expect_exit 0 "the link's new target is another source" train --run-dir linked -
 check "  which a resume cannot use" grep -q 'hot_start.from is ignored' "$err"
 run night third --runs nights --set hot_start.from=hot
 same "  and which makes another night" run-2 "$(readlink nights/current)"
-own=(--runs nights --seed 3 --set hot_start.from=nights/served --until 2)
+own=(--runs nights --set 'tables.default.init={normal: 0.03}' --set hot_start.from=nights/served --until 2)
 expect_exit 75 "a night with --hot is stopped" night third "${own[@]}"
 run "$MTPS" retrain -q job.yaml --test test.csv --publish third "${own[@]}"
 same "  and does not pass for a start from the link served" run-4 "$(readlink nights/current)"

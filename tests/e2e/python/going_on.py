@@ -97,7 +97,7 @@ def test_todays_side_tables():
     assert knows_new_videos(wider)
     assert not warns_of_repeats("wider"), "these rows are only as many as the learnt ones"
     today.add_task(old[["video"]], old[["finish", "click"]], run_dir="again")
-    assert warns_of_repeats("again")
+    assert "loaded parts" in Path("again/decisions.json").read_text(), "learnt rows freeze the old task"
     indexed = {"video": videos.set_index("video")}
     model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join=indexed))
     assert knows_new_videos(model)
