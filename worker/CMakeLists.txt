@@ -32,6 +32,7 @@ mtps_library(worker
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c
     report/data_file.c report/decisions_file.c report/old_tasks.c
     learnt/added_features.c learnt/fitted_files.c learnt/frozen_tasks.c learnt/held_out.c learnt/learners.c learnt/new_rows.c
+    learnt/repeated_rows.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/statistics.c report/tensorboard.c report/wait_times.c

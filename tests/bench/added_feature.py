@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
-"""Measures what an added feature loses in `mtps retrain --hot`, because it learns only the new rows (studies.md).
+"""Measures what a feature loses if `mtps retrain --hot` adds it (studies.md).
 
 The default MMoE learns six days of KuaiRand-Pure without the feature. Three nights then add a day each to its folder,
 and the last two days of the log are the test. The ways differ in how the first of these nights adds the feature:
 
   added      with default settings
-  relearnt   with hot_start.relearn: true
   scratch    without --hot
 
-Each cell has the median AUC over the seeds, and its range. For the last two ways, it has their gain over the first.
+Each cell has the median AUC over the seeds, and its range. For the second way, it has its gain over the first.
 """
 
 import argparse
@@ -22,7 +21,7 @@ from late_labels import TASKS, TEST_DAYS, read_days, run, write
 
 FEATURES = ["user_id", "video_id", "tab"]
 NIGHTS = 3
-WAYS = {"added": ["--hot"], "relearnt": ["--hot", "--set=hot_start.relearn=true"], "scratch": []}
+WAYS = {"added": ["--hot"], "scratch": []}
 Rows = list[list[str]]
 Aucs = dict[str, float]  # by task
 

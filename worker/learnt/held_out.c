@@ -157,7 +157,7 @@ static void tell(const struct session *s, struct finding *f)
 void held_out_warn(const struct session *s)
 {
     if (!s->held_out) return;
-    new_rows_warn(s->spec.settings, s->held_out->repeats);
+    repeated_rows_warn(s->spec.settings, s->held_out->repeats);
     s->held_out->repeats = (struct repeated_rows){0};
     if (s->learnt) {
         if (!s->spec.settings->split_by) twin_files_warn(s->learnt->twins);

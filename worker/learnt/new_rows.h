@@ -5,16 +5,8 @@
 #define MTPS_WORKER_LEARNT_NEW_ROWS_H
 
 #include "data/prepared/learnt/record.h"
+#include "worker/learnt/repeated_rows.h"
 #include "worker/session/session.h"
-
-/* The training rows that a hot start learns again although nobody has asked for that. */
-struct repeated_rows {
-    uint64_t n_learnt, n_rows;
-    bool is_all;
-    bool is_for_change;   /* an unchanged model would have skipped them */
-    bool is_unknown;      /* the change of the model has made rewritten files unrecognisable */
-    uint64_t n_unchecked; /* skipped rows in which that change may hide corrected labels */
-};
 
 /* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
  * and replaces its plan with what the session may do. `from` is NULL without a hot start. */
@@ -23,8 +15,6 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
  * what the rows allow. A resume selects the same rows again. Only the leader gets `repeats`. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct repeated_rows *repeats,
                             struct error *err) MUST_USE;
-/* Warns if they are most of the rows, or are repeated because the model has changed, and of the unchecked rows. */
-void new_rows_warn(const struct settings *s, struct repeated_rows repeats);
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */
 bool new_rows_continue(struct ckpt *ckpt);
 

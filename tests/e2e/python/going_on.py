@@ -50,8 +50,8 @@ def program(*words):
     subprocess.run([os.environ["MTPS_PROGRAM"], *words], check=True, stdout=subprocess.DEVNULL)
 
 
-def warns_of_repeats(run):
-    return any("training rows is new" in log.read_text() for log in pathlib.Path(run, "logs").iterdir())
+def knows_its_rows(run):
+    return any("have learnt these rows" in log.read_text() for log in pathlib.Path(run, "logs").iterdir())
 
 
 def test_it_learns_the_next_day_as_the_command_does():
@@ -95,9 +95,9 @@ def test_todays_side_tables():
     assert auc(new.finish, today.predict_proba(new, continue_counters=True)[:, 1]) > 0.7
     wider = today.add_task(later[["video"]], later.click, run_dir="wider")
     assert knows_new_videos(wider)
-    assert not warns_of_repeats("wider"), "these rows are only as many as the learnt ones"
+    assert not knows_its_rows("wider"), "these rows are only as many as the learnt ones"
     today.add_task(old[["video"]], old[["finish", "click"]], run_dir="again")
-    assert "loaded parts" in Path("again/decisions.json").read_text(), "learnt rows freeze the old task"
+    assert knows_its_rows("again")
     indexed = {"video": videos.set_index("video")}
     model = moved(moved(model).partial_fit(later[["video"]], later.finish.to_numpy(), join=indexed))
     assert knows_new_videos(model)
