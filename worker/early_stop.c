@@ -5,16 +5,25 @@
 
 #include "common/config/check/stop_rule.h"
 #include "common/kinds/loss.h"
+#include "model/assemble/factors.h"
 
-static double metric_of(const struct settings *s, const struct metric_result *m)
+/* An error in the label's unit rewards the overfitting of a task that learns logarithms, which spreads its
+ * predictions, and it varies with the task's factor. So the task's own loss takes the place of such an error. */
+static const char *watched_metric(const struct settings *s, bool has_factors, size_t score)
 {
     const char *name = s->train.early_stop_metric;
+    const bool is_error = !strcmp(name, "rmse") || !strcmp(name, "mae");
+    return is_error && has_factors && factor_suits(&s->tasks[s->scores[score].task]) ? "log_mse" : name;
+}
+
+static double metric_of(const struct settings *s, const char *name, const struct metric_result *m)
+{
     struct metric_at at = {.metric = metric_find(name)};
     if (metric_entries[at.metric]->has_k) at.top = settings_top_index(s, metric_names[at.metric], name);
     return metric_get(m, at);
 }
 
-double early_stop_value(const struct settings *s, const struct metric_result *results,
+double early_stop_value(const struct settings *s, bool has_factors, const struct metric_result *results,
                         bool *undefined)
 {
     bool mean = !strcmp(s->train.early_stop_task, "mean");
@@ -25,7 +34,7 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
         undefined[k] = false;
         bool is_in_mean = c->given == SCORE_OF_TASK && (c->task < s->n_ranking_tasks || !s->n_ranking_tasks);
         if (mean ? !is_in_mean : strcmp(s->train.early_stop_task, c->name) != 0) continue;
-        double value = metric_of(s, &results[k]);
+        double value = metric_of(s, watched_metric(s, has_factors, k), &results[k]);
         undefined[k] = !isfinite(value);
         if (undefined[k]) continue;
         sum += value;
@@ -42,7 +51,7 @@ bool early_stop_stands_in(const struct settings *s, const uint8_t *trains, size_
     return false;
 }
 
-double early_stop_stand_in(const struct settings *s, const struct metric_result *results,
+double early_stop_stand_in(const struct settings *s, bool has_factors, const struct metric_result *results,
                            const uint8_t *trains)
 {
     double sum = 0;
@@ -50,7 +59,7 @@ double early_stop_stand_in(const struct settings *s, const struct metric_result 
     for (size_t k = 0; k < s->n_scores; k++) {
         const struct score_cfg *c = &s->scores[k];
         if (c->given != SCORE_OF_TASK || !early_stop_stands_in(s, trains, c->task)) continue;
-        const double value = metric_of(s, &results[k]);
+        const double value = metric_of(s, watched_metric(s, has_factors, k), &results[k]);
         if (!isfinite(value)) continue;
         sum += value;
         n++;

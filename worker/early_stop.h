@@ -9,12 +9,13 @@
 /* The watched metric of results[n_scores]: of one score, or the mean over the tasks that
  * have it. A score has none when it is not defined on these rows (an AUC of labels that
  * are all alike); undefined[n_scores] tells which watched ones these are. NAN when no
- * watched one has it. */
-double early_stop_value(const struct settings *s, const struct metric_result *results,
+ * watched one has it. In a run that measures factors (model/assemble/factors.h), log_mse stands for
+ * the rmse and the mae of their tasks. */
+double early_stop_value(const struct settings *s, bool has_factors, const struct metric_result *results,
                         bool *undefined);
 /* What replaces the metric of a watched task that is frozen: its mean over the tasks that are set in
  * trains[n_tasks]. NAN if no frozen task is watched, or if none of those has the metric. */
-double early_stop_stand_in(const struct settings *s, const struct metric_result *results,
+double early_stop_stand_in(const struct settings *s, bool has_factors, const struct metric_result *results,
                            const uint8_t *trains);
 /* Whether this task counts in that value. */
 bool early_stop_stands_in(const struct settings *s, const uint8_t *trains, size_t task);

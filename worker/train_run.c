@@ -11,6 +11,7 @@
 #include "common/base/notice.h"
 #include "common/base/step_shapes.h"
 #include "model/assemble/calibration.h"
+#include "worker/calibrate/factor_meter.h"
 #include "worker/ckpt/spares.h"
 #include "worker/lane_moves.h"
 #include "worker/report/wait_times.h"
@@ -84,6 +85,15 @@ enum status run_settle(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
+enum status run_measure_factors(struct train_run *r, struct error *err)
+{
+    const struct scorer_spec scorer = {
+        .session = r->spec->session, .client = r->spec->client, .crew = r->spec->crew, .threads = r->spec->threads};
+    if (r->factor_step == r->state.step) return ST_OK;
+    r->factor_step = r->state.step;
+    return factor_meter_run(r->spec->session, &scorer, r->state.step, err);
+}
+
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err)
 {
     struct session calibrated = *r->spec->session;
@@ -101,7 +111,9 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     struct stale_state *stale_state = NULL;
     if (r->trainer) TRY(trainer_snapshot(r->trainer, r->spec->crew, &stale_state, err));
     enum status st = dwa_collect(r->dwa, err);
-    if (st == ST_OK && leads(r) && !session_follows(r->spec->session)) st = run_measure_skew(r, maps, err);
+    const bool measures = leads(r) && !session_follows(r->spec->session);
+    if (st == ST_OK && measures) st = run_measure_factors(r, err);
+    if (st == ST_OK && measures) st = run_measure_skew(r, maps, err);
     if (st != ST_OK || !leads(r)) {
         stale_state_destroy(stale_state);
         return st;
@@ -153,7 +165,7 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     if (r->spec->start_ckpt) saver_base_make(r->spec->start_ckpt, &r->base);
     r->last_commit = r->spec->start_path ? r->state.step : UINT64_MAX;
     r->reported_s = r->last_commit_s = r->started_s;
-    r->reported_step = r->state.step;
+    r->reported_step = r->factor_step = r->state.step;
     r->skipped_earlier = r->state.skipped;
     r->total_steps = r->steps_per_epoch = TRAINER_NO_END;
     r->start_rows = r->state.position.rows;

@@ -39,8 +39,9 @@ struct train_run {
     struct metric_result *results; /* of the last evaluation: evaluator.h */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
-    json_t *calibrated; /* the result before and after calibration, or NULL */
-    bool *undefined;    /* [n_scores] scratch of early stopping */
+    uint64_t factor_step; /* at which the leader has last measured the factors of amounts */
+    json_t *calibrated;   /* the result before and after calibration, or NULL */
+    bool *undefined;      /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
     bool looked;                     /* data.valid is due at this step */
     bool hurries;                    /* a stop was asked for, which no calibration delays */
@@ -70,6 +71,8 @@ void run_close(struct train_run *r, enum status st);
 /* Begins a checkpoint of this step, after the one before. Unless it is a `must`, a failure is a
  * warning at first. */
 enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_USE;
+/* At the leader of a run whose data has an end: gives the session the factors of this step's model. */
+enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE;
 /* At the leader of a run whose data has an end: measures r->skew of the model as it is, with this
  * calibration or NULL. */
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err) MUST_USE;

@@ -13,6 +13,7 @@
 #include "common/config/check/stop_rule.h"
 #include "common/kinds/loss.h"
 #include "common/store/run_dir.h"
+#include "worker/calibrate/applied/session_factors.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/early_stop.h"
 #include "worker/eval/evaluator.h"
@@ -35,6 +36,11 @@ static void put_names(const struct settings *s, const bool *marked, char *out, s
     *out = 0;
     for (size_t k = 0; k < s->n_scores && n < size; k++)
         if (marked[k]) n += (size_t)snprintf(out + n, size - n, "%s%s", n ? ", " : "", s->scores[k].name);
+}
+
+static bool has_factors(const struct train_run *r)
+{
+    return r->spec->session->factor_sums != NULL;
 }
 
 static bool freezes_old_tasks(const struct train_run *r)
@@ -88,10 +94,10 @@ static enum status watch(struct train_run *r, struct settings *s, double *value,
 {
     char names[512];
     *s = *r->settings;
-    *value = early_stop_value(s, r->results, r->undefined);
+    *value = early_stop_value(s, has_factors(r), r->results, r->undefined);
     put_names(s, r->undefined, names, sizeof names);
     if (isnan(*value) && replace_rule(r, s, names)) {
-        *value = early_stop_value(s, r->results, r->undefined);
+        *value = early_stop_value(s, has_factors(r), r->results, r->undefined);
         put_names(s, r->undefined, names, sizeof names);
     }
     if (isfinite(*value)) {
@@ -119,6 +125,15 @@ static struct scorer_spec scorer_of(const struct train_run *r, struct dataset *d
                                 .threads = r->spec->threads};
 }
 
+/* Gives all workers the factors of the model that the servers hold. After the steps that is the run's result. */
+static enum status update_factors(struct train_run *r, struct error *err)
+{
+    struct session *s = r->spec->session;
+    if (!has_factors(r)) return ST_OK;
+    TRY(team_agree(s->team, leads(r) ? run_measure_factors(r, err) : ST_OK, err));
+    return session_share_factors(s, err);
+}
+
 enum status validation_measure(struct train_run *r, struct dataset *data, const char *kind, uint64_t step,
                                struct error *err)
 {
@@ -128,6 +143,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     const char *what = r->settings->split_by ? "data.holdout" : "data.eval";
     struct health_result found;
     if (r->trainer) TRY(trainer_settle(r->trainer, err));
+    TRY(update_factors(r, err));
     struct scorer_spec scorer = scorer_of(r, data);
     scorer.members = last;
     scorer.uncalibrated = !last; /* so that calibration never changes what is trained */
@@ -186,7 +202,7 @@ static enum status compete(struct train_run *r, uint64_t step, bool *better, str
     TRY(watch(r, &s, &value, err));
     const uint8_t *trains = rates_sole_tasks(r->spec->session->rates);
     if (trains) {
-        const double stand_in = early_stop_stand_in(&s, r->results, trains);
+        const double stand_in = early_stop_stand_in(&s, has_factors(r), r->results, trains);
         if (isfinite(stand_in)) value = stand_in;
     }
     /* A value that only frozen tasks decide is no reason to stop the others. */
@@ -224,6 +240,7 @@ static enum status load_checkpoint(const struct train_run *r, const char *path, 
     struct ckpt *ckpt;
     TRY(ckpt_open_to_load(path, &ckpt, err));
     enum status st = saver_load(r->spec->session, r->spec->client, path, ckpt, NULL, err);
+    if (st == ST_OK) st = session_read_factors(r->spec->session, ckpt, err);
     ckpt_close(ckpt);
     return st;
 }
@@ -304,6 +321,7 @@ static enum status judge_earlier_best(struct train_run *r, uint64_t step, struct
     scorer.uncalibrated = true;
     if (leads(r)) TRY(load_earlier_best(r, step, &is_loaded, err));
     TRY(crew_tell(r->spec->crew, &is_loaded, sizeof is_loaded, "the best checkpoint to be loaded", err));
+    if (is_loaded) TRY(session_share_factors(r->spec->session, err));
     if (is_loaded) TRY(evaluate(&scorer, r->results, err));
     if (is_loaded) TRY(compete(r, step, &better, err));
     if (leads(r)) TRY(load_checkpoint(r, r->spec->start_path, err));
@@ -376,6 +394,7 @@ enum status validation_compare(struct train_run *r, struct error *err)
 {
     const struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
     if (!scorer.session->calibration) return ST_OK;
+    TRY(update_factors(r, err));
     return calibrator_evaluate(&scorer, "data.valid", r->results, &r->calibrated, err);
 }
 

@@ -223,7 +223,6 @@ struct plain_reading plain_column_loss(struct guess *g, const struct guess_colum
     const bool has_few_amounts = 100 * count_beyond_probabilities(p) < p->numbers - p->tally.n_more;
     if (loss == LOSS_LOG_MSE || (is_large_amount(p) && !has_few_amounts)) {
         r.keys = "{loss: log_mse}";
-        r.warning = guess_log_mse_note(g, task);
     } else if (has_few_amounts) {
         r.warning = guess_print(g,
                                 "label '%s' gets a regression task, but over 99%% of its values are from 0 to 1; "

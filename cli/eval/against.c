@@ -101,8 +101,12 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
     struct judging j = {.task = &judged,
                         .limits = fit_limits(c->candidate.spec.model->fit, task),
                         .has_served = served_task != SIZE_MAX};
-    const struct paired_task pair = {&c->candidate.outcomes, j.has_served ? &c->served.outcomes : NULL, task,
-                                     served_task};
+    const struct paired_task pair = {.candidate = &c->candidate.outcomes,
+                                     .served = j.has_served ? &c->served.outcomes : NULL,
+                                     .in_candidate = task,
+                                     .in_served = served_task,
+                                     .candidate_factors = c->candidate.spec.model->factors,
+                                     .served_factors = j.has_served ? c->served.spec.model->factors : NULL};
     TRY(agree(c, assemble_loss(&c->arena, cfg, &judged.formula, err), err));
     TRY(paired_losses_sum(&pair, &c->slices, &j, err));
     *out = (struct task_finding){.has_served = j.has_served, .evidence = j.evidence, .signal = j.signal};

@@ -17,12 +17,16 @@ static enum status visit_slice(void *visiting, UNUSED size_t thread, size_t i, U
     const struct visiting *v = visiting;
     const struct paired_task *t = v->task;
     const struct slice_outcomes *own = &t->candidate->slices[i];
+    const enum loss_kind loss = v->judging->task->loss;
     v->of_slice[i] = (struct judge_tally){0};
     for (size_t row = 0; row < own->rows.all; row++) {
         const struct row_outcome o = own->v[row * t->candidate->n_tasks + t->in_candidate];
-        struct judged_row r = {o.label, o.weight, o.duration, o.score, NAN, 1};
+        const float score = factors_for_loss(t->candidate_factors, t->in_candidate, loss, o.score);
+        struct judged_row r = {o.label, o.weight, o.duration, score, NAN, 1};
         if (own->drawn) r.stands_for = (float)own->drawn[row].stands_for;
-        if (t->served) r.served = t->served->slices[i].v[row * t->served->n_tasks + t->in_served].score;
+        if (t->served)
+            r.served = factors_for_loss(t->served_factors, t->in_served, loss,
+                                        t->served->slices[i].v[row * t->served->n_tasks + t->in_served].score);
         judge_add(v->judging, &r, &v->of_slice[i]);
     }
     return ST_OK;

@@ -4,12 +4,14 @@
 #define MTPS_CLI_EVAL_PAIRED_LOSSES_H
 
 #include "cli/eval/outcomes.h"
+#include "model/assemble/factors.h"
 #include "worker/judge/judge.h"
 
 struct paired_task {
     /* Of the same rows. `served` is NULL for a new task. */
     const struct row_outcomes *candidate, *served;
     size_t in_candidate, in_served; /* the task's index */
+    const struct factors *candidate_factors, *served_factors;
 };
 
 /* Collective. Every member gets j->evidence. Both models are held to the candidate's labels. */

@@ -284,8 +284,6 @@ static void tell(const struct args *a, struct guess *g)
         if (c->why == guess_outcome) outcomes = guess_append(g, outcomes, ", ", c->name);
     }
     if (outcomes) log_line(LOG_INFO, "init", "dropped columns that are named like outcomes: %s; --ids COLUMN keeps one as a feature, and --label COLUMN predicts it", outcomes);
-    for (size_t k = 0; k < g->n_tasks; k++)
-        if (g->tasks[k].loss == LOSS_LOG_MSE) log_line(LOG_INFO, "init", "%s", guess_log_mse_note(g, g->tasks[k].name));
     if (a->paddlerec || a->easyrec) import_tell_lost(g);
     commas_warn_of_labels(g);
     if (!a->easyrec) guess_warn_of_versions(g);

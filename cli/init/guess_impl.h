@@ -194,7 +194,6 @@ const char *guess_comma_warning(struct guess *g, const struct guess_column *c);
 const char *guess_words_warning(struct guess *g, const struct guess_column *c);
 /* The loss for a label with these values, apart from stray ones (guess_label.c). */
 enum loss_kind guess_loss_of_column(const struct guess_profile *p);
-const char *guess_log_mse_note(struct guess *g, const char *task);
 /* Adds a task to the picked ones, if the column has enough rows of both classes. */
 enum status guess_pick_outcome(struct guess *g, struct guess_column *c, struct guess_task t, struct error *err) MUST_USE;
 struct log_reading;

@@ -28,6 +28,7 @@
 #include "model/assemble/describe.h"
 #include "model/metrics/metric_parts.h"
 #include "ps/table/table.h"
+#include "worker/calibrate/applied/session_factors.h"
 #include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
 #include "worker/learnt/held_out.h"
@@ -233,6 +234,7 @@ static enum status load(struct job *j, struct ckpt *ckpt, const char *given,
     st = saver_check_fallback(ckpt, valid, err);
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, valid, keys, err);
     if (st == ST_OK) st = session_read_calibration(j->session, valid, err);
+    if (st == ST_OK) st = session_read_factors(j->session, valid, err);
     ckpt_close(valid);
     return st;
 }
@@ -295,6 +297,7 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
     /* The leader may have loaded an older checkpoint. */
     if (st == ST_OK && !j->is_server) st = session_share_calibration(j->session, err);
+    if (st == ST_OK && !j->is_server) st = session_share_factors(j->session, err);
     if (st == ST_OK && j->leader && !j->session->spec.calibrates) session_warn_uncalibrated(j->session, path);
     ckpt_close(ckpt);
     return st;

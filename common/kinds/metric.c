@@ -31,6 +31,7 @@ size_t metric_find(const char *name)
 
 bool metric_fits(size_t metric, enum loss_kind loss)
 {
+    if (metric_entries[metric]->needs_log_target && loss_entries[loss]->link != LINK_EXPM1) return false;
     return metric_entries[metric]->labels & loss_entries[loss]->labels;
 }
 

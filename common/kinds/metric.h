@@ -27,7 +27,8 @@ struct metric_totals {
  * distributed sorts of model/metrics/metric_rank.c. */
 struct metric_entry {
     const char *help;
-    unsigned labels; /* enum loss_labels: the tasks that report it */
+    unsigned labels;       /* enum loss_labels: the tasks that report it */
+    bool needs_log_target; /* only those of them that learn log(1 + label) */
     enum metric_better better;
     bool by_group;      /* a ranking task needs data.group for it */
     bool has_k;         /* by group: it is NAME@K, for each K of metrics.top_k */

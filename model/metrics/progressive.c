@@ -126,7 +126,7 @@ static void add_entries(struct task_sums *s, double value, double z, double y, d
 }
 
 void progressive_add(struct progressive *p, size_t n, const float *logits, const float *labels, const float *weights,
-                     const float *durations)
+                     const float *durations, const double *factors)
 {
     for (size_t k = 0; k < p->n_tasks; k++) {
         struct task_sums *s = &p->sums[k];
@@ -139,6 +139,7 @@ void progressive_add(struct progressive *p, size_t n, const float *logits, const
                 if (!s->n_entries) continue;
             }
             double value = target_value(p->tasks[k].loss, (double)logits[i], durations ? (double)durations[i] : 1);
+            if (factors) value *= factors[k];
             add_entries(s, fmin(value, (double)LARGEST_VALUE), (double)logits[i], (double)labels[i],
                         (double)weights[i]);
         }

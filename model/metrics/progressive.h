@@ -15,10 +15,11 @@ enum status progressive_create(const struct task_cfg *tasks, size_t n_tasks, str
                                struct error *err) MUST_USE;
 void progressive_destroy(struct progressive *p);
 
-/* The arrays are [n, n_tasks], as in a batch; durations may be NULL. Rows without a label,
- * with weight 0 or with a logit that is not finite do not count. */
+/* The arrays are [n, n_tasks], as in a batch; durations may be NULL, and so may factors[n_tasks], by
+ * which the predictions are multiplied. Rows without a label, with weight 0 or with a logit that is not
+ * finite do not count. */
 void progressive_add(struct progressive *p, size_t n, const float *logits, const float *labels, const float *weights,
-                     const float *durations);
+                     const float *durations, const double *factors);
 
 /* Collective. Sets out[n_tasks] at the leader, and forgets the rows. The results have rows and
  * label_mean; auc for binary tasks; and the task's metrics that have `of_example`.

@@ -10,6 +10,7 @@
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 #include "model/assemble/calibration.h"
+#include "model/assemble/factors.h"
 
 enum status chunk_open(struct chunk *c, const struct mtps_model *m, struct error *err)
 {
@@ -194,7 +195,7 @@ void chunk_write_scores(const struct chunk *c, float *logits, float *scores)
         enum loss_kind loss = c->model->settings->tasks[k].loss;
         if (loss_is_binary(loss)) continue;
         for (size_t i = k; i < c->n_rows * tasks; i += tasks) {
-            scores[i] = model_link(c->model->model, k, logits[i]);
+            scores[i] = factors_apply(c->model->factors, k, model_link(c->model->model, k, logits[i]));
             if (loss_has_duration(loss)) scores[i] *= c->durations[i];
         }
     }

@@ -20,6 +20,7 @@
 #include "data/feature/values/values.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
+#include "model/assemble/factors.h"
 #include "model/infer/infer_split.h"
 #include "serve/infer/loaded_sides.h"
 #include "serve/infer/named.h"
@@ -130,7 +131,7 @@ struct statistics {
     bool no_memory; /* then an array only seems to be missing */
 };
 
-/* A calibration checks its own numbers, because a map that is missing is no error. */
+/* Calibrations and factors check their own numbers, because one that is missing is no error. */
 static const struct named_array *find_state(void *arg, const char *name)
 {
     static const enum dtype types[SECTION_TYPES] = {DTYPE_U8,  DTYPE_U32, DTYPE_U64,   DTYPE_I64,
@@ -139,7 +140,8 @@ static const struct named_array *find_state(void *arg, const char *name)
     const struct mtps_model *m = from->model;
     const char *full = arena_printf(m->arena, "state/%s", name);
     const struct bundle_section *s = full ? bundle_find(m->bundle, full) : NULL;
-    bool good = s && (bundle_is_finite(s) || !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)));
+    bool good = s && (bundle_is_finite(s) || !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)) ||
+                      !strncmp(name, FACTOR_PREFIX, strlen(FACTOR_PREFIX)));
     struct named_array *a = good ? arena_take(m->arena, 1, sizeof *a) : NULL;
     from->no_memory |= !full || (good && !a);
     if (a) *a = (struct named_array){name, types[s->type], s->rows, s->cols, 0, (void *)s->data};
@@ -152,6 +154,7 @@ static enum status make_model(struct mtps_model *m, struct error *err)
     struct fit_source from = {find_state, &statistics};
     enum status st = fit_from_arrays(m->schema, &from, &m->fit, err);
     if (st == ST_OK) st = calibration_read(m->schema, &from, &m->calibration, err);
+    if (st == ST_OK) st = factors_read(m->settings, &from, &m->factors, err);
     const struct named_array *times = find_state(&statistics, "learnt_times");
     bool has_times = times && times->type == DTYPE_F64 && times->rows == 2;
     m->learnt_until = has_times ? ((const double *)times->data)[1] : (double)NAN;
@@ -384,6 +387,7 @@ static void destroy(struct mtps_model *m)
     model_destroy(m->model);
     model_tables_destroy(m->kinds);
     calibration_destroy(m->calibration);
+    factors_destroy(m->factors);
     fit_destroy(m->fit);
     schema_destroy(m->schema);
     settings_destroy(m->settings);

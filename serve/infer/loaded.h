@@ -49,6 +49,7 @@ struct mtps_model {
     struct schema *schema;
     struct fit *fit;
     struct calibration *calibration; /* or NULL */
+    struct factors *factors;         /* of amounts */
     struct model *model;
     struct infer *infer;
     struct model_tables *kinds;   /* the model's tables */

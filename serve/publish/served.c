@@ -18,6 +18,7 @@
 #include "common/config/same_meaning.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
+#include "model/assemble/factors.h"
 #include "serve/infer/rank/choice.h"
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/recommend/recommender.h"
@@ -265,8 +266,12 @@ static void pair_row(struct comparing *c, const struct scored_block *b, size_t r
         struct paired_scores *task = &c->spec->tasks[k];
         if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
         if (k < s->n_ranking_tasks) {
-            task->rows[task->n++] = (struct paired_row){b->labels[i], b->weights[i], b->durations[i], b->scores[i],
-                                                        c->scores[c->output[k]]};
+            const enum loss_kind loss = s->tasks[k].loss;
+            const size_t output = (size_t)c->output[k];
+            task->rows[task->n++] = (struct paired_row){
+                b->labels[i], b->weights[i], b->durations[i],
+                factors_for_loss(c->candidate->factors, k, loss, b->scores[i]),
+                factors_for_loss(c->served->factors, c->served->outputs.index[output], loss, c->scores[output])};
         } else if (task->n < MOST_RETRIEVALS) {
             if (lists.weight == 0) lists = pair_lists(c, b, row);
             if (lists.weight != 0) task->rows[task->n++] = lists;

@@ -80,8 +80,8 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     calibrator_add(&r->histograms, r->session, r->by, b, logits);
     memcpy(r->calibrated, logits, b->n_rows * b->n_tasks * sizeof *logits);
     session_calibrate(r->session, b, r->calibrated);
-    progressive_add(r->before, b->n_rows, logits, b->labels, b->weights, b->durations);
-    progressive_add(r->after, b->n_rows, r->calibrated, b->labels, b->weights, b->durations);
+    progressive_add(r->before, b->n_rows, logits, b->labels, b->weights, b->durations, NULL);
+    progressive_add(r->after, b->n_rows, r->calibrated, b->labels, b->weights, b->durations, NULL);
     return ST_OK;
 }
 

@@ -10,6 +10,7 @@
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "model/assemble/factors.h"
 #include "model/infer/infer_in_place.h"
 #include "worker/client/client_mean.h"
 #include "worker/eval/block_rows.h"
@@ -61,7 +62,7 @@ size_t scorer_width(const struct scorer_spec *spec)
 
 float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z)
 {
-    float value = model_link(s->model, task, z);
+    float value = factors_apply(s->factors, task, model_link(s->model, task, z));
     if (!loss_has_duration(s->spec.settings->tasks[task].loss)) return value;
     return value * b->durations[row * b->n_tasks + task];
 }

@@ -106,8 +106,8 @@ enum status scorer_run_in_threads(const struct scorer_spec *spec, const struct s
 enum status scorer_side(struct scorer *s, struct range rows, float *vectors, float *bias,
                         struct error *err) MUST_USE;
 
-/* Scores batches of rows from spec->data, of which all but the last have SCORE_BLOCK rows, into
- * logits[rows, n_tasks]. */
+/* Scores batches of rows from spec->data, of at most SCORE_BLOCK rows each, into
+ * logits[n, SCORE_BLOCK, n_tasks]. Only the rows of the batches are written. */
 enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
                            float *logits, struct error *err) MUST_USE;
 

@@ -10,6 +10,8 @@
 #include "common/base/mem.h"
 #include "common/base/notice.h"
 #include "data/prepared/follow/pass_file.h"
+#include "worker/calibrate/applied/session_factors.h"
+#include "worker/calibrate/factor_meter.h"
 #include "worker/calibrate/renewal.h"
 #include "worker/follow/follow_run.h"
 #include "worker/follow/held_vectors.h"
@@ -168,6 +170,15 @@ static enum status measure_skew(struct follow_run *f, const struct follow_pass *
     return team_agree(f->spec->session->team, st, err);
 }
 
+static enum status renew_factors(struct follow_run *f, struct error *err)
+{
+    struct session *s = f->spec->session;
+    const struct scorer_spec scorer = scorer_of(f, NULL);
+    if (!s->factor_sums) return ST_OK;
+    TRY(team_agree(s->team, leads(&f->run) ? factor_meter_run(s, &scorer, f->run.state.step, err) : ST_OK, err));
+    return session_share_factors(s, err);
+}
+
 static enum status count_pass(struct follow_run *f, struct error *err)
 {
     return leads(&f->run) ? stage_count_pass(f->stage, err) : ST_OK;
@@ -190,6 +201,7 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     TRY(row_checks_run(f->spec->session, p->data, err));
     TRY(pass_items_before(f, p, err));
     TRY(train_pass(f, err));
+    TRY(renew_factors(f, err));
     if (is_blank) TRY(measure_skew(f, p, true, err));
     TRY(evict_rows(f, err));
     if (leads(&f->run)) log_pass(f, p);

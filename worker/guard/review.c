@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/kinds/loss.h"
+#include "model/assemble/factors.h"
 #include "worker/guard/guard_impl.h"
 
 static bool enforces_models(const struct guard *g)
@@ -74,7 +75,9 @@ static bool has_dropout(const struct session *s)
 
 void guard_step(struct guard *g, const struct batch *b, const float *logits, uint64_t step, uint64_t n_steps)
 {
-    progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights, b->durations);
+    const struct factors *factors = g->spec.session->factors;
+    progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights, b->durations,
+                    factors ? factors->of_task : NULL);
     pass_groups_add(&g->groups, g->spec.session, b, logits);
     /* The *late* scores are those that the second half of a pass gives its rows before learning
  * them. With dropout there are none, since it makes them worse than they are in serving. */

@@ -26,7 +26,7 @@
 
 struct judged_row {
     float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
-    float candidate, served;       /* predictions, as a server gives them */
+    float candidate, served;       /* a server's scores, through factors_for_loss() */
     float stands_for;              /* so many rows: 1, or more in a sample (sample.h) */
 };
 

@@ -17,6 +17,7 @@
 #include "common/store/mirror/mirror.h"
 #include "model/assemble/calibration.h"
 #include "data/prepared/learnt/record.h"
+#include "model/assemble/factors.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
 #include "worker/publish/row_queue.h"
@@ -233,13 +234,15 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
     const struct session *s = r->session;
     size_t n_fit;
     const struct named_array *fit = fit_arrays(s->fit, &n_fit);
-    size_t n_scoring = n_fit + (s->calibration ? s->calibration->n_arrays : 0);
+    size_t n_factored = n_fit + s->factors->n_arrays;
+    size_t n_scoring = n_factored + (s->calibration ? s->calibration->n_arrays : 0);
     size_t n = n_scoring + (r->skew ? SKEW_ARRAYS : 0);
     struct named_array *copies = arena_take(&v->arena, n + 1, sizeof *copies);
     for (size_t i = 0; copies && i < n; i++) {
-        const struct named_array *a = i < n_fit       ? &fit[i]
-                                      : i < n_scoring ? &s->calibration->arrays[i - n_fit]
-                                                      : &r->skew->arrays[i - n_scoring];
+        const struct named_array *a = i < n_fit        ? &fit[i]
+                                      : i < n_factored ? &s->factors->arrays[i - n_fit]
+                                      : i < n_scoring  ? &s->calibration->arrays[i - n_factored]
+                                                       : &r->skew->arrays[i - n_scoring];
         copies[i] = *a;
         size_t stride = a->stride ? a->stride : a->cols ? a->cols : 1;
         copies[i].name = arena_strdup(&v->arena, a->name);

@@ -13,6 +13,7 @@
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
+#include "model/assemble/factors.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/row_checks.h"
@@ -46,6 +47,8 @@ void session_close(struct session *s)
     if (!s) return;
     model_destroy(s->model);
     calibration_destroy(s->calibration);
+    factors_destroy(s->factors);
+    mem_free(s->factor_sums);
     rates_destroy(s->rates);
     hot_changes_destroy(s->changes);
     row_checks_destroy(s->row_checks);

@@ -38,8 +38,8 @@ part_start load_log, inherit_log;
 part_erase erase_log;
 
 /* worker/calibrate */
-part_store store_calibration, store_evidence;
-part_start load_calibration, load_evidence;
+part_store store_calibration, store_evidence, store_factors;
+part_start load_calibration, load_evidence, load_factors, inherit_factors;
 part_describe describe_calibration;
 
 /* worker/ckpt/imported_tables.c */

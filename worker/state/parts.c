@@ -77,6 +77,13 @@ static const struct part PARTS[] = {
      .load = load_statistics,
      .inherit = inherit_statistics},
 
+    {.name = "factors of amounts",
+     .arrays = STATE_OF_FACTORS,
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_factors,
+     .load = load_factors,
+     .inherit = inherit_factors},
+
     {.name = "forms of the first layer",
      .arrays = STATE_OF_FORMS,
      .moment = STATE_BEFORE_MODEL,

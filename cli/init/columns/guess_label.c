@@ -278,14 +278,6 @@ enum loss_kind guess_loss_of_column(const struct guess_profile *p)
     return guess_is_skewed(p) ? LOSS_LOG_MSE : LOSS_MSE;
 }
 
-const char *guess_log_mse_note(struct guess *g, const char *task)
-{
-    return guess_print(g,
-                       "task %s gets the loss log_mse, which ranks well, but whose predictions add up to far less than "
-                       "its labels; if totals matter, set tasks.%s.loss to weighted_logistic",
-                       task, task);
-}
-
 /* Two numbers other than 0 and 1 become a comparison. Stray numbers, which would change
  * the loss or dominate it, are excluded. */
 static void label_of_numbers(struct guess *g, const struct guess_column *c, struct guess_task *t)

@@ -268,9 +268,6 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     static const char *const losses[] = {
         [LOSS_MSE] = "mse", [LOSS_HUBER] = "huber", [LOSS_LOG_MSE] = "log_mse"};
     if (t->note) text_comment(b, 2, "%s", t->note);
-    if (t->loss == LOSS_LOG_MSE)
-        text_comment(b, 2, "log_mse ranks well, but its predictions add up to far less than the labels. "
-                           "If totals matter, use weighted_logistic.");
     const double for_lists = list_weights_factor_of_amount(g, t);
     if (for_lists > 1)
         text_comment(b, 2, "This task has no loss within lists. To make up for that, it gets %g times the usual `weight`.", for_lists);

@@ -14,7 +14,7 @@ static void put_losses(struct buffer *b)
     static const char *const links[] = {[LINK_IDENTITY] = "logit",
                                         [LINK_SIGMOID] = "sigmoid(logit)",
                                         [LINK_EXP] = "exp(logit)",
-                                        [LINK_EXPM1] = "max(exp(logit) - 1, 0)"};
+                                        [LINK_EXPM1] = "factor * max(exp(logit) - 1, 0)"};
     buffer_puts(b, "\n## Losses\n\n"
                    "`tasks.TASK.loss` [chooses a task's loss](../train/features.md#define-the-tasks).\n\n"
                    "| loss | labels | prediction | description |\n| --- | --- | --- | --- |\n");

@@ -60,7 +60,8 @@ static const struct option early_stop_rows[] = {
      .flags = OPTION_NOT_EMPTY,
      .help = "The monitored metric, such as auc or logloss for bce, rmse or xauc for other losses, or "
              "ndcg@K with a K from metrics.top_k. It may be any metric of the task that is better "
-             "when higher or when lower (docs/reference/training-kinds.md)."},
+             "when higher or when lower (docs/reference/training-kinds.md). A task whose loss is log_mse "
+             "is watched by that loss in place of rmse or mae."},
     {"patience", OPTION_COUNT, .def = "2", .min = 0, .max = 1e6, .unit = "evaluations",
      AT(train_cfg, early_stop_patience),
      .help = "Training stops after this many consecutive validations without improvement."},

@@ -2,8 +2,8 @@
 #include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_log_mse = {
-    .help = "The squared error of log(1 + label). It ranks well, but its predictions "
-            "are far below the mean.",
+    .help = "The squared error of log(1 + label). It ranks well, and a stored factor "
+            "makes its predictions add up to the labels.",
     .labels = LABELS_AMOUNTS,
     .link = LINK_EXPM1,
     .value = loss_squared_error,

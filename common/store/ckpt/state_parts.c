@@ -19,6 +19,7 @@ static const struct {
     [STATE_OF_CALIBRATION] = {.served = {"calibration/*"}, .others = {"calibration_files"}},
     [STATE_OF_STATISTICS] = {.served = {"fit/feature/*", "fit/task/*"},
                              .others = {"observed/*", "limits/*", "weight_cap/*", "task_weight/*", "task_boost/*"}},
+    [STATE_OF_FACTORS] = {.served = {"factor/*"}, .others = {"factor_sums"}},
     [STATE_OF_FORMS] = {.others = {"layer1_project"}},
     [STATE_OF_ITEMS] = {.others = {"catalogue", "histories"}},
     [STATE_OF_RATES] = {.others = {"rates/*"}},

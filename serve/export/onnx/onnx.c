@@ -9,6 +9,7 @@
 #include "common/config/rules/rules.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
+#include "model/assemble/factors.h"
 #include "model/ensemble.h"
 #include "model/layers/norm.h"
 #include "model/ops/op.h"
@@ -416,6 +417,8 @@ static void put_net(struct onnx_graph *g)
         add_values(g, sum, logits + i, n);
     }
     for (size_t k = 0; n > 1 && k < g->m->model->n_tasks; k++) sum[k] = scaled(g, sum[k], 1 / (float)n);
+    for (size_t k = 0; k < g->m->model->n_tasks; k++)
+        if (g->m->factors->exists[k]) sum[k] = scaled(g, sum[k], (float)g->m->factors->of_task[k]);
     onnx_calibrate(g, logits, n, sum);
     put_outputs(g, sum);
 }

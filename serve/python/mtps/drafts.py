@@ -19,7 +19,7 @@ def without_test_rows(settings: Mapping[str, Any]) -> dict[str, Any]:
 def regression_keys(settings: Mapping[str, Any], columns: Mapping[str, str], wants_means: bool) -> dict[str, Any]:
     """The keys with which these tasks predict the values of their columns. A draft takes any two values for classes.
 
-    wants_means: also replace log_mse, whose predictions are lower than the mean"""
+    wants_means: also replace log_mse, which does not aim at the squared error"""
     changes: dict[str, Any] = {}
     for name, column in columns.items():
         task = settings["tasks"][name]

@@ -34,17 +34,18 @@ mean_score() { # MODEL FILE FORMULA: its mean over the rows, whose score is p an
 is_near() { awk -v a="$1" -v b="$2" -v share="$3" 'BEGIN { exit !(b > 0 && (a - b) ^ 2 < (share * b) ^ 2) }'; }
 
 # ---- a task's own loss; the served model has learnt a holiday with longer views
-own_loss() { # NAME TASK FORMULA
+own_loss() { # NAME TASK COMMAND...: the command prints the served model's loss
     begin "tasks={watch: {label: seconds, $2}}"
     day 1 | edit '$6 *= 1.7' >log/1.csv
     expect_exit 0 "a model with $1" night
     day 2 >log/1.csv
     expect_exit 0 "  gives way to one that predicts less, but has a lower loss" night --json
     reported=$(sed 's/.*"comparison"//' "$out" | json new)
-    check "  which is that of its scores" is_near "$reported" "$(mean_score served test.csv "$3")" 1e-3
+    check "  which is that of its scores" is_near "$reported" "$("${@:3}")" 1e-3
 }
-own_loss log_mse "loss: log_mse" "(log(1 + y) - log(1 + p)) ^ 2"
-own_loss "a formula" 'loss: log_mse, loss_expression: "abs(log1p(label) - logit)"' "sqrt((log(1 + y) - log(1 + p)) ^ 2)"
+served_log_mse() { "$MTPS" eval -q served test.csv --json | json log_mse; }
+own_loss log_mse "loss: log_mse" served_log_mse
+own_loss "a formula" 'loss: log_mse, loss_expression: "abs(log1p(label) - logit)"' mean_score served test.csv "sqrt((log(1 + y) - log(1 + p)) ^ 2)"
 
 # ---- an added task
 begin

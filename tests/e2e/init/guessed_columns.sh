@@ -134,7 +134,6 @@ for case in 'bce rand()' 'mse r(5)' 'mse r(100)-50' 'log_mse int(exp(10*rand()))
     same "the label ${case#* } has one loss" "${case% *} ${case% *}" "$(loss_in draft.yaml) $(loss_in short.yaml)"
     [ "${case% *}" != mse ] || check "  and is standardised" grep -q 'loss: mse, standardize: true' draft.yaml
 done
-same "both name the loss for totals" 2 "$(grep -l weighted_logistic draft.yaml "$err" | wc -l)"
 
 # ---- the labels and ids of a draft
 awk 'BEGIN { srand(1); print "time,device_id,video_id,click,like,open_profile,watch_time"

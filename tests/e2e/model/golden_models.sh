@@ -17,7 +17,7 @@ declare -A golden=(
     [bf16]=4a44dea6f4b2b5e83921749f1a3d471b
 )
 # shellcheck disable=SC2034
-golden_scores=7f23a35b8575bdb7ece5548a6ece6c4b # the SHA-256 of mmoe's scores, shortened
+golden_scores=dc032d6baceeac1fafe4a90f2159b513 # the SHA-256 of mmoe's scores, shortened
 # shellcheck disable=SC2034
 f32_models=(mmoe ple cgc deepfm wide_deep two_tower aitm esmm)
 

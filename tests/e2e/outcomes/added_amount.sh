@@ -36,17 +36,14 @@ expect_error 64 'logloss is not available' "a run from scratch is refused" train
 expect_exit 0 "a hot start adds an amount" hot added old "${watch[@]}"
 same "  and follows it" "$(rule added)" "watch rmse"
 same "  which it says once" "$(lines_with 'the rmse of task watch now stops')" 1
-same "  like the new task's loss" "$(lines_with 'task watch gets the loss log_mse')" 1
 expect_exit 0 "--add-task says the same" "$MTPS" train --from old --add-task watch --data 2.csv --run-dir option
-same "  once" "$(lines_with 'the rmse of task watch now stops|task watch gets the loss')" 2
+same "  once" "$(lines_with 'the rmse of task watch now stops')" 1
 same "  and gives the same model" "$(digest option)" "$(digest added)"
 expect_exit 75 "such a run is stopped" hot parts old "${watch[@]}" --until 11
 expect_exit 0 "  and resumes on other ranks" hot parts old "${watch[@]}" --workers 2
 same "  with the same rule and model" "$(rule parts) $(digest parts)" "watch rmse $(digest added)"
-same "  and says nothing of its loss" "$(lines_with 'gets the loss')" 0
 expect_exit 0 "the next day adds nothing" hot next added "${watch[@]}" --set data.train=3.csv
 same "  and keeps the rule" "$(rule next)" "watch rmse"
-same "  and says nothing of the old task's loss" "$(lines_with 'gets the loss')" 0
 expect_exit 0 "a binary task joins both kinds" hot third added "${watch[@]}" --set tasks.like=like --set 'data.holdout=hash(request_id) % 5 == 0'
 same "  and both trainings follow it" "$(rule third), $(rule third/holdout)" "like logloss, like logloss"
 expect_exit 0 "a rule names the amount, but not its metric" hot named old "${watch[@]}" --set train.early_stop.task=watch
@@ -103,7 +100,7 @@ expect_error 65 'auc of click is not defined' "no task has validation labels" ho
 
 train small "${watch[@]}" >/dev/null 2>&1
 expect_exit 0 "an old amount gets a long tail" hot tail small "${watch[@]}"
-same "  and only the kept loss is named" "$(lines_with 'gets the loss') $(lines_with "keeps the checkpoint's loss mse")" "0 1"
+same "  and the kept loss is named" "$(lines_with "keeps the checkpoint's loss mse")" 1
 
 frozen=(--fresh --set tasks.like=like --set hot_start.new_task.only_new=1000 --set train.epochs=3)
 for watched in "click 1" "like 0"; do
@@ -132,7 +129,7 @@ min(watch / 30, 1)|bce
 min(watch / 30, 1) * 0.1 * 3 / 0.3|bce
 CASES
 expect_exit 0 "a short file has such a label" hot short old --set 'tasks.t=watch * click'
-same "  and names its loss" "$(loss short t) $(lines_with 'task t gets the loss log_mse')" "log_mse 1"
+same "  and gets its loss" "$(loss short t)" log_mse
 expect_exit 0 "labels beyond 1 may be bad rows that the run tolerates" hot strays old --set 'tasks.t=watch / 60' --set data.bad_rows.max=20%
 same "  so the task stays binary" "$(loss strays t)" bce
 sed 's/^tasks:.*/tasks: {click: click, t: watch \/ 60}/' m.yaml >part.yaml

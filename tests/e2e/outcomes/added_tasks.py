@@ -26,7 +26,6 @@ HAS_LISTS = SHAPE == "lists"
 ADDED = {"like": {}, "watch": {}, "cart": {"model.funnel": ["click", "cart", "buy"]}}
 # A part of each known warning, and the keys that it advises.
 ADVICE = {
-    r"set (tasks\.\w+\.loss) to (\w+)$": lambda m: {m[1]: m[2]},
     r"set (train\.early_stop\.task) to (\w+) and (\S+) to (\w+)$": lambda m: {m[1]: m[2], m[3]: m[4]},
     r"leave cart out of (model\.funnel)": lambda m: {m[1]: ["click", "buy"]},
 }
@@ -139,7 +138,6 @@ def advised_keys(warnings):
 def add(task, way):
     run = f"{task}-{way.__name__}"
     advised = advised_keys(way(task, ADDED[task], run))
-    assert advised or task != "watch", f"{run}: no warning was seen, although log_mse has one"
     if advised:
         left = advised_keys(way(task, {**ADDED[task], **advised}, f"{run}-advised"))
         assert not left, f"{run}: after {advised}, warnings still advise {left}"

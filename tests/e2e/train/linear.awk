@@ -113,6 +113,8 @@ END {
             if (label[i] != "") gradient(i, task_weight * weight[i] / all * slope(logit_of(i), target(i)))
         update(u, since)
     }
-    for (i = 1; i <= n; i++) printf "%.9g\n", score(logit_of(i), i)
+    for (i = 1; i <= n; i++) if (label[i] != "") { labels += weight[i] * label[i]; scores += weight[i] * score(logit_of(i), i) }
+    factor = loss == "log_mse" ? labels / scores : 1
+    for (i = 1; i <= n; i++) printf "%.9g\n", factor * score(logit_of(i), i)
     print n_cut + 0 >"/dev/stderr"
 }

@@ -304,7 +304,7 @@ static double measure_in_training(size_t metric, enum loss_kind loss, struct exa
     struct progressive *p;
     struct metric_result r;
     assert_int_equal(progressive_create(&task, 1, &p, NULL), ST_OK);
-    progressive_add(p, EXAMPLES, x.logits, x.labels, x.weights, NULL);
+    progressive_add(p, EXAMPLES, x.logits, x.labels, x.weights, NULL, NULL);
     assert_int_equal(progressive_take(p, NULL, &r, NULL), ST_OK);
     progressive_destroy(p);
     return metric_get(&r, (struct metric_at){metric, 0});

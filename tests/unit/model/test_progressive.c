@@ -32,7 +32,7 @@ static void measure(struct progressive *p, bool backwards, struct metric_result 
 {
     for (size_t i = 0; i < ROWS; i += 100) {
         size_t at = TASKS * (backwards ? ROWS - 100 - i : i);
-        progressive_add(p, 100, logits + at, labels + at, weights + at, NULL);
+        progressive_add(p, 100, logits + at, labels + at, weights + at, NULL, NULL);
     }
     assert_int_equal(progressive_take(p, NULL, out, NULL), ST_OK);
 }

@@ -42,9 +42,9 @@ static void test_value_of_a_task_and_of_all(void **state)
     (void)state;
     bool undefined[SCORES];
     struct settings s = watching("buy", "auc");
-    assert_true(early_stop_value(&s, results, undefined) == 0.5);
+    assert_true(early_stop_value(&s, false, results, undefined) == 0.5);
     s = watching("mean", "logloss");
-    assert_true(early_stop_value(&s, results, undefined) == 0.5);
+    assert_true(early_stop_value(&s, false, results, undefined) == 0.5);
     for (size_t k = 0; k < SCORES; k++) assert_false(undefined[k]);
 }
 
@@ -54,9 +54,9 @@ static void test_value_of_a_conditional_score(void **state)
     (void)state;
     bool undefined[SCORES];
     struct settings s = watching("buy|click", "auc");
-    assert_true(early_stop_value(&s, results, undefined) == 0.9);
+    assert_true(early_stop_value(&s, false, results, undefined) == 0.9);
     s = watching("mean", "logloss");
-    assert_true(early_stop_value(&s, results, undefined) == 0.5);
+    assert_true(early_stop_value(&s, false, results, undefined) == 0.5);
 }
 
 /* A task without a value is left out of the mean and named. */
@@ -65,7 +65,7 @@ static void test_mean_is_over_defined_tasks(void **state)
     (void)state;
     bool undefined[SCORES];
     struct settings s = watching("mean", "auc");
-    assert_true(early_stop_value(&s, results, undefined) == 0.625);
+    assert_true(early_stop_value(&s, false, results, undefined) == 0.625);
     assert_false(undefined[0]);
     assert_true(undefined[1]);
     assert_false(undefined[2]);
@@ -77,11 +77,11 @@ static void test_no_value_is_nan(void **state)
     (void)state;
     bool undefined[SCORES];
     struct settings s = watching("like", "auc");
-    assert_true(isnan(early_stop_value(&s, results, undefined)));
+    assert_true(isnan(early_stop_value(&s, false, results, undefined)));
     assert_false(undefined[0]);
     assert_true(undefined[1]);
     s = watching("buy", "gauc");
-    assert_true(isnan(early_stop_value(&s, results, undefined)));
+    assert_true(isnan(early_stop_value(&s, false, results, undefined)));
 }
 
 /* More is better for the AUCs, less for errors and losses. */

@@ -43,7 +43,8 @@ def watch_loss(team, rows, score):
     return {
         "mse": lambda: error**2,
         "huber": lambda: np.where(error < delta, error**2 / 2, delta * (error - delta / 2)),
-        "log_mse": lambda: (np.log1p(y) - np.log1p(p)) ** 2,
+        # A model's factor is about the ratio of the mean to the geometric mean, and this loss is taken before it.
+        "log_mse": lambda: (np.log1p(y) - np.log1p(p / np.exp(team.world.watch_spread**2 / 2))) ** 2,
         "tweedie": lambda: (y ** (2 - power) / (1 - power) / (2 - power) - y * mean ** (1 - power) / (1 - power)
                             + mean ** (2 - power) / (2 - power)),
         "weighted_logistic": lambda: y * np.log1p(1 / mean) + np.log1p(mean),

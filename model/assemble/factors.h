@@ -1,0 +1,44 @@
+/* The factors by which the predictions of amounts add up to their labels (docs/train/losses.md), as
+ * checkpoints and bundles store them. worker/calibrate/factor_meter.h measures them.
+ *
+ * A task that learns log(1 + label) predicts a geometric mean, which is far below the mean. Its score is
+ * that prediction times its factor. Its logit stays as it is, so a loss never sees the factor. */
+#ifndef MTPS_MODEL_ASSEMBLE_FACTORS_H
+#define MTPS_MODEL_ASSEMBLE_FACTORS_H
+
+#include "common/base/mem.h"
+#include "data/feature/fit.h"
+
+#define FACTOR_PREFIX "factor/" /* and the name of a task give the name of an array */
+
+struct factors {
+    const struct settings *settings; /* borrowed */
+    double *of_task;                 /* [n_tasks] 1 for a task without a factor */
+    bool *exists;                    /* [n_tasks] */
+    struct named_array *arrays;      /* [n_arrays] views of those that exist, to be stored */
+    size_t n_arrays;
+    struct named_array *of_all; /* [n_tasks] the view that each task would have */
+    struct arena arena;
+};
+
+/* Whether the task's loss calls for a factor. A loss_expression says itself what the task predicts. */
+bool factor_suits(const struct task_cfg *t);
+
+/* Reads the stored factors. With a NULL source no task has one. ST_MISMATCH if one is malformed. */
+enum status factors_read(const struct settings *s, const struct fit_source *from, struct factors **out,
+                         struct error *err) MUST_USE;
+void factors_destroy(struct factors *f);
+/* Gives a task this factor, which is above 0. */
+void factors_set(struct factors *f, size_t task, double factor);
+
+/* The task's score for a prediction of its link function. f may be NULL. */
+static inline float factors_apply(const struct factors *f, size_t task, float prediction)
+{
+    return f ? (float)(f->of_task[task] * (double)prediction) : prediction;
+}
+
+/* The score of a task, as a comparison by the loss `judged_by` takes it. A loss of logarithms would
+ * count the factor as an error, so it gets the prediction without it. */
+float factors_for_loss(const struct factors *f, size_t task, enum loss_kind judged_by, float score);
+
+#endif

@@ -1,0 +1,178 @@
+#include "worker/calibrate/factor_meter.h"
+
+#include <math.h>
+
+#include "common/base/cpu_account.h"
+#include "common/math/fmath.h"
+#include "data/feature/ranking/ranking.h"
+#include "worker/calibrate/amount_tally.h"
+#include "worker/hot/plan/hot_names.h"
+#include "worker/hot/plan/rates.h"
+
+#define WHAT "the factors of amounts"
+
+enum {
+    ROUND_BLOCKS = 16, /* are scored at once; a pass gets one round */
+    LEAST_BLOCKS = 32, /* of a run, since the rows of one block may be alike */
+    MOST_BLOCKS = 512,
+    HALF_LIFE_LABELS = 2000 /* positive ones, after which earlier sums count half */
+};
+/* The sample is large enough once the sum of its labels has about this relative error. */
+static const double ENOUGH_PRECISION = 0.015;
+
+struct meter {
+    struct session *session;
+    struct scorer_spec scorer;
+    bool *is_due;                 /* [n_tasks] */
+    struct amount_tally *tallies; /* [n_tasks] */
+    float *logits;                /* [ROUND_BLOCKS, SCORE_BLOCK, n_tasks] */
+    struct arena arena;
+};
+
+/* ---- which tasks ---- */
+
+/* Whether the task's own layers have learnt nothing up to this step. */
+static bool is_frozen(const struct session *s, size_t task, uint64_t step)
+{
+    const uint8_t *trains = rates_sole_tasks(s->rates);
+    if (trains) return !trains[task];
+    size_t n, n_frozen = 0;
+    const struct model_tensor *tensors = model_tensors(s->model, &n);
+    for (size_t i = 0; s->rates && i < n; i++) {
+        if (hot_task_of(s->spec.settings, tensors[i].name) != task) continue;
+        const struct wire_rate *rate = &s->rates->v[s->rates->dense[tensors[i].offset]];
+        if (rate->scale > 0 && rate->from < step) return false;
+        n_frozen++;
+    }
+    return n_frozen > 0;
+}
+
+static bool is_read_by_score(const struct ranking *r, size_t task)
+{
+    for (size_t i = 0; i < r->n_scores; i++)
+        if (ranking_uses_task(r, i, task)) return true;
+    return false;
+}
+
+static enum status choose_tasks(struct meter *m, uint64_t step, bool *has_any, struct error *err)
+{
+    const struct session *s = m->session;
+    struct ranking *ranking;
+    TRY(ranking_create(s->spec.settings, NULL, 0, &ranking, err));
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
+        m->is_due[k] = session_measures_factor(s, k) && !is_frozen(s, k, step) &&
+                       (s->factors->exists[k] || !is_read_by_score(ranking, k));
+        *has_any |= m->is_due[k];
+    }
+    ranking_destroy(ranking);
+    return ST_OK;
+}
+
+/* ---- the sample ---- */
+
+static size_t common_divisor(size_t a, size_t b)
+{
+    while (b) {
+        const size_t rest = a % b;
+        a = b;
+        b = rest;
+    }
+    return a;
+}
+
+/* Steps of this length visit each of n blocks once, and any number of them is spread evenly. */
+static size_t golden_stride(size_t n)
+{
+    size_t stride = (size_t)((double)n * (sqrt(5) - 1) / 2);
+    while (common_divisor(n, stride) != 1) stride++;
+    return stride;
+}
+
+static void add_batch(struct meter *m, const struct batch *b, const float *logits)
+{
+    const struct session *s = m->session;
+    for (size_t k = 0; k < b->n_tasks; k++)
+        for (size_t i = k; m->is_due[k] && i < b->n_rows * b->n_tasks; i += b->n_tasks)
+            if (!fit_is_extreme(fit_limits(s->fit, k), b->labels[i], b->weights[i]))
+                amount_tally_add(&m->tallies[k], b->labels[i], model_link(s->model, k, logits[i]), b->weights[i]);
+}
+
+/* Adds the blocks that have these places in the order of the sample. */
+static enum status add_round(struct meter *m, struct range places, struct error *err)
+{
+    const struct session *s = m->session;
+    const size_t n_blocks = scorer_n_blocks(s->train), stride = golden_stride(n_blocks), n = places.end - places.first;
+    struct scan *scans[ROUND_BLOCKS] = {0};
+    const struct batch *batches[ROUND_BLOCKS] = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; i < n && st == ST_OK; i++) {
+        const uint64_t first = (places.first + i) * stride % n_blocks * SCORE_BLOCK;
+        st = scan_open(s->train, s->fit, first, first + SCORE_BLOCK, SCORE_BLOCK, &scans[i], err);
+        if (st == ST_OK) st = scan_next(scans[i], &batches[i], err);
+    }
+    if (st == ST_OK) st = scorer_batches(&m->scorer, batches, n, m->logits, err);
+    for (size_t i = 0; i < n; i++) {
+        if (st == ST_OK && batches[i]) add_batch(m, batches[i], m->logits + i * SCORE_BLOCK * batches[i]->n_tasks);
+        scan_close(scans[i]);
+    }
+    return st;
+}
+
+static bool is_precise(const struct meter *m)
+{
+    for (size_t k = 0; k < m->session->spec.settings->n_tasks; k++) {
+        const struct amount_total t = amount_tally_total(&m->tallies[k]);
+        if (m->is_due[k] && !(sqrt(t.squares) < ENOUGH_PRECISION * t.sums.labels)) return false;
+    }
+    return true;
+}
+
+static enum status take_sample(struct meter *m, struct error *err)
+{
+    const size_t n_blocks = scorer_n_blocks(m->session->train);
+    const size_t most = session_follows(m->session) ? ROUND_BLOCKS : MOST_BLOCKS,
+                 end = n_blocks < most ? n_blocks : most;
+    for (size_t i = 0; i < end && (i < LEAST_BLOCKS || !is_precise(m)); i += ROUND_BLOCKS)
+        TRY(add_round(m, (struct range){i, i + ROUND_BLOCKS < end ? i + ROUND_BLOCKS : end}, err));
+    return ST_OK;
+}
+
+/* ---- the factors ---- */
+
+static void renew(struct session *s, size_t task, struct amount_total sample)
+{
+    struct factor_sums *sums = &s->factor_sums[task];
+    const double keep = fmath_pow(0.5, sample.n_positive / HALF_LIFE_LABELS);
+    sums->all = (struct amount_sums){keep * sums->earlier.labels + sample.sums.labels,
+                                     keep * sums->earlier.predictions + sample.sums.predictions};
+    if (session_follows(s)) sums->earlier = sums->all;
+    const double factor = sums->all.labels / sums->all.predictions;
+    if (factor > 0 && isfinite(factor)) factors_set(s->factors, task, factor);
+}
+
+static enum status measure(struct meter *m, uint64_t step, struct error *err)
+{
+    const size_t n_tasks = m->session->spec.settings->n_tasks;
+    bool has_any = false;
+    ARENA_ARRAY(&m->arena, m->is_due, n_tasks);
+    ARENA_ARRAY(&m->arena, m->tallies, n_tasks);
+    ARENA_WITH(mem_array, &m->arena, m->logits, n_tasks * ROUND_BLOCKS * SCORE_BLOCK);
+    TRY(arena_status(&m->arena, WHAT, err));
+    TRY(choose_tasks(m, step, &has_any, err));
+    if (has_any) TRY(take_sample(m, err));
+    for (size_t k = 0; k < n_tasks; k++)
+        if (m->is_due[k]) renew(m->session, k, amount_tally_total(&m->tallies[k]));
+    return ST_OK;
+}
+
+enum status factor_meter_run(struct session *s, const struct scorer_spec *scorer, uint64_t step, struct error *err)
+{
+    if (!s->factor_sums || !step) return ST_OK;
+    struct meter m = {.session = s, .scorer = *scorer};
+    m.scorer.data = s->train;
+    const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
+    const enum status st = measure(&m, step, err);
+    cpu_account_mark(before);
+    arena_close(&m.arena);
+    return st;
+}
