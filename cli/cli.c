@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/log_cause.h"
 #include "common/base/os/launcher.h"
+#include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
 #include "common/math/bf16/bf16.h"
 #include "data/feature/ranking/ranking.h"
@@ -100,14 +101,14 @@ enum status cli_print_json(json_t *doc, size_t flags, struct error *err)
     if (!doc) return error_set(err, ST_INTERNAL, "the result cannot be printed as JSON");
     bool failed = json_dumpf(doc, stdout, JSON_COMPACT | flags) || putchar('\n') == EOF;
     json_decref(doc);
-    return failed ? cli_not_written(err) : ST_OK;
+    return failed ? terminal_not_written(err) : ST_OK;
 }
 
 enum status cli_flush(enum status st, struct error *err)
 {
     if (st != ST_OK) return st;
     errno = 0;
-    return !fflush(stdout) && !ferror(stdout) ? ST_OK : cli_not_written(err);
+    return !fflush(stdout) && !ferror(stdout) ? ST_OK : terminal_not_written(err);
 }
 
 char *cli_next_name(char **list)
@@ -125,16 +126,6 @@ char *cli_next_name(char **list)
     *list = name + strcspn(name, ",");
     if (**list) *(*list)++ = '\0';
     return name;
-}
-
-enum status cli_not_written(struct error *err)
-{
-    int why = errno ? errno : EIO;
-    error_set(err, ST_IO, "standard output cannot be written: %s", strerror(why));
-    return error_hint(err, ST_IO, "%s", why == ENOSPC ?
-                      "free some disk space, or redirect the output to another disk"
-                                                     :
-                      "redirect the output to a file or an open pipe");
 }
 
 /* A reader such as `head` closes the pipe when it has enough, and its user needs no message. */

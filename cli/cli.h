@@ -35,8 +35,6 @@ enum status cli_print_json(json_t *doc, size_t flags, struct error *err);
 
 /* ST_OK is ST_IO when standard output did not take all that was printed. */
 enum status cli_flush(enum status st, struct error *err) MUST_USE;
-/* What a call that failed to write there makes of errno: ST_IO. */
-enum status cli_not_written(struct error *err) MUST_USE;
 
 /* cli_flush, then print "error: text" and "hint: ..." when st is not ST_OK; gives the exit code.
  * A stop on request is no error, so its text stands alone. */

@@ -12,10 +12,12 @@
 #include "cli/launch/container.h"
 #include "cli/launch/rank_variables.h"
 #include "cli/plan/memory_notice.h"
+#include "common/base/os/launcher.h"
 #include "common/base/os/mapped_file.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/thread_limits.h"
+#include "common/base/os/user_environment.h"
 #include "common/base/text/nearest.h"
 #include "common/net/step_profile.h"
 
@@ -139,6 +141,10 @@ int main(int argc, char **argv)
     hold_standard_streams();
     container_leave_process_1();
     rank_variables_receive();
+    launcher_start();
+    struct error err;
+    const enum status kept = user_environment_keep(&err);
+    if (kept != ST_OK) return cli_finish(kept, &err);
     terminal_protect();
     memory_use_fit_limit();
     thread_limits_fit_stacks();

@@ -117,8 +117,8 @@ def add_licences(packages: dict[Path, Package], folder: Path) -> None:
         "This wheel contains these files of other projects. Each package's licence is in its folder.",
         "Together, these are what the wheel's metadata calls LicenseRef-bundled-libraries.",
         "A package that is marked LGPL is under that licence wholly or in part. The libraries are",
-        "shared ones in mtps.libs, where you may replace them. Only their names and search paths",
-        "were changed, and the packages named here have their sources.",
+        "shared ones in mtps.libs, where you may replace them. Only their names, their search paths",
+        "and the names of libxml2's symbols were changed. The packages named here have their sources.",
         "",
     ]
     for file, package in packages.items():
@@ -141,12 +141,27 @@ def declare_licences(packages: list[Package], info: Path) -> None:
     (info / "METADATA").write_text("\n".join(lines), "utf-8")
 
 
+def hide_libxml2(repaired: Path, work: Path) -> None:
+    """Renames the symbols of libxml2, which libarchive needs. Open MPI is loaded later, and its hwloc would otherwise
+    call them in place of those of its own libxml2, which may be of another release."""
+    libraries = sorted((repaired / "mtps.libs").iterdir())
+    for xml in (library for library in libraries if library.name.startswith("libxml2-")):
+        listed = output("nm", "--dynamic", "--defined-only", "--format=posix", xml).splitlines()
+        names = {name.partition("@")[0] for name, kind, *_ in map(str.split, listed) if kind != "A"}
+        renames = work / "renames"
+        renames.write_text("".join(f"{name} mtps_{name}\n" for name in sorted(names) if not name.startswith(("_init", "_fini"))))
+        for library in libraries:
+            if library == xml or xml.name in output("patchelf", "--print-needed", library).split():
+                output("patchelf", "--rename-dynamic-symbols", renames, library)
+
+
 def bundle(wheel: Path, folder: Path, work: Path) -> Path:
     output("auditwheel", "repair", "--zip-compression-level=0", "--wheel-dir", work / "stored", wheel)
     stored = next((work / "stored").iterdir())
     repaired = unpack(stored, work / "repaired")
     for library in repaired.glob("mtps_infer/*.so*"):  # conda's compiler records its own folder
         output("patchelf", "--remove-rpath", library)
+    hide_libxml2(repaired, work)
     packages = {file: package_of(file) for file in bundled_files(unpack(wheel, work / "plain"), repaired)}
     info = next(repaired.glob("*.dist-info"))
     add_licences(packages, info / "licenses" / "bundled")

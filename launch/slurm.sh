@@ -18,8 +18,9 @@
 set -uo pipefail
 
 requeue() { # a busy controller lets requests time out
-    local id=$SLURM_JOB_ID # in the last task of an array, this number means all tasks
-    [ -z "${SLURM_ARRAY_TASK_ID:-}" ] || id=${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID
+    # In the last task of an array, the job's number means all tasks. A job that a task has submitted inherits the array's variables.
+    local id=$SLURM_JOB_ID
+    [ "$id" != "${SLURM_ARRAY_JOB_ID:-}" ] || id=${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID
     for pause in 0 1 4 15 40; do
         sleep "$pause"
         if [ "$signalled" = 1 ] || scontrol requeue "$id"; then return; fi

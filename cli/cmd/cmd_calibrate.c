@@ -323,6 +323,7 @@ int cmd_calibrate(int argc, char **argv)
     a.typed = (struct typed_command){argc, argv, NULL};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     struct model_copy own = {.run_dir = a.output}, first = {.stands_for = &own};
+    if (st == ST_OK) st = job_refuse_copies(&err);
     if (st == ST_OK) st = checkpoints_dir(a.output, dir, &err);
     if (st == ST_OK) st = load_settings(&a.scoring, &own.from, &own.settings, &err);
     if (st == ST_OK) st = choose_data(&a, &own, &err);

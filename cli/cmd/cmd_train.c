@@ -15,6 +15,7 @@
 #include "cli/job/stored_config.h"
 #include "cli/job/training/training.h"
 #include "cli/job/workers.h"
+#include "cli/launch/rank_watch.h"
 #include "common/base/mem.h"
 #include "common/base/os/launcher.h"
 #include "common/base/text/shell_quote.h"
@@ -285,8 +286,9 @@ int cmd_train(int argc, char **argv)
     struct job job;
     struct place place = {0};
     struct buffer typed = {0}; /* parsing cuts some words apart */
-    shell_put_typed(&typed, &(struct typed_command){argc, argv, NULL}, NULL, NULL);
     signals_install(); /* before other ranks are waited for */
+    workers_enter_rank(argc, argv);
+    shell_put_typed(&typed, &(struct typed_command){argc, argv, NULL}, NULL, NULL);
     lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.workers) {
@@ -307,6 +309,7 @@ int cmd_train(int argc, char **argv)
     if (st == ST_STOPPED && settings && *place.uuid) hint_resume(&a, settings, &err);
     place_leave(&a.run, &job, &place, st, &err);
     int code = job_close(&job, st, &err);
+    rank_watch_leave(code);
     settings_destroy(place.stage_settings);
     settings_destroy(settings);
     close_args(&a);

@@ -118,11 +118,11 @@ static enum status check_args(const struct args *a, struct error *err)
             return error_hint(err, ST_USAGE,
                               "name the comparison's folder with --output DIR");
         }
-    if (launcher_size() == 1) return ST_OK;
+    if (launcher_start()->role == LAUNCHER_ALONE) return ST_OK;
     error_set(err, ST_USAGE,
-              "compare starts its own processes and cannot be started by mpirun");
+              "compare starts its own processes and cannot be started by %s", launcher_start()->name);
     return error_hint(err, ST_USAGE,
-                      "run it without mpirun; --jobs sets the number of parallel runs");
+                      "run it without a launcher; --jobs sets the number of parallel runs");
 }
 
 /* ---- running ---- */
@@ -136,7 +136,7 @@ static enum status print_details(const struct compare *c, struct error *err)
     else
         st = compare_text(c, &text, err);
     if (st == ST_OK && text.text && fputs(text.text, stdout) < 0)
-        st = cli_not_written(err);
+        st = terminal_not_written(err);
     buffer_close(&text);
     return st;
 }
@@ -149,7 +149,7 @@ static enum status print(const struct compare *c, const struct common_args *how,
     if (c->args->dry_run) return print_details(c, err);
     bool watched = terminal_is_watched(STDOUT_FILENO);
     if (!watched || log_shows_details()) TRY(print_details(c, err));
-    if (fflush(stdout) != 0) return cli_not_written(err);
+    if (fflush(stdout) != 0) return terminal_not_written(err);
     if (watched || how->verbosity >= 0) TRY(compare_overview(c, watched ? stdout : stderr, err));
     printf("%s  %s/compare.html\n", watched ? "report " : "page", c->out);
     return ST_OK;

@@ -10,6 +10,7 @@
 #include "cli/config/queries.h"
 #include "cli/config/train_check.h"
 #include "common/base/mem.h"
+#include "common/base/os/terminal.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/print/docs.h"
 
@@ -63,7 +64,7 @@ static enum status print_text(char *text, bool json, struct error *err)
     if (json)
         st = cli_print_json(json_pack("{s:s}", "text", text), 0, err);
     else if (fputs(text, stdout) < 0)
-        st = cli_not_written(err);
+        st = terminal_not_written(err);
     mem_free(text);
     return st;
 }

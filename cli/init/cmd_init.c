@@ -23,6 +23,7 @@
 #include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/terminal.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
@@ -220,7 +221,7 @@ static enum status write_output(const struct args *a, const char *text,
                                 struct error *err)
 {
     if (a->output) return file_write_atomic(a->output, text, strlen(text), err);
-    if (fputs(text, stdout) < 0 || fflush(stdout) != 0) return cli_not_written(err);
+    if (fputs(text, stdout) < 0 || fflush(stdout) != 0) return terminal_not_written(err);
     return ST_OK;
 }
 

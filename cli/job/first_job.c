@@ -23,12 +23,8 @@ static const char *record_path(const char *run_dir, char out[PATH_MAX])
 
 const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE])
 {
-    const char *job = getenv("SLURM_JOB_ID"), *array = getenv("SLURM_ARRAY_JOB_ID"),
-               *task = getenv("SLURM_ARRAY_TASK_ID");
-    if (array && task)
-        snprintf(out, FIRST_JOB_ID_SIZE, "%s_%s", array, task);
-    else
-        snprintf(out, FIRST_JOB_ID_SIZE, "%s", job ? job : "none");
+    const char *job = getenv("SLURM_JOB_ID");
+    snprintf(out, FIRST_JOB_ID_SIZE, "%s", job ? job : "none");
     return job ? out : NULL;
 }
 

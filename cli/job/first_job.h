@@ -6,7 +6,8 @@
 
 #include <stdbool.h>
 
-/* Returns the id of this Slurm job, which is ARRAY_TASK for a task of an array. Outside Slurm, it writes "none" and returns NULL. */
+/* Returns the id of this Slurm job. Each task of an array has its own, whereas the variables of the array are inherited by
+ * the jobs that a task submits. Outside Slurm, it writes "none" and returns NULL. */
 enum { FIRST_JOB_ID_SIZE = 79 };
 const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE]);
 /* Whether Slurm has requeued this job. */

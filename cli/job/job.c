@@ -14,11 +14,14 @@
 #include "cli/job/layout.h"
 #include "cli/job/lend.h"
 #include "cli/launch/mpirun.h"
+#include "cli/launch/rank_variables.h"
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/os/numa.h"
+#include "common/base/os/user_environment.h"
 #include "common/base/parallel_limit.h"
 #include "common/config/shape.h"
 #include "common/math/gemm/blas.h"
@@ -130,21 +133,12 @@ static enum status setup(struct job *j, struct error *err)
     return ST_OK;
 }
 
-/* Processes that are no MPI job cannot agree on who speaks: the first does, while the others
- * wait for the launcher to end them. */
-static enum status refuse_once(void)
-{
-    if (launcher_rank() == 0) return ST_USAGE;
-    sleep(1);
-    _exit(status_exit_code(ST_USAGE));
-}
-
 static enum status refuse_srun(long n, struct error *err)
 {
     error_set(err, ST_USAGE, "srun started %ld independent processes instead of one MPI job", n);
     error_hint(err, ST_USAGE, "use 'srun --mpi=%s', or 'mtps launch' inside the allocation",
                transport_mpi_launcher() == LAUNCHER_HYDRA ? "pmi2" : "pmix");
-    return refuse_once();
+    return launcher_refuse_once(ST_USAGE);
 }
 
 /* The launcher's own library was not found, and the one that was loaded instead does not work with it. */
@@ -158,7 +152,7 @@ static enum status refuse_loaded(struct error *err)
         err, ST_USAGE,
         "put the launcher's own libmpi into LD_LIBRARY_PATH; if these variables were only "
         "inherited, remove OMPI_* and PMI* to run one process");
-    return refuse_once();
+    return launcher_refuse_once(ST_USAGE);
 }
 
 static enum status refuse_mpirun(struct error *err)
@@ -172,29 +166,41 @@ static enum status refuse_mpirun(struct error *err)
         error_hint(err, ST_USAGE, "start it with %.300s, or with 'mtps launch'", own.path);
     else
         error_hint(err, ST_USAGE, "install or load %s, and use its mpirun", launcher_name(own.kind));
-    return refuse_once();
+    return launcher_refuse_once(ST_USAGE);
 }
 
-/* Rank 0 of such a launcher takes itself for a single process, so rank 1 speaks. */
-static enum status refuse_unknown_size(struct error *err)
+enum status job_refuse_copies(struct error *err)
 {
-    if (launcher_rank() > 1) return refuse_once();
-    error_set(
-        err, ST_USAGE,
-        "a launcher has started several ranks without telling them how many there are, "
-        "so each would run the whole job");
-    return error_hint(err, ST_USAGE,
-                      "start mtps with 'mtps launch', or with a plain mpirun or srun; "
-                      "for separate jobs, remove the variables PMI*");
+    const struct launcher_start *start = launcher_start();
+    if (start->role != LAUNCHER_COPY) return ST_OK;
+    if (start->kind == LAUNCHER_SRUN) return refuse_srun(start->size, err);
+    if (start->size > 1)
+        error_set(err, ST_USAGE, "%s started independent processes instead of one MPI job, so each would run the whole job",
+                  start->name);
+    else
+        error_set(err, ST_USAGE,
+                  "%s has started several ranks without telling them how many there are, "
+                  "so each would run the whole job", start->name);
+    error_hint(err, ST_USAGE,
+               "start mtps with 'mtps launch', or with a plain mpirun or srun; "
+               "for separate jobs, remove the variable %s", start->variable);
+    return launcher_refuse_once(ST_USAGE);
+}
+
+/* MPI crashes if it cannot map its plug-ins, its threads and the shared memory of each rank on the host. */
+static enum status check_room_for_mpi(struct error *err)
+{
+    const size_t bytes = ((size_t)48 << 20) + ((size_t)launcher_host().size * 4 << 20);
+    return memory_use_can_map(bytes) ? ST_OK : launcher_refuse_once(mem_error(err, "starting MPI", bytes));
 }
 
 /* Under the wrong launcher, MPI would abort or make each process a job of its own. */
 static enum status check_launcher(struct error *err)
 {
-    if (launcher_strangers()) return refuse_srun(launcher_strangers(), err);
-    if (launcher_size() == 1)
-        return launcher_rank() > 0 ? refuse_unknown_size(err) : ST_OK;
+    if (launcher_start()->role != LAUNCHER_RANK) return ST_OK;
+    TRY(check_room_for_mpi(err));
     TRY(transport_mpi_require(err));
+    TRY(check_room_for_mpi(err)); /* the library may just have been loaded */
     enum launcher_kind kind = launcher_kind(), own = transport_mpi_launcher();
     bool fits = kind == own || kind == LAUNCHER_NONE || kind == LAUNCHER_SRUN ||
                 (kind == LAUNCHER_OPEN_MPI_4 && own == LAUNCHER_OPEN_MPI_5);
@@ -259,7 +265,11 @@ static enum status open_job(struct job *j, struct settings *settings, size_t n_s
                             enum status mine, struct error *err)
 {
     *j = (struct job){.settings = settings, .leader = true};
+    if (trains) TRY(job_refuse_copies(err));
     TRY(check_launcher(err));
+    /* A copy works by itself, so its command may choose rows by its number. */
+    if (launcher_start()->name && launcher_start()->role != LAUNCHER_COPY)
+        user_environment_drop(rank_variables_is_of_job);
     const struct binding binding = binding_remove_default();
     TRY(join_ranks(j, err));
     if (mine == ST_OK && trains) mine = foreign_command_adopt(settings, err);

@@ -51,6 +51,9 @@ enum status job_open(struct job *j, struct settings *settings, size_t n_servers,
  * when the job ends. */
 enum status job_open_training(struct job *j, struct settings *settings, size_t n_servers,
                               enum status mine, struct error *err) MUST_USE;
+/* ST_USAGE if a launcher has started copies of this process that cannot talk. Each may score, but none may train.
+ * job_open_training() asks this itself. */
+enum status job_refuse_copies(struct error *err) MUST_USE;
 /* Sets the level of this rank's log; not collective. */
 void job_log_level(const struct job *j, enum log_level level);
 /* All ranks get the worst status. */

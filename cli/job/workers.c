@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 
 #include "cli/launch/local_job.h"
+#include "cli/launch/rank_watch.h"
 #include "common/base/mem.h"
+#include "common/base/os/user_environment.h"
 #include "common/config/settings.h"
 #include "common/net/transport.h"
 #include "worker/session/signals.h"
@@ -12,7 +14,7 @@
 enum status workers_refuse_launcher(struct error *err)
 {
     const enum launcher_kind kind = launcher_kind();
-    if ((kind == LAUNCHER_NONE || kind == LAUNCHER_SRUN) && !local_job_has_copies()) return ST_OK;
+    if ((kind == LAUNCHER_NONE || kind == LAUNCHER_SRUN) && launcher_start()->role == LAUNCHER_ALONE) return ST_OK;
     error_set(err, ST_USAGE, "--workers starts its own ranks, but a launcher has started this command");
     return error_hint(err, ST_USAGE,
                       "leave out --workers, or run the command without mpirun, srun "
@@ -65,6 +67,22 @@ static enum status read_config(const struct common_args *c, struct servers *out,
     return st;
 }
 
+/* mpirun takes ":" for the start of another program, and Open MPI 5 looks for its "--mca" among all words. */
+#define ESCAPE "\\"
+
+static char *escape(char *word, struct arena *arena)
+{
+    const bool is_plain = *word && *word != *ESCAPE && strcmp(word, ":") != 0 && !(*word == '-' && strstr(word, "mca"));
+    return is_plain ? word : arena_printf(arena, ESCAPE "%s", word);
+}
+
+void workers_enter_rank(int argc, char **argv)
+{
+    if (argc < 2 || strcmp(argv[1], "--" WORKERS_RANK_OPTION) != 0) return;
+    for (int i = 2; i < argc; i++) argv[i] += *argv[i] == *ESCAPE;
+    user_environment_take_from(rank_watch_join());
+}
+
 enum status workers_run(const struct workers_spec *spec, int *code, struct error *err)
 {
     static char train[] = "train", is_rank[] = "--" WORKERS_RANK_OPTION, any_host[] = "--set=cluster.servers_on=[]";
@@ -74,17 +92,21 @@ enum status workers_run(const struct workers_spec *spec, int *code, struct error
     TRY(mpirun_find(transport_mpi_launcher(), &mpirun, err));
     if (signals_stopping()) return error_set(err, ST_STOPPED, "stopped before training began");
 
-    char **command = mem_zeroed((size_t)spec->typed.argc + 4, sizeof *command);
-    if (!command) return mem_error(err, "command line", 0);
+    struct arena arena = {0};
+    char **command;
+    ARENA_ARRAY(&arena, command, (size_t)spec->typed.argc + 4);
+    if (!command) return arena_status(&arena, "command line", err);
     size_t n = 0;
     command[n++] = mpirun.self;
     command[n++] = train;
     command[n++] = is_rank;
     /* The file may name the hosts of a cluster, but these servers can only run here. */
     if (servers.names_hosts) command[n++] = any_host;
-    for (int i = 1; i < spec->typed.argc; i++) command[n++] = spec->typed.argv[i];
+    for (int i = 1; i < spec->typed.argc; i++) command[n++] = escape(spec->typed.argv[i], &arena);
+    command[n] = NULL;
     const size_t n_ranks = spec->workers + (spec->servers == SIZE_MAX ? servers.n : spec->servers);
-    const enum status st = local_job_run(&mpirun, n_ranks, command, code, err);
-    mem_free(command);
+    enum status st = arena_status(&arena, "command line", err);
+    if (st == ST_OK) st = local_job_run(&mpirun, n_ranks, command, code, err);
+    arena_close(&arena);
     return st;
 }

@@ -12,6 +12,10 @@
 /* ST_USAGE if a launcher has started this process. */
 enum status workers_refuse_launcher(struct error *err) MUST_USE;
 
+/* Makes a rank that --workers has started known to its starter, whose arguments and environment it takes. Call it once
+ * signals are handled, and before the arguments are read. It does nothing in other processes. */
+void workers_enter_rank(int argc, char **argv);
+
 struct workers_spec {
     size_t workers, servers; /* servers is SIZE_MAX unless the command line gives it */
     const struct common_args *config;

@@ -23,6 +23,7 @@
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
 #include "common/base/os/shared_file.h"
+#include "common/base/os/terminal.h"
 #include "common/net/end_cause.h"
 #include "common/store/journal.h"
 #include "common/store/run_dir.h"
@@ -146,6 +147,66 @@ static bool is_new(const struct job_status *s, const struct job_status *before)
     return s->time != before->time || s->pid != before->pid || strcmp(s->name, before->name);
 }
 
+/* ---- mpirun's output ---- */
+
+struct relays {
+    struct stderr_relay errors, out; /* out.from is -1 if mpirun has our own stdout */
+};
+
+/* Gives the end of a new pipe into which mpirun writes. */
+static enum status open_relay(struct stderr_relay *relay, int *end, struct error *err)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC)) return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s", strerror(errno));
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    relay->from = ends[0];
+    *end = ends[1];
+    return ST_OK;
+}
+
+static void close_relays(struct relays *r)
+{
+    if (r->errors.from >= 0) close(r->errors.from);
+    if (r->out.from >= 0) close(r->out.from);
+}
+
+/* Starts mpirun with its stderr in a relay, and also its stdout if that has a result. end_relayed() closes them. */
+static enum status start_relayed(const struct mpirun *m, struct mpirun_job job, bool has_result, pid_t *pid,
+                                 struct relays *r, struct error *err)
+{
+    *r = (struct relays){{.from = -1, .to = STDERR_FILENO}, {.from = -1, .to = STDOUT_FILENO}};
+    daemon_guard_adopt_orphans();
+    enum status st = open_relay(&r->errors, &job.errors, err);
+    if (st == ST_OK && has_result) st = open_relay(&r->out, &job.out, err);
+    if (st == ST_OK) st = mpirun_start(m, &job, pid, err);
+    if (job.errors) close(job.errors);
+    if (job.out) close(job.out);
+    if (st != ST_OK) close_relays(r);
+    return st;
+}
+
+static void relays_forward(struct relays *r, int ms)
+{
+    stderr_relay_forward(&r->errors, ms);
+    stderr_relay_forward(&r->out, 1);
+}
+
+/* A result waits for its reader as long as that of one process would. */
+static void end_relayed(struct relays *r)
+{
+    daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
+    stderr_relay_forward(&r->errors, 0);
+    do stderr_relay_forward(&r->out, 0);
+    while (r->out.sent < r->out.size && !stop_requested);
+    close_relays(r);
+}
+
+static enum status check_result(const struct relays *r, struct error *err)
+{
+    errno = r->out.failure;
+    return errno ? terminal_not_written(err) : ST_OK;
+}
+
 /* ---- mpirun ---- */
 
 /* Signals wait until the job has begun, because mpirun may fail on one that it cannot
@@ -200,7 +261,7 @@ static void note_slow_start(const struct stderr_relay *relay, double began, doub
 }
 
 /* Waits for mpirun and gives its exit code. *killed is set if it outlived the job. */
-static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay, const struct job_status *before,
+static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, const struct job_status *before,
                      bool *killed)
 {
     double stop_sent_at = 0, ended_at = 0;
@@ -211,7 +272,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         struct job_status s;
         bool begun = read_status(a->run_dir, &s) && is_new(&s, before);
         long_wait_renew(a->storage);
-        if (!begun && !a->dry_run) note_slow_start(relay, began, &noted_at);
+        if (!begun && !a->dry_run) note_slow_start(&relays->errors, began, &noted_at);
         double limit = begun ? exit_wait_s(a, &s) : 0;
         if (host_lost && !limit) limit = EXIT_WAIT_S;
         if (begun && !limit && !stop_requested) a->hosts_join = host_watch_wants_restart(a->watch);
@@ -226,7 +287,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         }
         double slept_at = clock_seconds();
         bool idle = begun && !strcmp(s.name, "idle");
-        stderr_relay_forward(relay, idle ? IDLE_POLL_MS : POLL_MS);
+        relays_forward(relays, idle ? IDLE_POLL_MS : POLL_MS);
         if (idle) a->idle_s += clock_seconds() - slept_at;
     }
     return mpirun_exit_code(a->mpirun, end.code);
@@ -321,29 +382,6 @@ static void make_utf8(char *text)
     json_decref(valid);
 }
 
-/* Starts mpirun with its stderr in the relay, which end_relayed() closes. */
-static enum status start_relayed(const struct mpirun *m, struct mpirun_job job, pid_t *pid, struct stderr_relay *relay,
-                                 struct error *err)
-{
-    int ends[2];
-    daemon_guard_adopt_orphans();
-    if (pipe2(ends, O_CLOEXEC)) return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s", strerror(errno));
-    fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    relay->from = ends[0];
-    job.errors = ends[1];
-    enum status st = mpirun_start(m, &job, pid, err);
-    close(ends[1]);
-    if (st != ST_OK) close(ends[0]);
-    return st;
-}
-
-static void end_relayed(struct stderr_relay *relay)
-{
-    daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
-    stderr_relay_forward(relay, 0);
-    if (relay->from >= 0) close(relay->from);
-}
-
 enum status attempt_run(struct attempt *a, struct error *err)
 {
     assert(a->hosts && a->n_ranks > 0 && a->command[0] && err);
@@ -355,36 +393,56 @@ enum status attempt_run(struct attempt *a, struct error *err)
     host_lost = 0;
     pid_t pid = 0;
     const struct mpirun_job job = {a->hosts, a->remote, a->n_ranks, .command = a->command};
-    struct stderr_relay relay = {.to = STDERR_FILENO};
-    TRY(start_relayed(a->mpirun, job, &pid, &relay, err));
-    a->code = supervise(a, pid, &relay, &before, &killed);
+    struct relays relays;
+    TRY(start_relayed(a->mpirun, job, true, &pid, &relays, err));
+    a->code = supervise(a, pid, &relays, &before, &killed);
     host_watch_end(a->watch);
-    end_relayed(&relay);
+    end_relayed(&relays);
     bool own = read_status(a->run_dir, &now) && is_new(&now, &before) && a->code != status_exit_code(ST_BUSY);
     a->owned_run_dir = own;
     snprintf(a->owner, sizeof a->owner, "%s", now.owner);
-    conclude(a, &now, relay.error, own, killed);
-    if (a->st == ST_PEER && !killed) warn_of_memory(a->mpirun, a->code, relay.error);
-    a->host_left = relay.host_leaves && a->st == ST_STOPPED;
+    conclude(a, &now, relays.errors.error, own, killed);
+    if (a->st == ST_PEER && !killed) warn_of_memory(a->mpirun, a->code, relays.errors.error);
+    a->host_left = relays.errors.host_leaves && a->st == ST_STOPPED;
     make_utf8(a->message);
     a->seconds = clock_seconds() - start;
-    return ST_OK;
+    return a->st == ST_OK ? check_result(&relays, err) : ST_OK;
 }
 
-enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, int *code, struct error *err)
+/* Takes over from an mpirun that hangs: it passes on an overdue request to stop, and gives true once the ranks have been
+ * gone for a while. *seen_at is when they were last alive. */
+static bool watch_ranks(struct rank_watch *watch, double *seen_at, double *stop_sent_at)
+{
+    const double now = clock_seconds();
+    const bool is_overdue = stop_requested && now - stopped_at > BEGIN_WAIT_S;
+    rank_watch_poll(watch);
+    if (watch->has_ranks || (!watch->n && !is_overdue)) *seen_at = now;
+    if (is_overdue && now - *stop_sent_at > STOP_REPEAT_S) {
+        rank_watch_signal(watch, SIGUSR2);
+        *stop_sent_at = now;
+    }
+    return now - *seen_at > EXIT_WAIT_S;
+}
+
+enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
+                              int *code, struct error *err)
 {
     const struct mpirun_job job = {.n_ranks = n_ranks, .command = command};
     struct child_exit end;
-    double stop_sent_at = 0;
+    struct relays relays;
+    double stop_sent_at = 0, ranks_stopped_at = 0, seen_at = clock_seconds();
+    bool hangs = false;
     pid_t pid = 0;
-    struct stderr_relay relay = {.to = STDERR_FILENO};
-    TRY(start_relayed(mpirun, job, &pid, &relay, err));
+    TRY(start_relayed(mpirun, job, watch != NULL, &pid, &relays, err));
     while (!child_poll(pid, &end)) {
         forward_signals(mpirun, pid, true, false, &stop_sent_at);
-        stderr_relay_forward(&relay, LOCAL_POLL_MS);
+        relays_forward(&relays, LOCAL_POLL_MS);
+        hangs = hangs || (watch && watch_ranks(watch, &seen_at, &ranks_stopped_at));
+        if (hangs) kill(-pid, SIGKILL);
     }
-    end_relayed(&relay);
-    *code = mpirun_exit_code(mpirun, end.code);
-    warn_of_memory(mpirun, *code, relay.error);
-    return ST_OK;
+    end_relayed(&relays);
+    if (watch) rank_watch_poll(watch);
+    *code = watch && watch->code >= 0 ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
+    warn_of_memory(mpirun, *code, relays.errors.error);
+    return *code ? ST_OK : check_result(&relays, err);
 }

@@ -8,6 +8,7 @@
 
 #include "cli/launch/host_watch.h"
 #include "cli/launch/mpirun.h"
+#include "cli/launch/rank_watch.h"
 #include "common/base/long_wait.h"
 #include "common/base/status.h"
 
@@ -55,9 +56,13 @@ bool attempt_stopping(void);
 enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 
 /* Runs any command on ranks of this host, once, and passes the signals of
- * attempt_signals() on to them. *code is mpirun's exit code, or 128 + signal. */
-enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, int *code,
-                              struct error *err) MUST_USE;
+ * attempt_signals() on to them. *code is mpirun's exit code, or 128 + signal.
+ *
+ * `watch` is NULL unless the ranks join it. Their own exit code then comes first, and an mpirun that outlives them is killed.
+ * The code is ATTEMPT_HUNG if they have told none before that. ST_IO if their result could not be written. */
+enum { ATTEMPT_HUNG = -1 };
+enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
+                              int *code, struct error *err) MUST_USE;
 
 /* The step of the newest checkpoint in a run directory, or 0 if there is none. */
 uint64_t attempt_checkpoint(const char *run_dir);

@@ -331,17 +331,13 @@ static enum status run_attempts(struct launch *l, struct error *err)
 /* If srun or mpirun started launch several times, each copy would start the whole job. */
 static enum status check_single_instance(struct error *err)
 {
-    if (!local_job_has_copies()) return ST_OK;
-    if (launcher_rank() != 0) { /* leave rank 0 time to print the error */
-        sleep(1);
-        _exit(status_exit_code(ST_USAGE));
-    }
-    error_set(err, ST_USAGE,
-              "mtps launch was started several times by srun or mpirun, but it starts "
-              "all ranks itself");
-    return error_hint(err, ST_USAGE,
-                      "run 'mtps launch train ...' in the batch script without srun or mpirun, or use "
-                      "'srun ... mtps train ...'");
+    if (launcher_start()->role == LAUNCHER_ALONE) return ST_OK;
+    error_set(err, ST_USAGE, "mtps launch was started several times by %s, but it starts all ranks itself",
+              launcher_start()->name);
+    error_hint(err, ST_USAGE,
+               "run 'mtps launch train ...' in the batch script without srun or mpirun, or use "
+               "'srun ... mtps train ...'");
+    return launcher_refuse_once(ST_USAGE);
 }
 
 static enum status choose_variables(const struct launch *l, struct error *err)
@@ -443,7 +439,7 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
         return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 train FILE");
     }
     attempt_signals();
-    return attempt_run_local(&l->mpirun, l->args.local, command, code, err);
+    return attempt_run_local(&l->mpirun, l->args.local, command, NULL, code, err);
 }
 
 /* `argv` follows launch's own arguments. *code is that of a command run with --local. */

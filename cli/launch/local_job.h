@@ -4,10 +4,6 @@
 
 #include "cli/launch/mpirun.h"
 
-/* Whether srun or mpirun has started several copies of this process. A command that is typed into the shell of
- * `srun --pty` is a single copy. */
-bool local_job_has_copies(void);
-
 /* Runs `command` once on so many ranks, and passes signals on to them. No other host takes part, even inside a
  * scheduler's allocation. With ST_OK, the ranks have said why they ended, and *code is their exit code.
  * ST_PEER if a rank was killed, or ST_STOPPED if that happened after a request to stop. */

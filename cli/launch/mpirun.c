@@ -294,11 +294,25 @@ static const char *hide_users(const char *hosts, struct arena *arena)
     return hidden;
 }
 
+/* A site's defaults may allow one rank on a host, or reserve several cores for each. An empty value means none. */
+static void ignore_default_mapping(void)
+{
+    static const char *const values[][2] = {{"OMPI_MCA_rmaps_base_mapping_policy", "slot"},
+                                            {"OMPI_MCA_rmaps_base_ranking_policy", "slot"},
+                                            {"OMPI_MCA_rmaps_base_no_oversubscribe", "0"},
+                                            {"OMPI_MCA_rmaps_base_no_schedule_local", "0"},
+                                            {"OMPI_MCA_rmaps_rank_file_path", ""},
+                                            {"PRTE_MCA_rmaps_default_mapping_policy", "slot"},
+                                            {"PRTE_MCA_rmaps_default_ranking_policy", "slot"}};
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) setenv(values[i][0], values[i][1], 1);
+}
+
 static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *job, struct command_line *line)
 {
     const struct open_mpi_names *names = m->kind == LAUNCHER_OPEN_MPI_5 ? &open_mpi_5 : &open_mpi_4;
     ADD(line, "--bind-to", "none", "--oversubscribe");
     setenv(names->binding, "none", 1); /* tells the ranks, too */
+    ignore_default_mapping();
     /* The default packing of host names fails on long ones and on characters such as _.
      * It packs the name of this host too, even if there is no other. */
     if (m->kind == LAUNCHER_OPEN_MPI_4) setenv("OMPI_MCA_regx", "naive", 0);
@@ -368,6 +382,7 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     struct child_spec spec = {.argv = line.argv,
                               .program = m->path,
                               .in = {.path = "/dev/null"},
+                              .out = {.fd = job->out},
                               .errors = {.fd = job->errors},
                               .own_group = true,
                               .death_signal = SIGKILL,

@@ -28,8 +28,8 @@ struct mpirun_job {
     const char *hosts; /* "a:2,b:2"; NULL: this host, with any number of ranks */
     bool remote;       /* one of them is another host */
     size_t n_ranks;
-    char **command; /* of a rank; ends with NULL */
-    int errors;     /* a descriptor for stderr; 0: our own */
+    char **command;  /* of a rank; ends with NULL */
+    int out, errors; /* descriptors for stdout and stderr; 0: our own */
 };
 
 /* Starts mpirun in a process group of its own. Ranks are not bound to cores, and

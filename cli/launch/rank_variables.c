@@ -10,6 +10,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/launcher_table.h"
 #include "common/base/os/program_path.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/raw_text.h"
@@ -88,6 +89,12 @@ static bool holds_on_any_host(const char *entry)
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (raw_text_begins_with(entry, others[i])) return false;
     return true;
+}
+
+bool rank_variables_is_of_job(const char *entry)
+{
+    return launcher_table_has_variable(entry) || raw_text_begins_with(entry, PLAN) ||
+           raw_text_begins_with(entry, TERMINAL_VARIABLES);
 }
 
 /* The loops use indices, because a new variable may move `environ`. */

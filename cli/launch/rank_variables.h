@@ -9,6 +9,7 @@
 #ifndef MTPS_CLI_LAUNCH_RANK_VARIABLES_H
 #define MTPS_CLI_LAUNCH_RANK_VARIABLES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/base/status.h"
@@ -26,6 +27,8 @@ enum status rank_variables_send(struct error *err) MUST_USE;
 
 /* For a rank, before it has threads: gives the variables their own names back. */
 void rank_variables_receive(void);
+/* Whether this NAME=VALUE describes a rank or its job, and so is not the user's. */
+bool rank_variables_is_of_job(const char *entry);
 /* All zero unless launch has started this rank. `hosts` is 0 if launch was given only its own host. */
 struct planned_hosts rank_variables_plan(void);
 

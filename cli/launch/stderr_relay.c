@@ -2,6 +2,7 @@
 #include "cli/launch/stderr_relay.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdbool.h>
@@ -93,7 +94,9 @@ static void receive(struct stderr_relay *relay)
     if (n <= 0) return;
     relay->heard_at = clock_seconds();
     relay->sent = 0;
-    relay->size = drop_banners(relay->text, (size_t)n);
+    relay->size = (size_t)n;
+    if (relay->to == STDOUT_FILENO) return;
+    relay->size = drop_banners(relay->text, relay->size);
     relay->size = drop_signal_lines(relay->text, relay->size);
     scan_lines(relay, relay->text, relay->size);
 }
@@ -104,6 +107,8 @@ static void send_some(struct stderr_relay *relay)
     size_t n = relay->size - relay->sent;
     if (n > PIPE_BUF) n = PIPE_BUF;
     ssize_t done = write(relay->to, relay->text + relay->sent, n);
+    if (done < 0 && (errno == EINTR || errno == EAGAIN)) return;
+    if (done < 0 && !relay->failure) relay->failure = errno;
     relay->sent += done > 0 ? (size_t)done : n;
 }
 

@@ -1,5 +1,6 @@
 /* Forwards a job's stderr, and remembers the last error message in it. It leaves out Open MPI's
- * banners that call any exit code but 0 an abort, since the job has said why it ended. */
+ * banners that call any exit code but 0 an abort, since the job has said why it ended.
+ * A second relay forwards stdout unchanged, because mpirun succeeds even if it cannot write there. */
 #ifndef MTPS_CLI_LAUNCH_STDERR_RELAY_H
 #define MTPS_CLI_LAUNCH_STDERR_RELAY_H
 
@@ -10,7 +11,8 @@ enum { STDERR_RELAY_LINE = 600, STDERR_RELAY_PIPE_BYTES = 1 << 16 };
 
 struct stderr_relay {
     int from;                     /* a non-blocking pipe; closed and set to -1 at its end */
-    int to;                       /* our own stderr */
+    int to;                       /* our own stderr or stdout */
+    int failure;                  /* the errno of the first write that has failed, or 0 */
     char line[STDERR_RELAY_LINE]; /* the incomplete current line, of n bytes */
     size_t n;
     char error[STDERR_RELAY_LINE];      /* the text of the last "error: " line */

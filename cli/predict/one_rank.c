@@ -82,7 +82,7 @@ static enum copy_certainty certainty_of(char *line, int argc, char **argv)
 struct copies_of_command one_rank_find_copies(int argc, char **argv)
 {
     struct copies_of_command copies = {COPIES_NONE, 0};
-    if (launcher_size() == 1 && !launcher_strangers()) return copies;
+    if (launcher_start()->role == LAUNCHER_ALONE) return copies;
     char *line = launcher_command();
     if (line)
         copies.certainty = certainty_of(line, argc, argv);

@@ -112,7 +112,7 @@ static enum status open_library(enum launcher_kind *kind, struct error *err)
 {
     char host[256] = "";
     gethostname(host, sizeof host - 1);
-    open_mpi_search_library(loaded.path);
+    open_mpi_search_library(launcher_kind(), loaded.path);
     if (!open_keeping_signals(loaded.path))
         return error_set(err, ST_USAGE, "ranks need " OPEN_MPI_RELEASES ", which cannot be loaded on %s: %s", host,
                          dlerror());
@@ -135,14 +135,6 @@ static bool speaks_pmi2(void)
            find_beside(loaded.path, "openmpi/lib/openmpi3/mca_pmix_s2.so", path);
 }
 
-/* Ends every rank but the first. It suits a refusal that is the same on all hosts. */
-static enum status refuse_on_first_rank(void)
-{
-    if (launcher_rank() == 0) return ST_USAGE;
-    sleep(1); /* the launcher ends rank 0 as soon as another rank fails */
-    _exit(status_exit_code(ST_USAGE));
-}
-
 /* Ends every rank but the first of each host. It suits a refusal that may hold on only some hosts. If it holds for
  * rank 0 too, mpirun ends the others before they speak. */
 static enum status refuse_on_each_host(void)
@@ -160,14 +152,14 @@ static enum status refuse_launcher(struct error *err)
     error_set(err, ST_USAGE, "%s has started mtps, but this build runs ranks only with " OPEN_MPI_RELEASES,
               launcher_kind() == LAUNCHER_HYDRA ? "the mpirun of MPICH or Intel MPI" : "a launcher without PMIx");
     error_hint(err, ST_USAGE, OPEN_MPI_ADVICE ", and use its mpirun or 'mtps launch'; " LINKING_ADVICE);
-    return refuse_on_first_rank();
+    return launcher_refuse_once(ST_USAGE);
 }
 
 static enum status refuse_pmi2(struct error *err)
 {
     error_set(err, ST_USAGE, "srun has started mtps without PMIx, which %s needs", loaded.path);
     error_hint(err, ST_USAGE, "use 'srun --mpi=pmix', or 'mtps launch' inside the allocation");
-    return refuse_on_first_rank();
+    return launcher_refuse_once(ST_USAGE);
 }
 
 /* Every rank returns this error, because each has its own caller, and the others may not call mtps at all. */
@@ -196,7 +188,7 @@ static enum status claim_rank(struct error *err)
               "an earlier mtps command has used the ranks of this mpirun, and Open MPI 4 cannot use them twice");
     error_hint(err, ST_USAGE,
                "give each command its own mpirun, or run the script without mpirun and train with --workers");
-    return refuse_on_first_rank();
+    return launcher_refuse_once(ST_USAGE);
 }
 
 enum status open_mpi_load(struct error *err)

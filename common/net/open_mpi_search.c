@@ -1,6 +1,7 @@
 /* Looking for Open MPI's programs and its library (open_mpi_search.h). */
 #include "common/net/open_mpi_search.h"
 
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,12 +103,12 @@ static bool find_mapped(long pid, const char *part, char path[PATH_MAX])
 
 /* Open MPI 5 tells its ranks the folder, since its daemon may belong to a separate installation of PRRTE. The daemons of
  * earlier releases have loaded a part of Open MPI, which lies beside the library. */
-static bool find_of_launcher(char path[PATH_MAX])
+static bool find_of_launcher(enum launcher_kind launcher, char path[PATH_MAX])
 {
     char file[PATH_MAX];
     const long daemon = launcher_ancestors().daemon;
     const char *told = getenv("OMPI_LIBDIR_LOC");
-    if (launcher_kind() == LAUNCHER_OPEN_MPI_5 && told && find_in(told, LIBRARY, path)) return true;
+    if (launcher == LAUNCHER_OPEN_MPI_5 && told && find_in(told, LIBRARY, path)) return true;
     if (!daemon) return false;
     if (find_mapped(daemon, "/libopen-pal", file) && access(file, F_OK) == 0) {
         go_up(file, 1);
@@ -128,17 +129,56 @@ static bool find_of_user(char path[PATH_MAX])
     return open_mpi_search_mpirun(find_for_program, path, other);
 }
 
-void open_mpi_search_library(char path[PATH_MAX])
+void open_mpi_search_library(enum launcher_kind launcher, char path[PATH_MAX])
 {
-    if (!find_of_launcher(path) && !find_of_user(path)) snprintf(path, PATH_MAX, LIBRARY);
+    if (!find_of_launcher(launcher, path) && !find_of_user(path)) snprintf(path, PATH_MAX, LIBRARY);
+}
+
+/* ---- a caller that is a rank itself ---- */
+
+static bool has_socket(long pid, unsigned long inode)
+{
+    char path[64], wanted[64], target[sizeof wanted];
+    snprintf(path, sizeof path, "/proc/%ld/fd", pid);
+    const ssize_t n = snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
+    DIR *files = opendir(path);
+    if (!files) return false;
+    bool is_found = false;
+    for (const struct dirent *file; !is_found && (file = readdir(files));)
+        is_found = readlinkat(dirfd(files), file->d_name, target, sizeof target) == n && !memcmp(target, wanted, n);
+    closedir(files);
+    return is_found;
+}
+
+static bool is_connected(long pid, unsigned long port)
+{
+    char line[256];
+    FILE *table = fopen("/proc/net/tcp", "re");
+    if (!table) return false;
+    bool is_found = false;
+    while (!is_found && fgets(line, sizeof line, table)) {
+        char remote[16], inode[24];
+        is_found = sscanf(line, "%*s %*s %*[^:]:%15s %*s %*s %*s %*s %*s %*s %23s", remote, inode) == 2 &&
+                   strtoul(remote, NULL, 16) == port && has_socket(pid, strtoul(inode, NULL, 10));
+    }
+    fclose(table);
+    return is_found;
+}
+
+/* MPI_Init connects to the PMIx server of the launcher. The library alone proves nothing where the user preloads it. */
+static bool uses_mpi(long pid)
+{
+    char file[PATH_MAX];
+    if (pid == getpid() || !find_mapped(pid, "/libmpi.so", file)) return false;
+    const char *server = getenv("PMIX_SERVER_URI2"), *port = server ? strrchr(server, ':') : NULL;
+    return port ? is_connected(pid, strtoul(port + 1, NULL, 10)) : !find_mapped(getpid(), "/libmpi.so", file);
 }
 
 long open_mpi_search_caller(void)
 {
-    char file[PATH_MAX];
     const char *task = launcher_kind() == LAUNCHER_SRUN ? getenv("SLURM_TASK_PID") : NULL;
     const long callers[] = {getppid(), task ? strtol(task, NULL, 10) : launcher_ancestors().started};
     for (size_t i = 0; i < sizeof callers / sizeof *callers; i++)
-        if (callers[i] != getpid() && find_mapped(callers[i], "/libmpi.so", file)) return callers[i];
+        if (uses_mpi(callers[i])) return callers[i];
     return 0;
 }

@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <stdbool.h>
 
+#include "common/base/os/launcher.h"
+
 /* Offers each mpirun of this host to `accept`, and gives the first that it accepts. Those in the folders of PATH come
  * first. That of the extra mtps[mpi] follows, because its Python environment need not be activated. */
 bool open_mpi_search_mpirun(bool (*accept)(const char *mpirun, void *context), void *context, char path[PATH_MAX]);
@@ -15,9 +17,9 @@ bool open_mpi_search_mpirun(bool (*accept)(const char *mpirun, void *context), v
  * container hides that of its host. A rank then takes the first library that it finds beside MTPS_MPIRUN, in
  * LD_LIBRARY_PATH, or beside an mpirun of open_mpi_search_mpirun(). If there is none, the path is a bare name for the
  * system's loader. */
-void open_mpi_search_library(char path[PATH_MAX]);
+void open_mpi_search_library(enum launcher_kind launcher, char path[PATH_MAX]);
 
-/* The id of a process between the launcher and this one that has loaded an MPI library, as a script with mpi4py has.
+/* The id of a process between the launcher and this one that has called MPI_Init, as a script with mpi4py has.
  * It is 0 if there is none. */
 long open_mpi_search_caller(void);
 

@@ -7,20 +7,14 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/launcher_table.h"
+#include "common/base/os/process_file.h"
 #include "common/base/text/raw_text.h"
 
 static long number_of(const char *variable)
 {
     const char *text = getenv(variable);
     return text ? strtol(text, NULL, 10) : 0;
-}
-
-/* mpirun may itself run under srun, so its variables come first. */
-enum launcher_kind launcher_kind(void)
-{
-    if (getenv("OMPI_COMM_WORLD_SIZE")) return getenv("PRTE_LAUNCHED") ? LAUNCHER_OPEN_MPI_5 : LAUNCHER_OPEN_MPI_4;
-    if (getenv("MPI_LOCALNRANKS")) return LAUNCHER_HYDRA;
-    return getenv("SLURM_STEP_NUM_TASKS") ? LAUNCHER_SRUN : LAUNCHER_NONE;
 }
 
 const char *launcher_name(enum launcher_kind kind)
@@ -33,68 +27,98 @@ const char *launcher_name(enum launcher_kind kind)
     return names[kind];
 }
 
-/* Whether a launcher has told the size of its job to that process, when it started. */
-static bool was_told_size(long pid)
+/* ---- the decision ---- */
+
+static bool size_was_removed(void)
 {
-    char path[64], *entry = NULL;
-    size_t capacity = 0;
-    bool is_told = false;
-    snprintf(path, sizeof path, "/proc/%ld/environ", pid);
-    FILE *f = fopen(path, "re");
-    if (!f) return false;
-    while (!is_told && getdelim(&entry, &capacity, '\0', f) > 0)
-        is_told = raw_text_begins_with(entry, "OMPI_COMM_WORLD_SIZE=") || raw_text_begins_with(entry, "PMI_SIZE=") ||
-                  raw_text_begins_with(entry, "SLURM_STEP_NUM_TASKS=");
-    free(entry);
-    fclose(f);
-    return is_told;
+    const long scripts[] = {getppid(), launcher_ancestors().started};
+    for (const char *const *size = launcher_table_sizes; *size; size++)
+        for (size_t i = 0; i < sizeof scripts / sizeof *scripts && !getenv(*size); i++)
+            if (process_file_has_variable(scripts[i], *size)) return true;
+    return false;
 }
 
-/* Whether a script has removed the size of the job from the environment, so that this process runs by itself.
- * Such scripts often leave a variable with the rank behind. */
-static bool runs_apart(void)
+/* Slurm names the step in the title of its daemon, and in the control group, which a site cannot hide. */
+static bool is_in_batch_script(void)
 {
-    return launcher_size() == 1 &&
-           (getenv("OMPI_COMM_WORLD_RANK") || was_told_size(getppid()) || was_told_size(launcher_ancestors().started));
+    char text[4096];
+    for (long pid = getppid(); pid > 0; pid = (long)process_file_field(pid, PROCESS_PARENT))
+        if (process_file_read(pid, "cmdline", text, sizeof text) && raw_text_begins_with(text, "slurmstepd: ["))
+            return strstr(text, ".batch]") != NULL;
+    return process_file_read(getpid(), "cgroup", text, sizeof text) && strstr(text, "/step_batch");
+}
+
+/* A container may hide the task. */
+static bool has_terminal(long task)
+{
+    char path[64], target[64] = "";
+    snprintf(path, sizeof path, "/proc/%ld/fd/0", task);
+    if (readlink(path, target, sizeof target - 1) < 0) return isatty(STDIN_FILENO);
+    return raw_text_begins_with(target, "/dev/pts/");
+}
+
+/* An interactive shell gives each command a process group of its own. Other interpreters were given no file. */
+static bool is_interactive(long task)
+{
+    char line[4096];
+    const size_t n = process_file_read(task, "cmdline", line, sizeof line);
+    if (process_file_field(task, PROCESS_GROUP) != (unsigned long long)getpgrp()) return true;
+    for (const char *word = line + strlen(line) + 1; word < line + n && strcmp(word, "-i") != 0;
+         word += strlen(word) + 1)
+        if (*word != '-') return false;
+    return true;
+}
+
+static enum slurm_place find_slurm_place(void)
+{
+    if (!getenv("SLURM_STEP_NUM_TASKS")) return SLURM_OUTSIDE_OF_STEP;
+    if (is_in_batch_script() || launcher_ancestors().daemon) return SLURM_OUTSIDE_OF_STEP;
+    /* Later steps inherit the port, but their tasks have no terminal. */
+    const long task = number_of("SLURM_TASK_PID");
+    if (!getenv("SLURM_PTY_PORT") || number_of("SLURM_PROCID") != 0 || task == getpid() || !has_terminal(task))
+        return SLURM_IN_TASK;
+    return is_interactive(task) ? SLURM_IN_SHELL : SLURM_IN_TERMINAL;
+}
+
+const struct launcher_start *launcher_start(void)
+{
+    static struct launcher_start start;
+    static bool is_decided;
+    if (is_decided) return &start;
+    struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
+    start = launcher_table_decide(&facts);
+    /* Most processes are alone, and need no look at their scripts. */
+    facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
+    if (facts.size_was_removed) start = launcher_table_decide(&facts);
+    is_decided = true;
+    return &start;
+}
+
+enum launcher_kind launcher_kind(void)
+{
+    return launcher_start()->kind;
 }
 
 long launcher_rank(void)
 {
-    static const char *const ranks[] = {"OMPI_COMM_WORLD_RANK", "PMI_RANK", "PMIX_RANK", "PMI_ID"};
-    for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
-        if (getenv(ranks[i])) return runs_apart() ? 0 : number_of(ranks[i]);
-    return launcher_strangers() ? number_of("SLURM_PROCID") : 0;
+    return launcher_start()->rank;
 }
 
 long launcher_size(void)
 {
-    long n = getenv("OMPI_COMM_WORLD_SIZE") ? number_of("OMPI_COMM_WORLD_SIZE")
-             : getenv("PMI_SIZE")           ? number_of("PMI_SIZE")
-             : getenv("PMIX_RANK")          ? number_of("SLURM_STEP_NUM_TASKS")
-                                            : 1;
-    return n > 1 ? n : 1;
+    return launcher_start()->role == LAUNCHER_RANK ? launcher_start()->size : 1;
 }
 
-long launcher_strangers(void)
+enum status launcher_refuse_once(enum status st)
 {
-    static const char *const told[] = {"OMPI_COMM_WORLD_SIZE", "PMIX_RANK", "PMI_RANK", "PMI_SIZE"};
-    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
-        if (getenv(told[i])) return 0;
-    long n = getenv("SLURM_PROCID") ? number_of("SLURM_STEP_NUM_TASKS") : 0;
-    return n > 1 ? n : 0;
+    const struct launcher_start *start = launcher_start();
+    /* Without a size, rank 0 takes itself for the only one. */
+    if (start->rank <= (start->size > 1 ? 0 : 1)) return st;
+    sleep(1); /* the launcher ends all processes as soon as one fails */
+    _exit(status_exit_code(st));
 }
 
-/* Reads the beginning of /proc/PID/NAME, ends it with 0, and gives its length. */
-static size_t read_of_process(long pid, const char *name, char *out, size_t size)
-{
-    char path[64];
-    snprintf(path, sizeof path, "/proc/%ld/%s", pid, name);
-    FILE *f = fopen(path, "re");
-    size_t n = f ? fread(out, 1, size - 1, f) : 0;
-    if (f) fclose(f);
-    out[n] = '\0';
-    return n;
-}
+/* ---- mpirun ---- */
 
 /* `stat` is the line of /proc/PID/stat. */
 static bool is_of_mpirun(const char *stat)
@@ -108,27 +132,19 @@ static bool is_of_mpirun(const char *stat)
 bool launcher_is_parent(void)
 {
     char line[256];
-    read_of_process(getppid(), "stat", line, sizeof line);
+    process_file_read(getppid(), "stat", line, sizeof line);
     return is_of_mpirun(line) || strstr(line, "(slurmstepd");
-}
-
-/* A number of /proc/PID/stat, by its place in proc(5). The name, in place 2, may hold spaces. */
-static unsigned long long field_of(const char *stat, int place)
-{
-    const char *at = strrchr(stat, ')');
-    for (int i = 2; at && i < place; i++) at = strchr(at + 1, ' ');
-    return at ? strtoull(at, NULL, 10) : 0;
 }
 
 struct launcher_ancestors launcher_ancestors(void)
 {
-    enum { PARENT = 4, START_TIME = 22 };
     char line[1024];
     for (long child = getpid(), pid = getppid(); pid > 0;) {
-        read_of_process(pid, "stat", line, sizeof line);
-        if (is_of_mpirun(line)) return (struct launcher_ancestors){pid, child, field_of(line, START_TIME)};
+        process_file_read(pid, "stat", line, sizeof line);
+        if (is_of_mpirun(line))
+            return (struct launcher_ancestors){pid, child, process_file_field(pid, PROCESS_START_TIME)};
         child = pid;
-        pid = (long)field_of(line, PARENT);
+        pid = (long)process_file_field(pid, PROCESS_PARENT);
     }
     return (struct launcher_ancestors){0};
 }
@@ -140,9 +156,9 @@ static bool read_command(char *out, size_t size)
         return !words || number_of("OMPI_NUM_APP_CTX") > 1 ||
                (size_t)snprintf(out, size, "%s %s", program, words) < size;
     const long pid = launcher_kind() == LAUNCHER_HYDRA ? launcher_forwarder() : 0;
-    read_of_process(pid, "stat", out, size);
+    process_file_read(pid, "stat", out, size);
     if (!strstr(out, "(mpi")) return false;
-    const size_t n = read_of_process(pid, "cmdline", out, size);
+    const size_t n = process_file_read(pid, "cmdline", out, size);
     memset(out, ' ', strlen(out));
     for (size_t i = 0; i + 1 < n; i++)
         if (!out[i]) out[i] = ' ';
@@ -170,11 +186,11 @@ long launcher_forwarder(void)
 {
     char line[4096];
     long pid = getppid();
-    read_of_process(pid, "stat", line, sizeof line); /* PID (NAME) STATE PARENT */
+    process_file_read(pid, "stat", line, sizeof line); /* PID (NAME) STATE PARENT */
     const char *proxy = strstr(line, "(hydra_pmi_proxy) ");
     if (proxy) pid = strtol(proxy + strlen("(hydra_pmi_proxy) S"), NULL, 10);
     if (!is_of_mpirun(line)) return 0;
-    size_t n = read_of_process(pid, "cmdline", line, sizeof line);
+    size_t n = process_file_read(pid, "cmdline", line, sizeof line);
     for (const char *word = line; word < line + n; word += strlen(word) + 1)
         if (*word == '-' && (strstr(word, "-output") || strstr(word, "-pattern"))) return 0;
     return pid;
@@ -185,7 +201,7 @@ static bool parent_places_ranks(void)
 {
     static const char *const options[] = {"-bind-to", "-map-by", "-rankfile", "-cpu-"};
     char line[4096];
-    size_t n = read_of_process(getppid(), "cmdline", line, sizeof line);
+    size_t n = process_file_read(getppid(), "cmdline", line, sizeof line);
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (memmem(line, n, options[i], strlen(options[i]))) return true;
     return false;

@@ -1,10 +1,12 @@
-/* What a process knows of the launcher that started it: mpirun or srun. Everything is read
- * from the environment, so it can be asked before MPI starts, and in a build without MPI.
+/* What a process knows of the launcher that started it, such as mpirun or srun. Everything is read
+ * from the environment and from /proc, so it can be asked before MPI starts, and in a build without MPI.
  * cli/launch/mpirun.h is the other side: how each launcher is started. */
 #ifndef MTPS_BASE_OS_LAUNCHER_H
 #define MTPS_BASE_OS_LAUNCHER_H
 
 #include <stdbool.h>
+
+#include "common/base/status.h"
 
 enum launcher_kind {
     LAUNCHER_NONE,
@@ -14,18 +16,34 @@ enum launcher_kind {
     LAUNCHER_SRUN
 };
 
-/* The launcher of this process. */
+enum launcher_role {
+    LAUNCHER_ALONE,
+    LAUNCHER_RANK, /* one of several ranks of an MPI job */
+    LAUNCHER_COPY  /* one of several processes that cannot talk to each other */
+};
+
+struct launcher_start {
+    enum launcher_role role;
+    enum launcher_kind kind;
+    const char *name, *variable; /* the launcher's command, and the variable that has revealed it; NULL without one */
+    long rank;                   /* 0 if it is alone */
+    long size;                   /* 0 if the launcher does not tell */
+};
+
+/* Says who has started this process (launcher_table.h). The first call decides, and must precede all threads. */
+const struct launcher_start *launcher_start(void);
+
+/* These three are parts of that answer. The size counts only the ranks of an MPI job, so it is 1 for a copy. */
 enum launcher_kind launcher_kind(void);
+long launcher_rank(void);
+long launcher_size(void);
+
 /* For messages, such as "Open MPI 5". */
 const char *launcher_name(enum launcher_kind kind);
 
-/* The rank of this process; 0 without a launcher. */
-long launcher_rank(void);
-/* The number of processes that were started as one MPI job; 1 without a launcher. */
-long launcher_size(void);
-/* The number of processes that srun has started without telling them of each other, so
- * that each would be a job of its own; 0 if it has not. */
-long launcher_strangers(void);
+/* Lets only one process give a refusal that holds for all. It returns `st` in the first that can know of the
+ * others. The rest wait a moment for that message, and exit. */
+enum status launcher_refuse_once(enum status st) MUST_USE;
 
 /* Whether the launcher is known to have bound this process to some cores although the
  * user did not ask for it. */

@@ -131,6 +131,15 @@ void terminal_control(int fd, const char *sequence)
     write_all(fd, sequence, strlen(sequence));
 }
 
+enum status terminal_not_written(struct error *err)
+{
+    const int why = errno ? errno : EIO;
+    error_set(err, ST_IO, "standard output cannot be written: %s", strerror(why));
+    return error_hint(err, ST_IO, "%s",
+                      why == ENOSPC ? "free some disk space, or redirect the output to another disk"
+                                    : "redirect the output to a file or an open pipe");
+}
+
 /* ---- who reads ---- */
 
 static size_t own_columns(int fd)

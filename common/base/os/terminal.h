@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "common/base/compiler.h"
+#include "common/base/status.h"
 
 /* Copies the escaped text to `out`, truncated to size - 1 bytes. */
 void terminal_escape(const char *text, char *out, size_t size);
@@ -26,6 +26,9 @@ void terminal_carry_data(bool data);
 
 /* Writes an escape sequence of mtps itself to STDOUT_FILENO or STDERR_FILENO. */
 void terminal_control(int fd, const char *sequence);
+
+/* Makes an error of the errno of a failed write to stdout, and gives ST_IO. */
+enum status terminal_not_written(struct error *err) MUST_USE;
 
 /* ---- who reads ---- */
 

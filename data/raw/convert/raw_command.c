@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
+#include "common/base/os/user_environment.h"
 
 enum { BLOCK = 256 * 1024, POLL_MS = 200, TAIL = 900 };
 
@@ -55,6 +56,7 @@ static enum status start(struct command_run *r, struct error *err)
                          "command '%s': %s",
                          c->what, c->argv[0], strerror(errno));
     const struct child_spec spec = {.argv = c->argv,
+                                    .environment = user_environment(),
                                     .in.path = "/dev/null",
                                     .errors.fd = fileno(r->errors),
                                     .close_other_fds = true,

@@ -55,6 +55,28 @@ for mpi in none "$pmi"; do
 done
 check "and train nothing either" test ! -e runs/launches
 
+# ---- the shell of `srun --pty`, a job that is submitted from it, and a further srun in it
+cat >typed <<'END'
+mtps train "$@" --run-dir "runs/typed-$kind"
+mtps train "$@" --run-dir "runs/workers-$kind" --workers 1
+srun --overlap --mpi=none --nodes=2 --ntasks=2 sh -c 'mtps train "$@"; exit' - "$@" --run-dir "runs/copies-$kind" </dev/null
+srun --overlap --mpi=none --nodes=2 --ntasks=2 sh -c 'mtps predict runs/want eval.csv -o "scores-$kind-$SLURM_PROCID.csv"' </dev/null
+printf '#!/bin/sh\nmtps train "$@"\necho $? >submitted-$kind\n' | sbatch --nodes=1 --ntasks=1 -o "submitted-$kind.log" /dev/stdin "$@" --run-dir "runs/submitted-$kind"
+exit
+END
+for kind in none "$pmi"; do
+    { declare -p options && echo 'set -- "${options[@]}"' && cat typed; } >"typed-$kind"
+    # shellcheck disable=SC2016 # Python reads these
+    run on_host 1 env kind="$kind" python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' \
+        srun "--mpi=$kind" --nodes=2 --ntasks=4 --pty bash --norc -i "typed-$kind"
+    same "a command in the shell of srun --mpi=$kind --pty trains as one process" "$want" "$(digest "runs/typed-$kind")"
+    same "  or starts its own ranks" "$want" "$(digest "runs/workers-$kind")"
+    check "  the tasks of a further srun train no copies" test ! -e "runs/copies-$kind"
+    same_bytes "  but each scores its own file" "scores-$kind-0.csv" "scores-$kind-1.csv"
+    until_true test -s "submitted-$kind"
+    same "  and a job that is submitted from there trains" "$want" "$(digest "runs/submitted-$kind")"
+done
+
 state() { on_host 1 scontrol show job "$job" | sed -n 's/.*JobState=\([A-Z]*\).*/\1/p'; }
 is() { [ "$(state)" = "$1" ]; }
 submit() { # RUN: job number in $job. The job cannot end until `rm hold`.

@@ -30,6 +30,44 @@ check "--servers gives the number of servers" grep -q '2 servers, 1 worker' "$er
 run "${endless[@]}" --set 'checkpoint.every=1 h' --run-dir one --until "$(step_of_run)"
 same "nothing is lost: one process gives the same model" "$(digest ranks)" "$(digest one)"
 
+# ---- an mpirun that hangs ----
+
+stopped_at=$(step_of_run)
+in_background "${endless[@]}" --workers 1
+until_true is_past "$stopped_at"
+kill -STOP "$(pgrep -P "$job")"
+kill -TERM "$job"
+wait "$job" && code=0 || code=$?
+same "SIGTERM ends a job whose mpirun hangs, after a checkpoint" stopped "$(json state <ranks/status.json)"
+same "  with the code of a stop" "$code" 75
+
+# ---- as one process ----
+
+once=("${train[@]}" --set data.eval=null --workers 1)
+"${once[@]}" --run-dir lost --json >/dev/full 2>"$err" && code=0 || code=$?
+same "a result that cannot be written is an error" "$code" 74
+expect_exit 0 "a site's default mapping is ignored" env OMPI_MCA_rmaps_base_mapping_policy=ppr:1:node \
+    OMPI_MCA_rmaps_base_no_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=slot:PE=2 "${once[@]}" --workers 2 --run-dir mapped
+expect_exit 0 "the ranks get an argument that mpirun would take" "${once[@]}" --run-dir :
+check "  as it is" test -f :/result.json
+
+if ! nm -D "$MTPS" | contains -E '__(asan|tsan)_init'; then # a sanitizer maps terabytes
+    least=100000
+    until (ulimit -v "$least" && "$MTPS" --version) &>/dev/null; do least=$((least + 10000)); done
+    expect_error 71 'out of memory' "ranks that have no room for MPI say so" \
+        bash -c 'ulimit -v "$0" && exec "$@"' $((least + 25000)) "${once[@]}" --run-dir cramped
+fi
+
+printf '#!/bin/sh\nenv | grep -v ^_= | sort >"$2"\nexec cat "$1"\n' >convert
+chmod +x convert
+converted() { # NAME [OPTION...]: the converter notes its environment in NAME.env
+    HDF5_USE_FILE_LOCKING=FALSE OMPI_MCA_users_own=1 expect_exit 0 "($1)" "${train[@]}" --set data.eval=null --set data.format=csv \
+        --set "data.command=[./convert, '{file}', $1.env]" --run-dir "$1" "${@:2}"
+}
+converted alone
+converted with-ranks --workers 1
+same_bytes "a converter has the environment that it has without ranks" alone.env with-ranks.env
+
 # ---- inside an allocation ----
 
 { cat small.yaml && echo 'cluster: {threads: 1, servers_on: [ps1]}'; } >cluster.yaml

@@ -41,6 +41,10 @@ same "with its library, and the same model" "$site_library $want" "$(loaded_mpi)
 expect_exit 0 "the extra's mpirun starts ranks" "${extra_mpirun[@]}" -n 3 \
     env -u LD_LIBRARY_PATH ./noting "$wheel" train small.yaml --servers 1 --run-dir runs/extra
 same "with its library, and the same model" "$extra_library $want" "$(loaded_mpi) $(digest runs/extra)"
+expect_exit 0 "ranks train although mpirun and a script have a preloaded MPI library" \
+    env LD_PRELOAD="$site_library" "${mpirun[@]}" -n 2 sh -c '"$@"; exit' - "$wheel" train small.yaml --run-dir runs/preloaded
+same "the wheel's libxml2 cannot displace that of an MPI" "0 symbols" \
+    "$(nm -D --defined-only venv/lib/*/site-packages/mtps.libs/*.so* | grep -c ' xml') symbols"
 mkdir hydra old
 printf '#!/bin/sh\necho "HYDRA build details:"\n' >hydra/mpirun
 printf '#!/bin/sh\necho "mpirun (Open MPI) 4.0.3"\n' >old/mpirun
@@ -58,8 +62,10 @@ mkdir damaged
 : >damaged/libmpi.so.40
 expect_error 64 'cannot be loaded on .*damaged/libmpi.so.40' "and a library that does not load, also if rank 0 has a good one" \
     user SLURM_STEP_NUM_TASKS=2 PMIX_RANK=1 LD_LIBRARY_PATH="$work/damaged" "${refused[@]}"
-expect_error 64 'is itself MPI rank 0' "and the child of a program that uses MPI" as_rank_of open_mpi venv/bin/python -c \
-    'import ctypes, subprocess, sys; ctypes.CDLL(sys.argv[1]); sys.exit(subprocess.call(sys.argv[2:]))' "$extra_library" "${refused[@]}"
+expect_error 64 'is itself MPI rank' "and the child of a program that uses MPI" "${extra_mpirun[@]}" -n 2 venv/bin/python -c \
+    'import ctypes, subprocess, sys
+ctypes.CDLL(sys.argv[1], ctypes.RTLD_GLOBAL).MPI_Init(None, None)
+sys.exit(subprocess.call(sys.argv[2:]))' "$extra_library" "${refused[@]}"
 if [[ $("$mpirun_path" --version) == *') 4.'* ]]; then
     # shellcheck disable=SC2016 # the inner shell expands it
     expect_error 64 'cannot use them twice' "and a second command under one mpirun of Open MPI 4" \

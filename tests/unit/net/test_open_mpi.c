@@ -48,10 +48,10 @@ static void set_path(const char *variable, const struct tmpdir *d, const char *n
     setenv(variable, tmpdir_path(d, name, path, sizeof path), 1);
 }
 
-static void expect_library(const struct tmpdir *d, const char *name)
+static void expect_library(const struct tmpdir *d, enum launcher_kind launcher, const char *name)
 {
     char path[PATH_MAX], found[PATH_MAX], real[PATH_MAX], wanted[PATH_MAX];
-    open_mpi_search_library(found);
+    open_mpi_search_library(launcher, found);
     assert_non_null(realpath(found, real));
     assert_non_null(realpath(tmpdir_path(d, name, path, sizeof path), wanted));
     assert_string_equal(real, wanted);
@@ -71,22 +71,20 @@ static void test_each_place_wins_over_the_ones_before(void **state)
     install(&d, "mpich", "bin", "mpirun");
     install(&d, "mpich", "lib", "libmpi.so.12");
     clearenv();
-    open_mpi_search_library(path);
+    open_mpi_search_library(LAUNCHER_SRUN, path);
     assert_string_equal(path, "libmpi.so.40");
 
     snprintf(path, sizeof path, ":%s/mpich/bin::%s/path/bin", d.path, d.path);
     setenv("PATH", path, 1);
-    expect_library(&d, "path/lib64/libmpi.so.40");
+    expect_library(&d, LAUNCHER_SRUN, "path/lib64/libmpi.so.40");
     set_path("LD_LIBRARY_PATH", &d, "module/lib");
-    expect_library(&d, "module/lib/libmpi.so.40");
+    expect_library(&d, LAUNCHER_SRUN, "module/lib/libmpi.so.40");
     set_path("MTPS_MPIRUN", &d, "named/bin/mpirun");
     set_path("OMPI_LIBDIR_LOC", &d, "launcher/lib"); /* which counts only under Open MPI 5 */
-    expect_library(&d, "named/lib64/libmpi.so.40");
-    setenv("OMPI_COMM_WORLD_SIZE", "2", 1);
-    setenv("PRTE_LAUNCHED", "1", 1);
-    expect_library(&d, "launcher/lib/libmpi.so.40");
+    expect_library(&d, LAUNCHER_SRUN, "named/lib64/libmpi.so.40");
+    expect_library(&d, LAUNCHER_OPEN_MPI_5, "launcher/lib/libmpi.so.40");
     set_path("OMPI_LIBDIR_LOC", &d, "outside/the/container");
-    expect_library(&d, "named/lib64/libmpi.so.40");
+    expect_library(&d, LAUNCHER_OPEN_MPI_5, "named/lib64/libmpi.so.40");
     tmpdir_remove(&d);
 }
 

@@ -1,0 +1,35 @@
+/* A pipe from the ranks of `mtps train --workers` to the process that has started them.
+ *
+ * mpirun may hang, pass no signal on, or give an exit code of its own. So each rank says over this pipe that it has
+ * begun and how it has ended. The pipe has no writer left when all ranks are gone, however they died. */
+#ifndef MTPS_CLI_LAUNCH_RANK_WATCH_H
+#define MTPS_CLI_LAUNCH_RANK_WATCH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "common/base/status.h"
+
+struct rank_watch {
+    int fd;
+    pid_t *ranks; /* those that have begun */
+    size_t n, capacity;
+    bool has_ranks; /* one of them is alive */
+    int code;       /* the highest exit code that a rank has told, or -1 */
+};
+
+/* Makes the pipe, and names it in the environment. */
+enum status rank_watch_open(struct rank_watch *w, struct error *err) MUST_USE;
+/* Reads what the ranks have said, without waiting. */
+void rank_watch_poll(struct rank_watch *w);
+/* Sends a signal to the ranks that are alive. */
+void rank_watch_signal(const struct rank_watch *w, int number);
+void rank_watch_close(struct rank_watch *w);
+
+/* For a rank, once it handles signals. It gives the id of the watching process, or 0 if that cannot be reached. */
+pid_t rank_watch_join(void);
+/* For a rank whose job has agreed on its exit code. It does nothing in a process that has not joined. */
+void rank_watch_leave(int code);
+
+#endif

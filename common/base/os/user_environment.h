@@ -1,0 +1,22 @@
+/* The environment for a user's own command, such as data.command: the one in which the user has started mtps.
+ * mtps and its libraries later change the process's environment, and a launcher adds to it. */
+#ifndef MTPS_BASE_OS_USER_ENVIRONMENT_H
+#define MTPS_BASE_OS_USER_ENVIRONMENT_H
+
+#include <stdbool.h>
+
+#include "common/base/status.h"
+
+/* The three changes must precede all threads. */
+
+/* Remembers the present environment. */
+enum status user_environment_keep(struct error *err) MUST_USE;
+/* Replaces it by the one with which that process has started, unless that cannot be read. */
+void user_environment_take_from(long pid);
+/* Removes the entries that `is_foreign` chooses, unless the environment was taken from another process. */
+void user_environment_drop(bool (*is_foreign)(const char *entry));
+
+/* For child_spec.environment. It is NULL before user_environment_keep(). */
+const char *const *user_environment(void);
+
+#endif
