@@ -15,7 +15,6 @@
 #include "cli/job/stored_config.h"
 #include "cli/job/training/training.h"
 #include "cli/job/workers.h"
-#include "cli/launch/rank_watch.h"
 #include "common/base/mem.h"
 #include "common/base/os/launcher.h"
 #include "common/base/text/shell_quote.h"
@@ -309,7 +308,6 @@ int cmd_train(int argc, char **argv)
     if (st == ST_STOPPED && settings && *place.uuid) hint_resume(&a, settings, &err);
     place_leave(&a.run, &job, &place, st, &err);
     int code = job_close(&job, st, &err);
-    rank_watch_leave(code);
     settings_destroy(place.stage_settings);
     settings_destroy(settings);
     close_args(&a);

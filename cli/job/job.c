@@ -15,6 +15,7 @@
 #include "cli/job/lend.h"
 #include "cli/launch/mpirun.h"
 #include "cli/launch/rank_variables.h"
+#include "cli/launch/rank_watch.h"
 #include "common/base/log.h"
 #include "common/base/long_wait.h"
 #include "common/base/mem.h"
@@ -641,6 +642,7 @@ static int leave_together(struct job *j, enum status st, int code)
     }
     free_all(j);
     if (!code) code = j->verdict_code;
+    rank_watch_leave(code); /* MPI_Finalize waits for mpirun */
     if (sleepers_end(j->net, code, &err) == ST_OK && transport_close(j->net, &err) == ST_OK) return code;
     if (!orderly(st)) transport_abort(j->net, code); /* the reason has been said */
     give_up(j, ST_PEER, &err);

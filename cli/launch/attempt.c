@@ -442,7 +442,9 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     }
     end_relayed(&relays);
     if (watch) rank_watch_poll(watch);
-    *code = watch && watch->code >= 0 ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
+    /* A success needs its result, which mpirun may have kept. */
+    const bool is_told = watch && (watch->code > 0 || (watch->code == 0 && (!hangs || relays.out.heard_at)));
+    *code = is_told ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
     warn_of_memory(mpirun, *code, relays.errors.error);
     return *code ? ST_OK : check_result(&relays, err);
 }

@@ -59,7 +59,7 @@ enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
  * attempt_signals() on to them. *code is mpirun's exit code, or 128 + signal.
  *
  * `watch` is NULL unless the ranks join it. Their own exit code then comes first, and an mpirun that outlives them is killed.
- * The code is ATTEMPT_HUNG if they have told none before that. ST_IO if their result could not be written. */
+ * The code is ATTEMPT_HUNG if they have told none before that, or if their result has not arrived. ST_IO if their result could not be written. */
 enum { ATTEMPT_HUNG = -1 };
 enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
                               int *code, struct error *err) MUST_USE;

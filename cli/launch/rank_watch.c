@@ -40,10 +40,11 @@ void rank_watch_poll(struct rank_watch *w)
     struct report r;
     ssize_t n;
     while ((n = read(w->fd, &r, sizeof r)) == sizeof r) {
+        w->n_done += r.code >= 0;
         if (r.code > w->code) w->code = r.code;
         if (r.code < 0 && ARRAY_RESERVE(w->ranks, w->capacity, w->n + 1)) w->ranks[w->n++] = r.pid;
     }
-    w->has_ranks = n != 0;
+    w->has_ranks = n != 0 && w->n_done < w->n;
 }
 
 /* The id of a rank that has ended may belong to another process by now. */

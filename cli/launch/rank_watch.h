@@ -15,7 +15,8 @@ struct rank_watch {
     int fd;
     pid_t *ranks; /* those that have begun */
     size_t n, capacity;
-    bool has_ranks; /* one of them is alive */
+    size_t n_done;  /* those that have told their exit code */
+    bool has_ranks; /* one of them is alive, and not all are done */
     int code;       /* the highest exit code that a rank has told, or -1 */
 };
 
