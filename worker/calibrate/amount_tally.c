@@ -21,7 +21,6 @@ static void add_total(struct amount_total *to, struct amount_total more)
     to->sums.labels += more.sums.labels;
     to->sums.predictions += more.sums.predictions;
     to->n_positive += more.n_positive;
-    to->squares += more.squares;
 }
 
 void amount_tally_add(struct amount_tally *t, float label, float prediction, float weight)
@@ -31,8 +30,7 @@ void amount_tally_add(struct amount_tally *t, float label, float prediction, flo
     const double weighted = (double)weight * (double)label;
     if (o->total.n_positive == 0 || label < o->lowest) o->lowest = label;
     if (label > o->highest) o->highest = label;
-    add_total(&o->total,
-              (struct amount_total){{weighted, (double)weight * (double)prediction}, label > 0, weighted * weighted});
+    add_total(&o->total, (struct amount_total){{weighted, (double)weight * (double)prediction}, label > 0});
 }
 
 /* The first octave above a gap that has only the largest few labels beyond it, or AMOUNT_OCTAVES. */

@@ -13,7 +13,6 @@ enum { AMOUNT_OCTAVES = 128 };
 struct amount_total {
     struct amount_sums sums;
     double n_positive; /* labels above 0 */
-    double squares;    /* the sum of the squares of the weighted labels */
 };
 
 /* A zeroed struct has no rows. */

@@ -13,18 +13,19 @@
 
 enum {
     ROUND_BLOCKS = 16, /* are scored at once; a pass gets one round */
-    LEAST_BLOCKS = 32, /* of a run, since the rows of one block may be alike */
+    LEAST_BLOCKS = 32, /* of a run */
     MOST_BLOCKS = 512,
     HALF_LIFE_LABELS = 2000 /* positive ones, after which earlier sums count half */
 };
-/* The sample is large enough once the sum of its labels has about this relative error. */
-static const double ENOUGH_PRECISION = 0.015;
+/* The sample is large enough once its factor has this relative standard error. */
+static const double ENOUGH_PRECISION = 0.02;
 
 struct meter {
     struct session *session;
     struct scorer_spec scorer;
     bool *is_due;                 /* [n_tasks] */
     struct amount_tally *tallies; /* [n_tasks] */
+    struct amount_sums *blocks;   /* [n_tasks, MOST_BLOCKS] by their place in the sample */
     float *logits;                /* [ROUND_BLOCKS, SCORE_BLOCK, n_tasks] */
     struct arena arena;
 };
@@ -88,13 +89,20 @@ static size_t golden_stride(size_t n)
     return stride;
 }
 
-static void add_batch(struct meter *m, const struct batch *b, const float *logits)
+static void add_batch(struct meter *m, size_t place, const struct batch *b, const float *logits)
 {
     const struct session *s = m->session;
-    for (size_t k = 0; k < b->n_tasks; k++)
-        for (size_t i = k; m->is_due[k] && i < b->n_rows * b->n_tasks; i += b->n_tasks)
-            if (!fit_is_extreme(fit_limits(s->fit, k), b->labels[i], b->weights[i]))
-                amount_tally_add(&m->tallies[k], b->labels[i], model_link(s->model, k, logits[i]), b->weights[i]);
+    for (size_t k = 0; k < b->n_tasks; k++) {
+        if (!m->is_due[k]) continue;
+        struct amount_tally own = {0};
+        for (size_t i = k; i < b->n_rows * b->n_tasks; i += b->n_tasks) {
+            if (fit_is_extreme(fit_limits(s->fit, k), b->labels[i], b->weights[i])) continue;
+            const float prediction = model_link(s->model, k, logits[i]);
+            amount_tally_add(&m->tallies[k], b->labels[i], prediction, b->weights[i]);
+            amount_tally_add(&own, b->labels[i], prediction, b->weights[i]);
+        }
+        m->blocks[k * MOST_BLOCKS + place] = amount_tally_total(&own).sums;
+    }
 }
 
 /* Adds the blocks that have these places in the order of the sample. */
@@ -112,17 +120,25 @@ static enum status add_round(struct meter *m, struct range places, struct error 
     }
     if (st == ST_OK) st = scorer_batches(&m->scorer, batches, n, m->logits, err);
     for (size_t i = 0; i < n; i++) {
-        if (st == ST_OK && batches[i]) add_batch(m, batches[i], m->logits + i * SCORE_BLOCK * batches[i]->n_tasks);
+        if (st == ST_OK && batches[i])
+            add_batch(m, places.first + i, batches[i], m->logits + i * SCORE_BLOCK * batches[i]->n_tasks);
         scan_close(scans[i]);
     }
     return st;
 }
 
-static bool is_precise(const struct meter *m)
+/* The error comes from the spread among the n blocks, since the rows of one block may be alike. */
+static bool is_precise(const struct meter *m, size_t n)
 {
     for (size_t k = 0; k < m->session->spec.settings->n_tasks; k++) {
-        const struct amount_total t = amount_tally_total(&m->tallies[k]);
-        if (m->is_due[k] && !(sqrt(t.squares) < ENOUGH_PRECISION * t.sums.labels)) return false;
+        if (!m->is_due[k]) continue;
+        const struct amount_sums all = amount_tally_total(&m->tallies[k]).sums, *blocks = m->blocks + k * MOST_BLOCKS;
+        double squares = 0;
+        for (size_t i = 0; i < n; i++) {
+            const double error = blocks[i].labels / all.labels - blocks[i].predictions / all.predictions;
+            squares += error * error;
+        }
+        if (!(sqrt(squares) < ENOUGH_PRECISION)) return false;
     }
     return true;
 }
@@ -132,7 +148,7 @@ static enum status take_sample(struct meter *m, struct error *err)
     const size_t n_blocks = scorer_n_blocks(m->session->train);
     const size_t most = session_follows(m->session) ? ROUND_BLOCKS : MOST_BLOCKS,
                  end = n_blocks < most ? n_blocks : most;
-    for (size_t i = 0; i < end && (i < LEAST_BLOCKS || !is_precise(m)); i += ROUND_BLOCKS)
+    for (size_t i = 0; i < end && (i < LEAST_BLOCKS || !is_precise(m, i)); i += ROUND_BLOCKS)
         TRY(add_round(m, (struct range){i, i + ROUND_BLOCKS < end ? i + ROUND_BLOCKS : end}, err));
     return ST_OK;
 }
@@ -156,6 +172,7 @@ static enum status measure(struct meter *m, uint64_t step, struct error *err)
     bool has_any = false;
     ARENA_ARRAY(&m->arena, m->is_due, n_tasks);
     ARENA_ARRAY(&m->arena, m->tallies, n_tasks);
+    ARENA_ARRAY(&m->arena, m->blocks, n_tasks * MOST_BLOCKS);
     ARENA_WITH(mem_array, &m->arena, m->logits, n_tasks * ROUND_BLOCKS * SCORE_BLOCK);
     TRY(arena_status(&m->arena, WHAT, err));
     TRY(choose_tasks(m, step, &has_any, err));

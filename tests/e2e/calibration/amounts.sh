@@ -52,6 +52,9 @@ check "the metric log_mse is that of the scores without a factor" \
 awk -F, -v OFS=, 'NR % 500 == 0 { $3 = 4294967295 } 1' 1.csv >odd.csv
 expect_exit 0 "a log has placeholders among its labels" train odd --set data.train=odd.csv
 adds_up "  which do not decide the total" odd
+(head -1 1.csv && views 5 70000 | tail -n +2 | sort -t, -k3,3n) >sorted.csv
+expect_exit 0 "a long log is sorted by its label" train sorted --set data.train=sorted.csv --set train.batch_size=512
+check "  and its sample gives the total" within "$(pcoc sorted)" 0.96 1.04
 
 # ---- hot starts
 expect_exit 0 "a model of clicks" train clicks --set 'tasks.watch=null'
