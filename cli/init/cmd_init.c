@@ -25,6 +25,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/shell_quote.h"
+#include "common/config/load/unsaved.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
@@ -311,7 +312,7 @@ static enum status check_draft(const char *text, struct error *err)
 {
     struct settings *s;
     char *unread = NULL;
-    enum status st = settings_parse(text, "draft", NULL, 0, &s, err);
+    enum status st = settings_load_unsaved(text, "draft", &s, err);
     if (st != ST_OK) return error_wrap(err, st, "the drafted configuration is invalid");
     st = schema_check(s, &unread, err);
     if (st != ST_OK)

@@ -11,6 +11,7 @@
 #include "cli/init/impressions/shown_lists.h"
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
+#include "common/config/load/unsaved.h"
 #include "common/config/shape.h"
 #include "common/config/source_settings.h"
 
@@ -26,7 +27,6 @@ static void write_head(const struct guess *g, struct buffer *b)
         buffer_puts(b, "\n#\n");
     }
     text_comment(b, 0, "Run `mtps config explain KEY` for a description of any key.");
-    buffer_puts(b, "version: 2\n");
     if (g->plan.seed) buffer_printf(b, "seed: %s\n", g->plan.seed);
     if (g->plan.run_dir) text_entry(b, "run_dir: ", g->plan.run_dir, "\n");
     buffer_puts(b, "\n");
@@ -469,7 +469,7 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
     char *text;
     TRY(buffer_take(&b, &text, err));
     struct settings *s = NULL;
-    enum status st = guess_status(g, settings_parse(text, "draft", NULL, 0, &s, err), err);
+    enum status st = guess_status(g, settings_load_unsaved(text, "draft", &s, err), err);
     settings_destroy(s);
     if (st != ST_OK) {
         mem_free(text);
