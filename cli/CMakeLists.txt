@@ -12,7 +12,6 @@ mtps_library(cli
     config/cancelled_keys.c config/idle_keys.c config/queries.c
     hints/shell_command.c hints/train_again.c hints/valid_rows.c
     plan/host_advice.c plan/step_advice.c plan/step_model.c
-    predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
 add_dependencies(mtps_cli mtps_build_id)

@@ -25,6 +25,7 @@ set(may_data_counters "common/base;common/config;data/feature;data/raw")
 set(may_data_counters_arithmetic "common/base;common/config;common/math;data/feature")
 set(may_data_counters_request "common/base;data/counters/arithmetic")
 set(may_data_raw "common/base;common/config;data/counters;data/feature;common/remote;common/store/run_dir.h")
+set(may_data_writer "common/base;common/store/output.h;data/raw")
 set(may_data_prepared "common/base;common/config;common/math;common/store;data/counters;data/feature;data/raw;common/remote")
 set(may_data_synth "common/base;common/math;common/store")
 set(may_model "common/base;common/config;common/math;data/feature")
@@ -66,7 +67,7 @@ set(home_hdf5.h common/store/h5/h5.c common/store/h5/h5_attributes.c common/stor
     tests/unit/store/test_h5_hostile.c)
 set(home_cblas.h common/math/gemm/blas.c)
 set(home_libfyaml.h common/config/load/yaml.c)
-set(home_archive.h data/raw/io/source_archive.c;data/raw/io/source_compress.c tests/unit/raw/test_raw_compressed.c) # a test writes them
+set(home_archive.h data/raw/io/source_archive.c;data/raw/io/source_compress.c;data/writer/row_file.c tests/unit/raw/test_raw_compressed.c) # a test writes them
 set(home_zlib.h data/raw/io/source_gzip.c)
 set(home_xxhash.h common/base/hash_inline.h)
 set(home_microhttpd.h serve/http/transport/http.c)

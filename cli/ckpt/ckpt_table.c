@@ -15,6 +15,7 @@
 #include "common/store/output.h"
 #include "model/assemble/tables.h"
 #include "worker/ckpt/ckpt_import.h"
+#include "worker/ckpt/table_dump.h"
 
 enum { MAX_TABLES = 4096 };
 
@@ -82,13 +83,13 @@ static enum status check_first_column(const struct ckpt_table_args *a, size_t n_
     return error_hint(err, ST_DATA, "name the column of the ids in a header line, or give one id on each line");
 }
 
-static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, FILE *out,
+static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, struct table_dump *out,
                                   struct error *err)
 {
     struct keyed_ids list = {0};
     size_t n = 0, n_rows = (size_t)ckpt_table_rows(c, table);
     enum status st = find_ids(a, c, table, &list, err);
-    if (st == ST_OK) st = table_csv_write_ids(c, table, &list, formula_options_mode(a->formulas), out, &n, err);
+    if (st == ST_OK) st = table_dump_ids(out, &list, &n, err);
     if (st == ST_OK && list.column_is_unnamed) st = check_first_column(a, n, err);
     if (st == ST_OK && a->ids && n < list.ids.n)
         log_line(LOG_WARN, "ckpt", "%zu of the %zu ids have no row in table %s", list.ids.n - n, list.ids.n, a->table);
@@ -103,15 +104,15 @@ static enum status write_with_ids(struct ckpt_table_args *a, struct ckpt *c, siz
 static enum status dump(void *arg, struct ckpt *c, struct error *err)
 {
     struct ckpt_table_args *a = arg;
-    struct output *out;
+    struct table_dump out;
     size_t table;
     TRY(find_table(c, a->table, &table, err));
     if (output_is_stream(a->output)) TRY(ckpt_check_rest(c, err));
-    TRY(output_open(a->output, &out, err));
-    enum status st = a->ids || a->with_ids || a->n_data ? write_with_ids(a, c, table, output_stream(out), err)
-                                                        : table_csv_write(c, table, output_stream(out), err);
+    const bool has_ids = a->ids || a->with_ids || a->n_data;
+    TRY(table_dump_open(&out, c, table, has_ids, a->dump.form, err));
+    enum status st = has_ids ? write_with_ids(a, c, table, &out, err) : table_dump_keys(&out, err);
     if (st == ST_OK) st = ckpt_check_rest(c, err);
-    return output_close(out, st, err);
+    return table_dump_close(&out, st, err);
 }
 
 enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err)

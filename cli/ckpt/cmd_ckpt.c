@@ -25,27 +25,28 @@ struct args {
 
 static enum status check_options(struct cli_parser *p)
 {
-    const struct args *a = p->args;
+    struct args *a = p->args;
     if (a->second && strcmp(a->verb, "diff") != 0) return cli_refuse(p, "unexpected argument '%s'", a->second);
     bool reads_data = a->table.with_ids || a->table.n_data;
     if ((a->table.ids || reads_data) && a->verb && strcmp(a->verb, "dump") != 0)
         return cli_refuse(p, "--ids, --with-ids and --data apply only to dump");
     if (a->table.ids && a->table.n_data) return cli_refuse(p, "give only one of --ids and --data");
-    return ST_OK;
+    a->table.dump.form.path = a->table.output;
+    return a->verb && !strcmp(a->verb, "dump") ? output_options_check(p, &a->table.dump) : ST_OK;
 }
 
 static const struct cli_option options[] = {
     {"table", 't', "T", AS_TEXT(table.table), .help = "dump, import: name of the embedding table"},
     {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
-    NO_ESCAPE_FORMULAS_OPTION(table.formulas),
+    NO_ESCAPE_FORMULAS_OPTION(table.dump),
     {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
      .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
     {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in this CSV file, in its order"},
     {"csv", 'F', "FILE", AS_TEXT(table.csv),
      .help = "import: CSV file of embedding rows, with a header line such as id,w0,w1 or key,w0,w1"},
     {"output", 'o', "PATH", AS_TEXT(table.output),
-     .help = "dump: file to write (default: standard output); import, merge: run directory for the new "
-             "checkpoint"},
+     .help = "dump: file to write, " OUTPUT_FORMATS_HELP " (default: CSV on standard output); "
+             "import, merge: run directory for the new checkpoint"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -69,7 +70,7 @@ static const struct cli_syntax command_line = {
              "changes, and changed tensors\n"
              "merge   combine an incremental checkpoint and its bases into one full checkpoint in a new run "
              "directory\n"
-             "dump    write the rows of a table as CSV: key or id, count, last_step, weights\n"
+             "dump    write the rows of a table: key or id, count, last_step, weights\n"
              "import  write a new checkpoint with a table from a CSV file and everything else from PATH, "
              "for use as hot_start.from; -c checks it against that model\n\n"
              "Examples:\n"

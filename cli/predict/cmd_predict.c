@@ -4,10 +4,10 @@
 
 #include "cli/config/idle_keys.h"
 #include "cli/job/scoring.h"
-#include "cli/predict/formula_options.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/from_checkpoint.h"
 #include "cli/predict/one_rank.h"
+#include "cli/predict/output_options.h"
 #include "common/base/mem.h"
 #include "common/config/config.h"
 #include "common/config/unquoted_date.h"
@@ -21,11 +21,10 @@ struct args {
     const char *input[MAX_NAMES], *keep[MAX_NAMES];
     size_t n_input, n_keep;
     struct arena arena;
-    const char *bundle, *where, *output;
-    enum score_format format;
+    const char *bundle, *where;
     enum model_side vectors; /* N_SIDES: scores */
     unsigned precision;
-    struct formula_options formulas;
+    struct output_options output;
     bool mmap;
 };
 
@@ -42,10 +41,10 @@ static enum status read_word(struct cli_parser *p, char *value)
 
 static enum status check_options(struct cli_parser *p)
 {
-    const struct args *a = p->args;
+    struct args *a = p->args;
     if (!a->scoring.ckpt == !a->bundle)
         return cli_refuse(p, "give exactly one of --ckpt (a checkpoint or a run directory) and --bundle");
-    return formula_options_check(p, a->formulas, a->format == SCORE_JSONL);
+    return output_options_check(p, &a->output);
 }
 
 static const struct cli_option options[] = {
@@ -61,10 +60,7 @@ static const struct cli_option options[] = {
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns to copy to the output, before the scores; put a name that contains commas in "
              "double quotes; a column with the name of a task is written as NAME_input"},
-    ESCAPE_FORMULAS_OPTION(formulas),
-    NO_ESCAPE_FORMULAS_OPTION(formulas),
-    {"output", 'o', "FILE", AS_TEXT(output), .help = "file to write (default: standard output)"},
-    {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(format), .help = "output format (default: csv)"},
+    OUTPUT_OPTIONS(output),
     {"precision", 0, "f32|bf16", AS_CHOICE(precision), .codes = cli_precisions, .needs = "bundle",
      .help = "with --bundle: " CLI_PRECISION_HELP},
     {"mmap", AS_FLAG(mmap), .needs = "bundle", .help = CLI_MMAP_HELP},
@@ -109,15 +105,13 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
     /* Of a row that cannot be read, nobody knows whether a condition would have selected it. */
     bool selects = a->n_input ? a->where : s->data.eval.where.text;
     *file = (struct score_file_spec){.settings = s,
-                                     .path = a->output,
-                                     .format = a->format,
-                                     .quoting = formula_options_mode(a->formulas),
+                                     .form = a->output.form,
                                      .keep = a->keep,
                                      .n_keep = a->n_keep,
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
                                      .every_row = !selects};
     TRY(score_file_check_kept(file, err));
-    return writes ? scoring_check_output(a->output, &a->scoring.common, s, input, model, err) : ST_OK;
+    return writes ? scoring_check_output(a->output.form.path, &a->scoring.common, s, input, model, err) : ST_OK;
 }
 
 static const char *name_of_rows(const struct args *a)
@@ -129,8 +123,8 @@ static const char *name_of_rows(const struct args *a)
 static void print_result(const struct args *a, const struct settings *s, uint64_t rows,
                          const struct metric_result *metrics)
 {
-    if (output_is_stdout(a->output)) return;
-    if (!a->scoring.common.json) printf("%llu rows scored: %s\n", (unsigned long long)rows, a->output);
+    if (output_is_stdout(a->output.form.path)) return;
+    if (!a->scoring.common.json) printf("%llu rows scored: %s\n", (unsigned long long)rows, a->output.form.path);
     scoring_print_result(&a->scoring.common, s, rows, metrics);
 }
 
@@ -219,7 +213,7 @@ static enum status run_bundle(struct args *a, struct error *err)
 
 int cmd_predict(int argc, char **argv)
 {
-    static struct args a = {.scoring = {.servers = SIZE_MAX}, .output = "-", .vectors = N_SIDES};
+    static struct args a = {.scoring = {.servers = SIZE_MAX}, .vectors = N_SIDES};
     struct settings *settings = NULL;
     struct error err = {0};
     struct job job;
@@ -234,7 +228,7 @@ int cmd_predict(int argc, char **argv)
         st = ST_OK;
     }
     if (st == ST_OK && a.bundle) {
-        if (one_rank_works(copies, a.input, a.n_input, a.output)) st = run_bundle(&a, &err);
+        if (one_rank_works(copies, a.input, a.n_input, a.output.form.path)) st = run_bundle(&a, &err);
         arena_close(&a.arena);
         free(a.scoring.common.sets);
         return cli_finish(st, &err);

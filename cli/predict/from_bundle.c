@@ -260,12 +260,8 @@ static enum status score_all(struct predicting *p, struct error *err)
 static enum status give_rows(void *arg, struct score_file *file, struct error *err)
 {
     struct predicting *p = arg;
-    struct score_lines *lines = score_file_lines(file, 0);
     p->file = file;
-    score_lines_put_header(lines);
-    TRY(score_all(p, err));
-    score_lines_end_block(lines); /* data without rows still has its header */
-    return score_file_write(file, ST_OK, err);
+    return score_all(p, err);
 }
 
 /* ---- the whole ---- */
@@ -305,7 +301,7 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->values, s->n_scores + p->spec->model->named.n);
     TRY(arena_status(&p->arena, "scores", err));
     /* Metrics that were printed after the scores would spoil the file. */
-    bool to_stdout = p->spec->file && output_is_stdout(p->spec->file->path);
+    bool to_stdout = p->spec->file && output_is_stdout(p->spec->file->form.path);
     if (to_stdout || wants_vectors(p->spec)) return ST_OK;
     TRY(evaluator_metric(s, s->n_scores, &p->metric, err));
     metric_set_named(p->metric, evaluator_n_named(s), s->n_scores);

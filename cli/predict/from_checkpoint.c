@@ -111,7 +111,6 @@ static enum status format_block(void *formatter, uint64_t block, const struct ba
 {
     struct formatter *f = formatter;
     const struct scorer_spec *scoring = f->prediction->scoring;
-    if (block == 0) score_lines_put_header(f->lines);
     if (!scoring->vectors) TRY(compute_values(f, b, z, err));
     TRY(put_rows(f, b, scoring->vectors ? z : f->values, err));
     if (b->n_rows == SCORE_BLOCK) score_lines_end_block(f->lines);
@@ -123,10 +122,7 @@ static enum status make_stripe(struct prediction *p, size_t first, size_t length
 {
     const size_t n_blocks = scorer_n_blocks(p->scoring->data);
     if (first > 0 && first >= n_blocks) return ST_OK;
-    if (n_blocks == 0) {
-        score_lines_put_header(p->formatters->lines);
-        return end_last_block(p->formatters, err);
-    }
+    if (n_blocks == 0) return end_last_block(p->formatters, err);
     const struct range blocks = {first, smaller(first + length, n_blocks)};
     const struct scorer_takers takers = {format_block, NULL, p->formatters, sizeof *p->formatters};
     TRY(scorer_score_in_threads(p->scorer, blocks, &takers, err));

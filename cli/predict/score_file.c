@@ -6,12 +6,11 @@
 #include <string.h>
 
 #include "common/base/log.h"
-#include "common/store/output.h"
+#include "data/writer/row_file.h"
 
 struct score_lines {
     _Alignas(64) const struct score_file *file;
-    struct score_text text;
-    size_t n_kept; /* of the current row, so far */
+    struct row_encoder encoder;
 };
 
 struct score_file {
@@ -19,13 +18,14 @@ struct score_file {
     const struct team *team;
     size_t n_fields, field_width; /* a field is a score, or a task's vector */
     size_t first_task;            /* of the vectors */
-    const char **keep_as;         /* the names of the kept columns in the file */
-    float *no_values;             /* [width] NaN */
-    struct score_lines *lines;    /* [n_threads] */
+    struct row_column *columns;   /* the kept ones, then the fields */
+    struct row_table table;
+    float *no_values;          /* [width] NaN */
+    struct score_lines *lines; /* [n_threads] */
     size_t n_threads;
     struct arena arena;
-    struct output *output; /* only the leader has one */
-    enum status written;   /* the first failure of its writes */
+    struct row_file *output; /* only the leader has one */
+    enum status written;     /* the first failure of its writes */
     struct error write_error;
 };
 
@@ -84,18 +84,26 @@ enum status score_file_check_kept(const struct score_file_spec *spec, struct err
 
 /* Scores always have their own names, so a kept column with such a name, usually the label, is
  * the one that gets a suffix. */
-static enum status name_kept(struct score_file *f, struct error *err)
+static enum status name_columns(struct score_file *f, struct error *err)
 {
     const struct score_file_spec *spec = f->spec;
+    const char **keep_as;
+    f->table = (struct row_table){spec->form, .n_columns = spec->n_keep + f->n_fields};
+    ARENA_ARRAY(&f->arena, keep_as, spec->n_keep + 1);
+    ARENA_ARRAY(&f->arena, f->columns, f->table.n_columns);
+    TRY(arena_status(&f->arena, "columns", err));
+    f->table.columns = f->columns;
+    for (size_t k = 0; k < f->n_fields; k++)
+        f->columns[spec->n_keep + k] =
+            (struct row_column){field_name(f, k), spec->vectors ? ROW_VECTOR : ROW_FLOAT, .width = f->field_width};
     for (size_t i = 0; i < spec->n_keep; i++) {
         const char *name = spec->keep[i];
         for (bool taken = is_score_column(f, name); taken;) {
             name = arena_printf(&f->arena, "%s_input", name);
             if (!name) return mem_error(err, "--keep", strlen(spec->keep[i]));
-            taken =
-                is_score_column(f, name) || is_among(name, spec->keep, spec->n_keep) || is_among(name, f->keep_as, i);
+            taken = is_score_column(f, name) || is_among(name, spec->keep, spec->n_keep) || is_among(name, keep_as, i);
         }
-        f->keep_as[i] = name;
+        f->columns[i] = (struct row_column){keep_as[i] = name, .type = ROW_TEXT};
     }
     return ST_OK;
 }
@@ -108,19 +116,6 @@ struct score_lines *score_file_lines(struct score_file *f, size_t thread)
     return &f->lines[thread];
 }
 
-void score_lines_put_header(struct score_lines *l)
-{
-    const struct score_file *f = l->file;
-    for (size_t i = 0; i < f->spec->n_keep; i++) score_text_name(&l->text, f->keep_as[i]);
-    for (size_t k = 0; k < f->n_fields; k++) {
-        if (f->spec->vectors)
-            score_text_vector_name(&l->text, field_name(f, k), f->field_width);
-        else
-            score_text_name(&l->text, field_name(f, k));
-    }
-    score_text_end(&l->text);
-}
-
 size_t score_file_width(const struct score_file *f)
 {
     return f->n_fields * f->field_width;
@@ -128,45 +123,33 @@ size_t score_file_width(const struct score_file *f)
 
 void score_lines_put_kept(struct score_lines *l, struct text text)
 {
-    const struct score_file *f = l->file;
-    assert(l->n_kept < f->spec->n_keep);
-    score_text_field(&l->text, f->keep_as[l->n_kept++], text);
+    row_encoder_text(&l->encoder, text);
 }
 
 void score_lines_put_values(struct score_lines *l, const float *values)
 {
     const struct score_file *f = l->file;
-    assert(l->n_kept == f->spec->n_keep);
     if (!values) values = f->no_values;
-    for (size_t k = 0; k < f->n_fields; k++, values += f->field_width) {
-        if (f->spec->vectors)
-            score_text_vector(&l->text, field_name(f, k), values, f->field_width);
-        else
-            score_text_value(&l->text, field_name(f, k), *values);
-    }
-    score_text_end(&l->text);
-    l->n_kept = 0;
+    for (size_t k = 0; k < f->n_fields; k++) row_encoder_floats(&l->encoder, values + k * f->field_width);
 }
 
 void score_lines_end_block(struct score_lines *l)
 {
-    score_text_flush(&l->text);
+    row_encoder_end_block(&l->encoder);
 }
 
 /* ---- the file ---- */
 
 static void write_bytes(struct score_file *f, struct text bytes)
 {
-    if (f->written != ST_OK || !bytes.n) return;
-    fwrite(bytes.s, 1, bytes.n, output_stream(f->output));
-    f->written = output_status(f->output, &f->write_error);
+    if (f->written == ST_OK) f->written = row_file_write(f->output, bytes, &f->write_error);
 }
 
 /* Collective. */
 static enum status agree(struct score_file *f, enum status mine, struct error *err)
 {
     for (size_t i = 0; mine == ST_OK && i < f->n_threads; i++)
-        if (f->lines[i].text.bytes.failed) mine = mem_error(err, "scores", f->lines[i].text.bytes.n);
+        if (f->lines[i].encoder.bytes.failed) mine = mem_error(err, "scores", f->lines[i].encoder.bytes.n);
     if (mine == ST_OK && f->written != ST_OK) {
         *err = f->write_error;
         mine = f->written;
@@ -176,7 +159,7 @@ static enum status agree(struct score_file *f, enum status mine, struct error *e
 
 static struct text bytes_of(const struct score_lines *l)
 {
-    return (struct text){l->text.bytes.text, l->text.bytes.n};
+    return (struct text){l->encoder.bytes.text, l->encoder.bytes.n};
 }
 
 /* A member sends one message, so the first thread gets the bytes of all. */
@@ -184,7 +167,7 @@ static void join_threads(struct score_file *f)
 {
     for (size_t i = 1; i < f->n_threads; i++) {
         const struct text more = bytes_of(&f->lines[i]);
-        if (more.n) buffer_add(&f->lines->text.bytes, more.s, more.n);
+        if (more.n) buffer_add(&f->lines->encoder.bytes, more.s, more.n);
     }
 }
 
@@ -197,7 +180,7 @@ enum status score_file_write(struct score_file *f, enum status mine, struct erro
     if (!f->output) TRY(team->send(team->link, 0, bytes_of(f->lines), err));
     for (size_t i = 0; i < f->n_threads; i++) {
         if (f->output) write_bytes(f, bytes_of(&f->lines[i]));
-        buffer_clear(&f->lines[i].text.bytes);
+        buffer_clear(&f->lines[i].encoder.bytes);
     }
     for (size_t member = 1; f->output && member < team_size(team); member++) {
         struct text bytes;
@@ -210,7 +193,7 @@ enum status score_file_write(struct score_file *f, enum status mine, struct erro
 static void add_not_utf8(void *arg, void *state)
 {
     const struct score_file *f = arg;
-    for (size_t i = 0; i < f->n_threads; i++) *(bool *)state |= f->lines[i].text.not_utf8;
+    for (size_t i = 0; i < f->n_threads; i++) *(bool *)state |= f->lines[i].encoder.not_utf8;
 }
 
 static enum status warn_not_utf8(struct score_file *f, struct error *err)
@@ -226,17 +209,16 @@ static enum status warn_not_utf8(struct score_file *f, struct error *err)
 
 static enum status open_file(struct score_file *f, size_t n_threads, struct error *err)
 {
-    const struct score_text empty = score_text_for(f->spec->path, f->spec->format, f->spec->quoting);
     size_t width = score_file_width(f);
     ARENA_ARRAY(&f->arena, f->no_values, width);
-    ARENA_ARRAY(&f->arena, f->keep_as, f->spec->n_keep + 1);
     ARENA_ARRAY(&f->arena, f->lines, n_threads);
     TRY(arena_status(&f->arena, "scores", err));
-    while (f->n_threads < n_threads) f->lines[f->n_threads++] = (struct score_lines){.file = f, .text = empty};
-    TRY(name_kept(f, err));
+    while (f->n_threads < n_threads)
+        f->lines[f->n_threads++] = (struct score_lines){.file = f, .encoder.table = &f->table};
+    TRY(name_columns(f, err));
     for (size_t i = 0; i < width; i++) f->no_values[i] = NAN;
     if (team_self(f->team) != 0) return ST_OK;
-    return output_open(f->spec->path, &f->output, err);
+    return row_file_open(&f->table, &f->output, err);
 }
 
 enum status score_file_make(const struct score_file_spec *spec, const struct score_source *source, struct error *err)
@@ -251,8 +233,8 @@ enum status score_file_make(const struct score_file_spec *spec, const struct sco
     if (st == ST_OK) st = source->give_rows(source->arg, &f, err);
     if (st == ST_OK) st = agree(&f, ST_OK, err);
     if (st == ST_OK) st = warn_not_utf8(&f, err);
-    if (f.output) st = output_close(f.output, st, err);
-    for (size_t i = 0; i < f.n_threads; i++) score_text_close(&f.lines[i].text);
+    if (f.output) st = row_file_close(f.output, st, err);
+    for (size_t i = 0; i < f.n_threads; i++) row_encoder_close(&f.lines[i].encoder);
     arena_close(&f.arena);
     return st;
 }

@@ -1,5 +1,5 @@
-/* Writes the file of `mtps predict`, wherever its scores come from. It has a header, then a line for
- * every row in input order: the kept columns' text, and either one column for each task and named
+/* Writes the file of `mtps predict`, wherever its scores come from. It has a line for
+ * every row, in input order: the kept columns' text, and either one column for each task and named
  * score, or one vector for each task.
  *
  * This driver decides all that the file looks like, and when it appears. A source
@@ -8,17 +8,15 @@
 #ifndef MTPS_CLI_PREDICT_SCORE_FILE_H
 #define MTPS_CLI_PREDICT_SCORE_FILE_H
 
-#include "cli/predict/score_text.h"
 #include "common/base/mem.h"
 #include "common/base/team.h"
 #include "common/config/settings.h"
+#include "data/writer/row_form.h"
 #include "model/model.h"
 
 struct score_file_spec {
     const struct settings *settings;
-    const char *path; /* common/store/output.h; "-" is stdout */
-    enum score_format format;
-    enum csv_quote_mode quoting;
+    struct row_form form;
     const char *const *keep;
     size_t n_keep;
     const enum model_side *vectors; /* this side's vectors in place of scores; or NULL */
@@ -51,8 +49,6 @@ size_t score_file_width(const struct score_file *f);
 /* The lines that one thread has given since the last write. */
 struct score_lines;
 struct score_lines *score_file_lines(struct score_file *f, size_t thread);
-/* The first block begins with this, even if it has no rows. */
-void score_lines_put_header(struct score_lines *l);
 /* A row is the text of each kept column in turn, then its values[width]. A row that cannot be scored
  * has NULL for them. */
 void score_lines_put_kept(struct score_lines *l, struct text text);

@@ -8,9 +8,9 @@
 #include "build_id.h"
 #include "cli/config/idle_keys.h"
 #include "cli/job/scoring.h"
-#include "cli/predict/formula_options.h"
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/one_rank.h"
+#include "cli/predict/output_options.h"
 #include "cli/recommend/list_file.h"
 #include "common/base/log.h"
 #include "common/config/seen.h"
@@ -22,7 +22,7 @@ enum { MAX_NAMES = 4096, MAX_TOP_K = 1 << 20 };
 
 struct args {
     struct scoring_args scoring;
-    struct formula_options formulas;
+    struct output_options output;
     const char *bundle, *input[MAX_NAMES], *keep[MAX_NAMES];
     size_t n_input, n_keep;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
@@ -87,8 +87,9 @@ static enum status check_options(struct cli_parser *p)
     if (!a->scoring.ckpt == !a->bundle)
         return cli_refuse(p, "name one model: a run directory, a checkpoint or a bundle");
     if (!a->n_input) return cli_refuse(p, "-i is missing: name the file of users");
-    a->file.quoting = formula_options_mode(a->formulas);
-    return formula_options_check(p, a->formulas, a->file.format == SCORE_JSONL);
+    TRY(output_options_check(p, &a->output));
+    a->file.form = a->output.form;
+    return ST_OK;
 }
 
 static const struct cli_option options[] = {
@@ -129,10 +130,7 @@ static const struct cli_option options[] = {
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns that begin each line (default: that of data.user, or with "
              "--similar the item's)"},
-    ESCAPE_FORMULAS_OPTION(formulas),
-    NO_ESCAPE_FORMULAS_OPTION(formulas),
-    {"output", 'o', "FILE", AS_TEXT(file.path), .help = "file to write (default: standard output)"},
-    {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(file.format), .help = "output format (default: csv)"},
+    OUTPUT_OPTIONS(output),
     {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},
     {0}};
 
@@ -224,14 +222,14 @@ static void print_result(const struct args *a, const struct list_counts *c)
         log_line(LOG_WARN, "recommend",
                  "%llu of the %llu lists have fewer than %zu items, because no other item is allowed",
                  (unsigned long long)c->short_lists, (unsigned long long)c->users, a->file.query.top_k);
-    if (output_is_stdout(a->file.path)) return;
+    if (output_is_stdout(a->file.form.path)) return;
     if (a->scoring.common.json)
         cli_print_json(json_pack("{s:I, s:I, s:I}", "users", (json_int_t)c->users, "items", (json_int_t)c->items,
                                  "unknown_users", (json_int_t)c->unknown_users),
                        0, NULL);
     else
         printf("%llu items for %llu %s: %s\n", (unsigned long long)c->items, (unsigned long long)c->users, rows,
-               a->file.path);
+               a->file.form.path);
 }
 
 static void warn_of_partial_lists(const struct mtps_model *m)
@@ -256,7 +254,7 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
     TRY(idle_keys_warn_in_scoring(s, &a->scoring.common, "data.eval", a->input, a->n_input, err));
     TRY(loaded_catalogue_check(m, err));
     if (!ckpt) TRY(from_bundle_check_commands(m, s, &users, err));
-    TRY(scoring_check_output(a->file.path, &a->scoring.common, s, &users, ckpt ? ckpt : m->bundle->path, err));
+    TRY(scoring_check_output(a->file.form.path, &a->scoring.common, s, &users, ckpt ? ckpt : m->bundle->path, err));
     TRY(choose_kept(a, err));
     a->file.settings = s;
     a->file.users = &users;
@@ -273,7 +271,7 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
 int cmd_recommend(int argc, char **argv)
 {
     static struct args a = {.scoring.servers = SIZE_MAX,
-                            .file = {.keep = a.keep, .query = {.top_k = 20, .limits = a.limits}, .path = "-"}};
+                            .file = {.keep = a.keep, .query = {.top_k = 20, .limits = a.limits}}};
     struct settings *settings = NULL;
     struct error err = {0};
     char *ckpt = NULL;
@@ -282,7 +280,7 @@ int cmd_recommend(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK && a.keeps_seen && a.drops_seen)
         st = error_set(&err, ST_USAGE, "--keep-seen and --drop-seen are opposites; give only one of them");
-    if (st == ST_OK && one_rank_works(copies, a.input, a.n_input, a.file.path)) {
+    if (st == ST_OK && one_rank_works(copies, a.input, a.n_input, a.file.form.path)) {
         st = open_model(&a, &ckpt, &settings, &err);
         if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
     }

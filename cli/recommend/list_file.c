@@ -10,7 +10,7 @@
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
-#include "common/store/output.h"
+#include "data/writer/row_file.h"
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/infer/scorer.h"
@@ -20,7 +20,7 @@
 enum { SLICE_USERS = 32, MAX_SLICES = SCORE_ROWS_BLOCK / SLICE_USERS };
 
 struct user_slice {
-    struct score_text text;
+    struct row_encoder encoder;
     struct list_counts counts;
 };
 
@@ -32,13 +32,14 @@ struct recommending_thread {
 
 struct listing {
     const struct list_file_spec *spec;
-    const char *item_name, *rank_name, *probability_name; /* of columns */
+    const char *item_name; /* of its column */
+    struct row_table table;
     struct recommending_thread threads[MAX_SLICES];
     size_t n_threads;
     struct user_slice slices[MAX_SLICES];
     const struct scored_block *block;
     bool *has_value; /* [n_inputs] for some user */
-    struct output *output;
+    struct row_file *output;
     struct arena arena;
 };
 
@@ -68,43 +69,32 @@ static enum status name_columns(struct listing *l, struct error *err)
         error_set(err, ST_USAGE, "--keep: the lists have a column \"%s\" of their own", name);
         return error_hint(err, ST_USAGE, "leave it out of --keep");
     }
-    l->rank_name = unused_name(l, "rank");
-    l->probability_name = unused_name(l, "probability");
+    const size_t n_scores = mtps_n_scores(spec->model);
+    struct row_column *c;
+    ARENA_ARRAY(&l->arena, c, spec->n_keep + n_scores + 3);
+    TRY(arena_status(&l->arena, "the names of columns", err));
+    l->table = (struct row_table){spec->form, .columns = c};
+    for (size_t k = 0; k < spec->n_keep; k++) *c++ = (struct row_column){spec->keep[k], .type = ROW_TEXT};
+    *c++ = (struct row_column){l->item_name, .type = ROW_TEXT};
+    *c++ = (struct row_column){unused_name(l, "rank"), .type = ROW_COUNT};
+    for (size_t k = 0; k < n_scores; k++)
+        *c++ = (struct row_column){mtps_score_name(spec->model, k), .type = ROW_FLOAT};
+    if (spec->explore) *c++ = (struct row_column){unused_name(l, "probability"), .type = ROW_FLOAT};
+    l->table.n_columns = (size_t)(c - l->table.columns);
     return arena_status(&l->arena, "the names of columns", err);
 }
 
-static void put_header(const struct listing *l, struct score_text *t)
-{
-    const struct mtps_model *m = l->spec->model;
-    for (size_t k = 0; k < l->spec->n_keep; k++) score_text_name(t, l->spec->keep[k]);
-    score_text_name(t, l->item_name);
-    score_text_name(t, l->rank_name);
-    for (size_t k = 0; k < mtps_n_scores(m); k++) score_text_name(t, mtps_score_name(m, k));
-    if (l->spec->explore) score_text_name(t, l->probability_name);
-    score_text_end(t);
-}
-
 static void put_list(const struct listing *l, const struct text *kept, const struct mtps_recommendations *list,
-                     const double *probabilities, struct score_text *t)
+                     const double *probabilities, struct row_encoder *e)
 {
-    const struct mtps_model *m = l->spec->model;
     const float *score = list->scores;
     for (size_t i = 0; i < list->n; i++) {
-        for (size_t k = 0; k < l->spec->n_keep; k++) score_text_field(t, l->spec->keep[k], kept[k]);
-        score_text_field(t, l->item_name, (struct text){list->items[i].u.text, list->items[i].n});
-        score_text_value(t, l->rank_name, (float)(i + 1));
-        for (size_t k = 0; k < mtps_n_scores(m); k++) score_text_value(t, mtps_score_name(m, k), *score++);
-        if (l->spec->explore) score_text_value(t, l->probability_name, (float)probabilities[i]);
-        score_text_end(t);
+        for (size_t k = 0; k < l->spec->n_keep; k++) row_encoder_text(e, kept[k]);
+        row_encoder_text(e, (struct text){list->items[i].u.text, list->items[i].n});
+        row_encoder_whole(e, i + 1);
+        for (size_t k = 0; k < mtps_n_scores(l->spec->model); k++) row_encoder_floats(e, score++);
+        if (l->spec->explore) row_encoder_floats(e, &(float){(float)probabilities[i]});
     }
-}
-
-static enum status write_text(struct listing *l, struct score_text *t, struct error *err)
-{
-    if (t->bytes.failed) return mem_error(err, "lists", t->bytes.n);
-    if (t->bytes.n) fwrite(t->bytes.text, 1, t->bytes.n, output_stream(l->output));
-    buffer_clear(&t->bytes);
-    return output_status(l->output, err);
 }
 
 /* ---- users ---- */
@@ -157,17 +147,16 @@ static enum status list_slice(void *listing, size_t thread, size_t i, struct err
         struct mtps_page page;
         TRY(make_list(l, u, t, &list, err));
         mtps_last_page(t->scorer, &page);
-        put_list(l, l->block->kept + u * l->spec->n_keep, &list, page.probabilities, &slice->text);
+        put_list(l, l->block->kept + u * l->spec->n_keep, &list, page.probabilities, &slice->encoder);
         slice->counts.users++;
         slice->counts.items += list.n;
         slice->counts.unknown_users += list.is_popular != 0;
         slice->counts.short_lists += list.n < l->spec->query.top_k;
     }
-    score_text_flush(&slice->text);
+    row_encoder_end_block(&slice->encoder);
     return ST_OK;
 }
 
-/* The header waits in the first slice, so a run that fails early prints nothing. */
 static enum status take_block(void *listing, const struct scored_block *b, struct error *err)
 {
     struct listing *l = listing;
@@ -177,7 +166,7 @@ static enum status take_block(void *listing, const struct scored_block *b, struc
         for (size_t i = 0; i < l->spec->model->inputs.n; i++)
             l->has_value[i] |= b->values[user * b->n_values + i].kind != MTPS_MISSING;
     TRY(parallel_for(l->n_threads, n, list_slice, l, err));
-    for (size_t i = 0; i < n; i++) TRY(write_text(l, &l->slices[i].text, err));
+    for (size_t i = 0; i < n; i++) TRY(row_file_take(l->output, &l->slices[i].encoder, err));
     return ST_OK;
 }
 
@@ -267,31 +256,28 @@ static enum status list_users(struct listing *l, struct error *err)
                                          .warn = warn};
     struct bad_rows bad;
     uint64_t n_users;
-    put_header(l, &l->slices[0].text);
     TRY(score_rows(&rows, &bad, &n_users, err));
     warn_bad_rows(&bad);
     warn_of_stale_counters(l);
-    if (n_users && !spec->is_similar) TRY(check_context(l, err));
-    if (!n_users) score_text_flush(&l->slices[0].text);
-    return write_text(l, &l->slices[0].text, err);
+    return n_users && !spec->is_similar ? check_context(l, err) : ST_OK;
 }
 
 enum status list_file_write(const struct list_file_spec *spec, struct list_counts *counts, struct error *err)
 {
     struct listing l = {.spec = spec};
-    for (size_t i = 0; i < MAX_SLICES; i++) l.slices[i].text = score_text_for(spec->path, spec->format, spec->quoting);
+    for (size_t i = 0; i < MAX_SLICES; i++) l.slices[i].encoder.table = &l.table;
     enum status st = name_columns(&l, err);
     if (st == ST_OK) st = open_threads(&l, err);
     if (st == ST_OK) st = check_query(&l, err);
-    if (st == ST_OK) st = output_open(spec->path, &l.output, err);
-    if (st == ST_OK) st = output_close(l.output, list_users(&l, err), err);
+    if (st == ST_OK) st = row_file_open(&l.table, &l.output, err);
+    if (st == ST_OK) st = row_file_close(l.output, list_users(&l, err), err);
     *counts = (struct list_counts){0};
     for (size_t i = 0; i < MAX_SLICES; i++) {
         counts->users += l.slices[i].counts.users;
         counts->items += l.slices[i].counts.items;
         counts->unknown_users += l.slices[i].counts.unknown_users;
         counts->short_lists += l.slices[i].counts.short_lists;
-        score_text_close(&l.slices[i].text);
+        row_encoder_close(&l.slices[i].encoder);
         mtps_scorer_destroy(l.threads[i].scorer);
     }
     arena_close(&l.arena);

@@ -5,7 +5,7 @@
 #ifndef MTPS_CLI_RECOMMEND_LIST_FILE_H
 #define MTPS_CLI_RECOMMEND_LIST_FILE_H
 
-#include "cli/predict/score_text.h"
+#include "data/writer/row_form.h"
 #include "serve/infer/loaded.h"
 
 struct list_file_spec {
@@ -17,9 +17,7 @@ struct list_file_spec {
     struct mtps_query query;                /* without its user */
     const struct mtps_exploration *explore; /* or NULL */
     bool is_similar;
-    const char *path; /* common/store/output.h; "-" is stdout */
-    enum score_format format;
-    enum csv_quote_mode quoting;
+    struct row_form form;
 };
 
 struct list_counts {

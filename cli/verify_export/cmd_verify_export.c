@@ -151,7 +151,7 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
     TRY(scoring_open(j, &data, ckpt, ckpt, err));
     if (j->is_server) return ST_OK;
     const struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, .threads = j->threads};
-    const struct score_file_spec file = {.settings = j->settings, .path = path, .format = SCORE_TSV};
+    const struct score_file_spec file = {.settings = j->settings, .form = {.path = path, .format = ROWS_TSV}};
     return from_checkpoint_write(&scorer, &file, err);
 }
 

@@ -1,7 +1,6 @@
 #include "worker/ckpt/table_csv.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,115 +45,6 @@ void keyed_ids_close(struct keyed_ids *l)
 {
     text_set_close(&l->ids);
     mem_free(l->keys);
-}
-
-/* ---- out ---- */
-
-struct writing {
-    FILE *out;
-    size_t dim;
-};
-
-static void write_header(const struct writing *w, const char *first)
-{
-    fprintf(w->out, "%s,count,last_step", first);
-    for (size_t j = 0; j < w->dim; j++) fprintf(w->out, ",w%zu", j);
-    putc('\n', w->out);
-}
-
-/* All of a line but its first field. */
-static enum status write_values(const struct writing *w, const struct ckpt_rows *rows, size_t i, struct error *err)
-{
-    fprintf(w->out, ",%" PRIu64 ",%" PRIu64, rows->count[i], rows->last_step[i]);
-    for (size_t j = 0; j < w->dim; j++) fprintf(w->out, ",%.9g", (double)rows->weights[i * w->dim + j]);
-    putc('\n', w->out);
-    return ferror(w->out) ? error_set(err, ST_IO, "cannot write the embedding rows: %s", strerror(errno)) : ST_OK;
-}
-
-static enum status write_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
-{
-    const struct writing *w = arg;
-    for (size_t i = 0; i < rows->n; i++) {
-        fprintf(w->out, "%" PRIu64, rows->keys[i]);
-        TRY(write_values(w, rows, i, err));
-    }
-    return ST_OK;
-}
-
-enum status table_csv_write(struct ckpt *c, size_t table, FILE *out, struct error *err)
-{
-    struct writing w = {out, ckpt_table(c, table)->dim};
-    write_header(&w, "key");
-    return ckpt_read_rows(c, table, (struct range){0, N_BUCKETS}, write_rows, &w, err);
-}
-
-/* The rows of some keys, each at the key's place in the set. */
-struct chosen {
-    struct key_set keys;
-    struct table_csv rows;
-    bool *found;
-    struct arena arena;
-};
-
-static enum status keep_chosen(void *arg, const struct ckpt_rows *rows, UNUSED struct error *err)
-{
-    struct chosen *c = arg;
-    const size_t dim = c->rows.dim;
-    for (size_t i = 0; i < rows->n; i++) {
-        size_t at = key_set_find(&c->keys, rows->keys[i]);
-        if (at == SET_NONE) continue;
-        c->found[at] = true;
-        c->rows.count[at] = rows->count[i];
-        c->rows.last_step[at] = rows->last_step[i];
-        if (dim) memcpy(c->rows.weights + at * dim, rows->weights + i * dim, dim * sizeof(float));
-    }
-    return ST_OK;
-}
-
-static enum status choose(struct chosen *c, const struct keyed_ids *ids, struct error *err)
-{
-    for (size_t i = 0; i < ids->ids.n; i++)
-        if (key_set_add(&c->keys, ids->keys[i]) == SET_NONE) return mem_error(err, "ids", i * sizeof *ids->keys);
-    ARENA_ARRAY(&c->arena, c->found, c->keys.n + 1);
-    ARENA_ARRAY(&c->arena, c->rows.count, c->keys.n + 1);
-    ARENA_ARRAY(&c->arena, c->rows.last_step, c->keys.n + 1);
-    ARENA_ARRAY(&c->arena, c->rows.weights, c->keys.n * c->rows.dim + 1);
-    return arena_status(&c->arena, "the vectors of the ids", err);
-}
-
-static void put_bytes(void *file, const char *bytes, size_t n)
-{
-    fwrite(bytes, 1, n, file);
-}
-
-/* Blanks around an id count only between quotes when the file is read again. */
-static void write_id(struct text id, enum csv_quote_mode quoting, FILE *out)
-{
-    bool is_padded = id.n && (id.s[0] == ' ' || id.s[id.n - 1] == ' ');
-    csv_quote(id, is_padded ? ' ' : ',', quoting, put_bytes, out);
-}
-
-enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids,
-                                enum csv_quote_mode quoting, FILE *out, size_t *n_written, struct error *err)
-{
-    const struct writing w = {out, ckpt_table(c, table)->dim};
-    struct chosen chosen = {.rows.dim = w.dim};
-    enum status st = choose(&chosen, ids, err);
-    if (st == ST_OK) st = ckpt_read_rows(c, table, (struct range){0, N_BUCKETS}, keep_chosen, &chosen, err);
-    const struct ckpt_rows rows = {.count = chosen.rows.count, .last_step = chosen.rows.last_step,
-                                   .weights = chosen.rows.weights};
-    if (st == ST_OK) write_header(&w, "id");
-    *n_written = 0;
-    for (size_t i = 0; st == ST_OK && i < ids->ids.n; i++) {
-        size_t at = key_set_find(&chosen.keys, ids->keys[i]);
-        if (!chosen.found[at]) continue;
-        write_id(text_set_get(&ids->ids, i), quoting, out);
-        st = write_values(&w, &rows, at, err);
-        ++*n_written;
-    }
-    key_set_close(&chosen.keys);
-    arena_close(&chosen.arena);
-    return st;
 }
 
 /* ---- in ---- */

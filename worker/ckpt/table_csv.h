@@ -1,22 +1,15 @@
-/* Rows of an embedding table as csv: out of a checkpoint, and pretrained vectors in.
+/* Reads pretrained vectors from CSV, and lists of ids. table_dump.h writes such files.
  *
- *   key,count,last_step,w0,w1,...        what is written; rows in (bucket, key) order
- *   id,count,last_step,w0,w1,...         the same for a list of ids, in its order
- *   id,w0,w1,... or key,w0,w1,...        what is read, in any order; id is the id's text, key
- *                                        the number itself; count and last_step may stand there
- *
- * Values have the digits that give their bits back. Only weights: no optimiser state. */
+ *   id,w0,w1,... or key,w0,w1,...        in any order; id is the id's text, key the number
+ *                                        itself; count and last_step may stand there */
 #ifndef MTPS_WORKER_CKPT_TABLE_CSV_H
 #define MTPS_WORKER_CKPT_TABLE_CSV_H
 
 #include <stdio.h>
 
 #include "common/base/containers/sets.h"
-#include "common/base/text/csv_quote.h"
 #include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
-
-enum status table_csv_write(struct ckpt *c, size_t table, FILE *out, struct error *err) MUST_USE;
 
 /* How the ids of a table become keys. */
 struct id_rule {
@@ -39,9 +32,6 @@ enum status keyed_ids_add(struct keyed_ids *l, struct text id, uint64_t key, str
 enum status keyed_ids_read(const char *path, const char *header, struct id_rule rule, struct keyed_ids *out,
                          struct error *err) MUST_USE;
 void keyed_ids_close(struct keyed_ids *l);
-/* Leaves out the ids that have no row, and gives the number of the others. */
-enum status table_csv_write_ids(struct ckpt *c, size_t table, const struct keyed_ids *ids,
-                                enum csv_quote_mode quoting, FILE *out, size_t *n_written, struct error *err) MUST_USE;
 
 struct table_csv {
     uint64_t *keys, *count, *last_step; /* [n] in (bucket, key) order */

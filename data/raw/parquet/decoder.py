@@ -1,4 +1,4 @@
-"""Decodes Parquet files into record batches for mtps, with pyarrow.
+"""Decodes Parquet files into record batches for mtps, and writes those of its outputs, with pyarrow.
 
 Standard input is a socket, over which mtps passes connections. pyarrow is imported once,
 and a forked process serves each connection. parquet_decoder.h describes the requests."""
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
+GROUP_BYTES = 32 << 20  # of a row group that is written
 KEPT_SAMPLES = 256
 NEXT = b"n"
 READ_BYTES = 256 << 10  # of a column at a time
@@ -178,6 +179,18 @@ class Connection:
         # A job asks several times for the columns of the same files. Without maps, one message has them.
         self.samples: dict[tuple[int, ...], list[bytes]] = {}
 
+    def receive(self, size: int) -> bytes:
+        data = self.socket.recv(size, socket.MSG_WAITALL) if size else b""
+        while len(data) < size:
+            more = self.socket.recv(size - len(data), socket.MSG_WAITALL)
+            if not more:
+                os._exit(0)  # mtps has failed, so the file must not get its footer
+            data += more
+        return data
+
+    def receive_buffer(self) -> bytes:
+        return self.receive(struct.unpack("=Q", self.receive(8))[0])
+
     def wait(self) -> None:
         """Waits until mtps asks for the next message."""
         word = self.socket.recv(1, socket.MSG_PEEK)
@@ -244,7 +257,56 @@ def send_rows(to: Connection, file: File, chosen: list[str], groups: range, requ
             to.wait()
 
 
+def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
+    """Turns the blocks of row_encoder.h into record batches."""
+    import pyarrow as pa
+
+    def with_nulls(floats: Any) -> Any:
+        import pyarrow.compute as pc
+
+        return pc.if_else(pc.is_finite(floats), floats, pa.nulls(len(floats), floats.type))
+
+    def column(kind: Any, rows: int, has_missing: bool) -> Any:
+        offsets, values = pa.py_buffer(bytes(4) + source.receive_buffer()), pa.py_buffer(source.receive_buffer())
+        if kind == pa.string():
+            return pa.Array.from_buffers(kind, rows, [None, offsets, values])
+        element = getattr(kind, "value_type", kind)
+        array = pa.Array.from_buffers(element, 8 * values.size // element.bit_width, [None, values])
+        if has_missing and element == pa.float32():
+            array = with_nulls(array)
+        return array if element == kind else pa.Array.from_buffers(kind, rows, [None, offsets], children=[array])
+
+    while (head := struct.unpack("=2Q", source.receive(16)))[0]:
+        yield pa.RecordBatch.from_arrays([column(kind, *head) for kind in schema.types], schema=schema)
+
+
+def write(source: Connection, descriptor: int, columns: list[list[str]]) -> None:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    vector = pa.list_(pa.float32())
+    schema = pa.schema([(name, vector if kind == "vector" else pa.type_for_alias(kind)) for name, kind in columns])
+    batches, texts = received_batches(source, schema), [name for name, kind in columns if kind == "string"]
+    try:
+        with open(descriptor, "wb", closefd=False) as out, pq.ParquetWriter(out, schema, use_dictionary=texts) as file:
+            group, size = [], 0
+            for batch in batches:
+                group.append(batch)
+                size += batch.get_total_buffer_size()
+                if size >= GROUP_BYTES:
+                    file.write_table(pa.Table.from_batches(group))
+                    group, size = [], 0
+            if group:
+                file.write_table(pa.Table.from_batches(group))
+    finally:  # mtps hears of an error only after its last block
+        for _ in batches:
+            pass
+
+
 def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
+    if "write" in request:
+        write(to, descriptor, request["write"])
+        return
     info = os.fstat(descriptor)
     version = (info.st_dev, info.st_ino, info.st_size, info.st_ctime_ns)
     if "sample" in request and version in to.samples:

@@ -127,7 +127,7 @@ static void stop_at_exit(void)
 
 static enum status no_library(const char *python, const char *why, struct error *err)
 {
-    error_set(err, ST_NOINPUT, "reading a Parquet file needs pyarrow, but %s %s", python, why);
+    error_set(err, ST_NOINPUT, "Parquet files need pyarrow, but %s %s", python, why);
     return error_hint(err, ST_NOINPUT,
                       "run 'python3 -m pip install pyarrow' (or 'conda install pyarrow'), or "
                       "set MTPS_PYTHON to a Python that has it");
@@ -275,6 +275,11 @@ enum status parquet_decoder_ask(int file, struct text request, struct parquet_co
     return ST_OK;
 }
 
+bool parquet_decoder_send(struct parquet_connection *c, struct text bytes)
+{
+    return send_all(c->socket, bytes.s, bytes.n);
+}
+
 static bool map_memory(struct parquet_connection *c, size_t bytes)
 {
     if (bytes <= c->mapped_bytes) return true;
@@ -297,6 +302,12 @@ bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *
     c->broken = false;
     c->answering = m->kind != MESSAGE_END && m->kind != MESSAGE_ERROR;
     return true;
+}
+
+void parquet_decoder_drop(struct parquet_connection *c)
+{
+    c->broken = true;
+    parquet_decoder_release(c);
 }
 
 void parquet_decoder_release(struct parquet_connection *c)

@@ -12,6 +12,9 @@
  * With "sparse": true the file has only its footer. MESSAGE_SPANS then says which bytes the next
  * batches need, and the decoder reads them once it is asked for another message.
  *
+ * The request "write": [[NAME, TYPE], ...] makes it write the file instead, from the blocks of
+ * data/writer/row_encoder.h. It answers after a block without rows.
+ *
  * Requests go over a socket. The decoder prepares one message ahead, and copies it into
  * shared memory when it is asked for it. Different threads may use different connections. */
 #ifndef MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
@@ -53,11 +56,15 @@ struct parquet_connection;
  * hint on what to install, if there is no decoder. */
 enum status parquet_decoder_ask(int file, struct text request, struct parquet_connection **out,
                                 struct error *err) MUST_USE;
+/* Sends blocks for a request to write. False if the decoder has ended. */
+bool parquet_decoder_send(struct parquet_connection *c, struct text bytes) MUST_USE;
 /* Gives the next message, whose bytes are valid until the next call or the release. False if
  * the decoder has ended, or if memory is short. */
 bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m, const char **bytes) MUST_USE;
 /* Abandons the rest of the answer, if there is any. The connection may be used again. */
 void parquet_decoder_release(struct parquet_connection *c);
+/* Releases the connection and ends its process, which may still wait for blocks. */
+void parquet_decoder_drop(struct parquet_connection *c);
 
 /* The memory of the decoder's processes, without the pages of files. It is zeroed if no decoder runs. */
 struct parquet_memory {

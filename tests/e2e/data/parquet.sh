@@ -152,7 +152,7 @@ expect_error 66 "broken.parquet: cannot read the Parquet file: " "  and names a 
 mkdir no-pyarrow
 echo "raise ModuleNotFoundError(name='pyarrow')" >no-pyarrow/pyarrow.py
 real_python=$("$python" -c 'import sys; print(sys.executable)')
-expect_error 66 "types.parquet: reading a Parquet file needs pyarrow, but .* does not have it" "without a library, the error says what to install" \
+expect_error 66 "types.parquet: Parquet files need pyarrow, but .* does not have it" "without a library, the error says what to install" \
     env PATH=/nowhere MTPS_PYTHON="$real_python" PYTHONPATH="$work/no-pyarrow" "$MTPS" data head -c types.yaml
 expect_error 66 "but python3 cannot be started" "  and without Python" env PATH=/nowhere MTPS_PYTHON= "$MTPS" data head -c types.yaml
 
