@@ -11,6 +11,7 @@ mtps_library(cli
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/cancelled_keys.c config/idle_keys.c config/queries.c
     hints/shell_command.c hints/train_again.c hints/valid_rows.c
+    job/stored_config.c job/stored/key_changes.c
     plan/host_advice.c plan/step_advice.c plan/step_model.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
@@ -27,7 +28,8 @@ add_dependencies(mtps_job mtps_build_id)
 # Scoring rows with a stored model, and comparing two models.
 mtps_library(eval
   SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
-    job/edited_inputs.c job/input_format.c job/scoring.c predict/from_bundle.c predict/score_file.c
+    job/edited_inputs.c job/input_format.c job/scoring.c job/stored/run_home.c job/stored/stored_keys.c
+    predict/from_bundle.c predict/like_its_run.c predict/score_file.c
   PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
 
 # All of `mtps retrain` but its training.
@@ -47,9 +49,9 @@ add_executable(mtps
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
-  job/first_job.c job/fresh.c job/job_mirror.c job/place.c job/start_check.c job/stored_config.c
-  job/stored/key_changes.c job/stored/named_run.c job/stored/new_labels.c job/stored/next_run.c
-  job/stored/next_run_keys.c job/stored/run_home.c job/stored/stored_keys.c job/workers.c
+  job/first_job.c job/fresh.c job/job_mirror.c job/place.c job/start_check.c
+  job/stored/named_run.c job/stored/new_labels.c job/stored/next_run.c
+  job/stored/next_run_keys.c job/workers.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/publish_result.c
   job/training/training_result.c
@@ -57,7 +59,7 @@ add_executable(mtps
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/first_deal.c plan/scoring_trial.c plan/step_trial.c plan/whole_job.c
   plan/memory_facts.c plan/memory_notice.c plan/peak_memory.c plan/scoring_memory.c plan/step_memory.c plan/table_ids.c plan/table_rows.c
-  predict/cmd_predict.c predict/from_checkpoint.c predict/like_its_run.c predict/one_rank.c predict/work_claim.c
+  predict/cmd_predict.c predict/from_checkpoint.c predict/one_rank.c predict/work_claim.c
   recommend/cmd_recommend.c recommend/list_file.c
   retrain/cmd_retrain.c
   verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c

@@ -302,7 +302,7 @@ static void ignore_default_mapping(void)
                                             {"OMPI_MCA_rmaps_base_no_oversubscribe", "0"},
                                             {"OMPI_MCA_rmaps_base_no_schedule_local", "0"},
                                             {"OMPI_MCA_rmaps_rank_file_path", ""},
-                                            {"PRTE_MCA_rmaps_default_mapping_policy", "slot"},
+                                            {"PRTE_MCA_rmaps_default_mapping_policy", "slot:OVERSUBSCRIBE"},
                                             {"PRTE_MCA_rmaps_default_ranking_policy", "slot"}};
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) setenv(values[i][0], values[i][1], 1);
 }
