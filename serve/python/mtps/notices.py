@@ -5,8 +5,9 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import fnmatch
+import inspect
 import re
-import sys
+import warnings
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Optional
@@ -101,7 +102,7 @@ def _in_callers_terms(text: str) -> str:
     return _KEY.sub(lambda found: names.get(found[0], found[0]), _OWN_PLACE.sub("", text))
 
 
-def to_show(warning: str) -> Optional[str]:
+def _to_show(warning: str) -> Optional[str]:
     """The warning in the caller's terms, or None if the call has given it already."""
     call, text = _call(), _PLACE.sub("", warning)
     if text in call.given:
@@ -110,7 +111,15 @@ def to_show(warning: str) -> Optional[str]:
     return _in_callers_terms(warning)
 
 
+def _depth() -> int:
+    """The stacklevel at which the calling function's warning names the first line outside this package."""
+    depth, frame = 0, inspect.currentframe()
+    while frame and frame.f_globals.get("__name__", "").partition(".")[0] in (__package__, "contextlib"):
+        depth, frame = depth + 1, frame.f_back
+    return depth
+
+
 def say(warning: str, cause: str = "") -> None:
-    """Gives a warning of the package on the stream that has the program's, unless its cause is expected."""
-    if not _is_expected(cause) and (text := to_show(warning)):
-        print(text, file=sys.stderr)
+    """Gives a warning of the program or the package once in a call, unless its cause is expected."""
+    if not _is_expected(cause) and (text := _to_show(warning)):
+        warnings.warn(text, stacklevel=_depth())

@@ -174,8 +174,10 @@ def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> tuple[list[
 
 
 def _show(shown: Progress, level: str, topic: str, text: str, share: Optional[float]) -> None:
-    if (own := notices.to_show(text) if level == "W" else text) is not None:
-        shown.add(level, topic, own, share)
+    if level == "W":
+        notices.say(text)
+    else:
+        shown.add(level, topic, text, share)
 
 
 def _stop(child: subprocess.Popen[bytes]) -> None:

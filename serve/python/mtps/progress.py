@@ -10,10 +10,10 @@ from typing import Any, Optional
 
 
 class Progress:
-    """Shows only warnings and errors."""
+    """Shows only errors."""
 
     def add(self, level: str, topic: str, text: str, share: Optional[float] = None) -> None:
-        if level in "WE":
+        if level == "E":
             print(_line(topic, text), file=sys.stderr)
 
     def close(self) -> None:
@@ -34,18 +34,18 @@ class Lines(Progress):
 
 
 class Notebook(Progress):
-    """A cell output that updates in place: a progress bar, warnings and the latest line of each topic."""
+    """A cell output that updates in place: a progress bar, errors and the latest line of each topic."""
 
     def __init__(self, display: Any) -> None:
         self.latest: dict[str, str] = {}
-        self.warnings: list[str] = []
+        self.errors: list[str] = []
         self.share: Optional[float] = None
         self.steps: list[tuple[float, float]] = []  # (share, when) of the first and the latest
         self.shown = display(self, display_id=True)
 
     def add(self, level: str, topic: str, text: str, share: Optional[float] = None) -> None:
-        if level in "WE":
-            self.warnings.append(_line(topic, text))
+        if level == "E":
+            self.errors.append(_line(topic, text))
         else:
             # "click  auc 0.75 ..." is kept separately for each task
             task = text.split(" ", 1)[0] if topic in ("valid", "eval") else ""
@@ -72,7 +72,7 @@ class Notebook(Progress):
             bar = f'<progress value="{self.share:.4f}" style="width:70%"></progress> {self._left()}'
         wanted = ("prepare", "train", "valid", "eval", "")
         lines = [line for key, line in self.latest.items() if key.split(" ")[0] in wanted]
-        return f"{bar}<pre>{html.escape(chr(10).join(self.warnings + lines))}</pre>"
+        return f"{bar}<pre>{html.escape(chr(10).join(self.errors + lines))}</pre>"
 
     def __repr__(self) -> str:
         return "\n".join(self.latest.values())

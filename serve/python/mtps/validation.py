@@ -15,7 +15,7 @@ from mtps.run import Run
 from mtps.tables import Table
 
 Keys = Mapping[str, Any]
-_VALID, _STOP, _COUNTERS = "data.valid", "train.early_stop", "data.eval_counters"
+_VALID, _STOP = "data.valid", "train.early_stop"
 # With these arguments, a checkpoint needs no validation files, and its counters do not see their labels.
 WITHOUT_ROWS = (*assign(_VALID, None), *assign(_STOP, None))
 
@@ -132,8 +132,6 @@ def plan(given: EvalSet, config: ConfigLike, changes: Keys, rows: Data, weight_c
     is_chosen = f"{_STOP}.metric" in changes or "metric" in (changes.get(_STOP) or ())
     if weight_column and rows[weight_column].nunique() > 1 and not is_chosen:
         _warn_of_unweighted_loss(find(settings, _STOP) or keys.get(_STOP) or {})
-    if find(settings, "data.counters") and not find(written, _COUNTERS):
-        keys[_COUNTERS], replaced[_COUNTERS] = "continued", None
     return Plan(given.name, files, keys, replaced)
 
 

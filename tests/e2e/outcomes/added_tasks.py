@@ -6,9 +6,7 @@ No hot start may be refused, each new task must beat a constant, and the advice 
 Without `all`, each task is added in one of the ways, which the four models vary.
 """
 
-import contextlib
 import csv
-import io
 import json
 import math
 import os
@@ -16,6 +14,7 @@ import random
 import re
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 import mtps
@@ -106,9 +105,10 @@ def by_yaml(task, keys, run):
 
 
 def by_python(task, keys, run):
-    with contextlib.redirect_stderr(io.StringIO()) as said:
+    with warnings.catch_warnings(record=True) as said:
+        warnings.simplefilter("always")
         mtps.Run("old").add_task(task, "new.csv", set=keys, run_dir=run, progress=False)
-    return said.getvalue().splitlines()
+    return [str(warning.message) for warning in said]
 
 
 def column(path, name):

@@ -216,7 +216,7 @@ class Shown:
 shown = Shown()
 notebook = Notebook(lambda it, display_id: shown)
 notebook.add("I", "train", "step 20/80  epoch 0.25  loss.<b> 0.5", 0.25)
-notebook.add("W", "data", "careful")
+notebook.add("E", "data", "careful")
 assert 'value="0.2500"' in shown.html and "loss.&lt;b&gt;" in shown.html and "careful" in shown.html
 
 # The bar gets its numbers from the program's records, which are not shown.

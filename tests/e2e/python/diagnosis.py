@@ -1,8 +1,6 @@
 """The cases of diagnosis.sh."""
 
 import ast
-import contextlib
-import io
 import os
 import pickle
 import shutil
@@ -11,7 +9,7 @@ import subprocess
 import mtps
 import numpy as np
 import pandas as pd
-from refusal import refuses
+from refusal import heard, refuses
 
 random = np.random.default_rng(1)
 ONE_THREAD = {"cluster.threads": 1}
@@ -42,7 +40,7 @@ def moved(model):
 
 
 def with_warnings(call, *arguments, **options):
-    with contextlib.redirect_stderr(io.StringIO()) as said:
+    with heard() as said:
         return call(*arguments, **options), said.getvalue().splitlines()
 
 

@@ -1,8 +1,6 @@
 """The cases of drafts.sh."""
 
 import ast
-import contextlib
-import io
 import json
 import os
 import pathlib
@@ -15,7 +13,7 @@ import numpy as np
 import pandas as pd
 from mtps import splits
 from mtps.config import Setup, overridden
-from refusal import refuses
+from refusal import heard, refuses
 
 random = np.random.default_rng(1)
 QUICK = {"cluster.threads": 1, "train.epochs": 1, "model.members": 1}
@@ -41,7 +39,7 @@ def warned(text, call):
 
 def said_by(call, *arguments, **options):
     """The result of the call, and its messages."""
-    with contextlib.redirect_stderr(io.StringIO()) as said:
+    with heard() as said:
         return call(*arguments, **options), said.getvalue()
 
 

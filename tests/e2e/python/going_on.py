@@ -1,8 +1,6 @@
 """The cases of going_on.sh."""
 
-import contextlib
 import enum
-import io
 import os
 import pathlib
 import pickle
@@ -14,7 +12,7 @@ import mtps
 import mtps_infer
 import numpy as np
 import pandas as pd
-from refusal import refuses
+from refusal import heard, refuses
 
 random = np.random.default_rng(1)
 videos = pd.DataFrame({"video": np.arange(600), "length": random.uniform(5, 200, 600).round(1)})
@@ -165,11 +163,13 @@ def test_every_training_names_unused_columns():
             warnings.simplefilter("always")
             call(*arguments)
         assert all(warning.filename == __file__ for warning in said)
-        return [name for warning in said for name in str(warning.message).split("'")[1::2]]
+        texts = [str(warning.message) for warning in said if "does not use" in str(warning.message)]
+        return [name for text in texts for name in text.split("'")[1::2]]
 
     assert unused_by(model.fit, X, rows.click) == ["id"]
-    with contextlib.redirect_stderr(io.StringIO()) as said:
-        assert unused_by(model.partial_fit, X.drop(columns="id"), rows.click) == []
+    with heard() as said:
+        model.partial_fit(X.drop(columns="id"), rows.click)
+    assert "does not use" not in said.getvalue(), said.getvalue()
     assert "only once, call fit(); to train on newer rows, pass them as X" in said.getvalue(), said.getvalue()
     assert unused_by(model.partial_fit, rows.assign(price=3)) == ["finish", "id", "price"]
     assert unused_by(model.partial_fit, [rows[:100], rows[100:].assign(price=3)]) == ["finish", "id", "price"]
@@ -181,7 +181,7 @@ def test_a_result_of_a_retrained_source_is_called_out_of_date():
     job = config([{"name": "video"}], tasks={"click": {"label": "click"}})
     for n in (100, 200):
         mtps.train(job, rows[:n], run_dir="source", fresh=True, progress=False)
-        with contextlib.redirect_stderr(io.StringIO()) as said:
+        with heard() as said:
             mtps.train(job, rows, set={"hot_start.from": "source"}, run_dir="stale", progress=False)
         assert ("out of date; add fresh=True to train again\n" in said.getvalue()) == (n == 200), said.getvalue()
 
@@ -199,8 +199,7 @@ def test_advice_fits_the_caller():
     X = rows[["video"]].assign(copy=rows.click)
 
     def said_by(call, *arguments, **options):
-        with contextlib.redirect_stderr(io.StringIO()) as said, warnings.catch_warnings():
-            warnings.simplefilter("ignore")
+        with heard() as said:
             call(*arguments, **options)
         assert "--" not in said.getvalue(), said.getvalue()
         return said.getvalue()
