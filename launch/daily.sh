@@ -19,8 +19,8 @@
 # continues from the last day in the table, also a day that arrives late. Such a day, whose name sorts
 # before a finished one, may lack the columns of labels and features that were added since.
 #
-# The script fills in data.cache (DIR/cache), hot_start.mode (all) and, for the AUC, data.eval_counters
-# (continued), unless you have set them. A mode beside hot_start.from or pretrain is for the first day alone.
+# The script fills in data.cache (DIR/cache) and hot_start.mode (all), unless you have set them.
+# A mode beside hot_start.from or pretrain is for the first day alone.
 set -euo pipefail
 export LC_ALL=C
 
@@ -123,11 +123,7 @@ evaluate() {
     [ -s "$out" ] && return
     eval=("$mtps" eval -q --json --ckpt "$2" --set data.eval=null --set "data.eval=$(setting data.train)")
     eval+=(--set "data.cache=$(setting data.cache)" --set "data.optional_columns=$(setting data.optional_columns)")
-    if is_written data.eval_counters; then
-        eval+=(--set "data.eval_counters=$(setting data.eval_counters)")
-    else
-        eval+=(--set data.eval_counters=continued)
-    fi
+    eval+=(--set "data.eval_counters=$(setting data.eval_counters)")
     if ! "${eval[@]}" --set "data.joins=$(setting data.joins)" >"$out.tmp" 2>/dev/null </dev/null &&
         ! "${eval[@]}" >"$out.tmp" 2>"$out.err" </dev/null; then
         warn "day $1 has no AUC, because the previous model cannot read its data:"

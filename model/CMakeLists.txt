@@ -28,7 +28,7 @@ mtps_library(model
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble
   SOURCES
-    assemble/assemble.c assemble/calibration.c assemble/count.c assemble/describe.c
+    assemble/assemble.c assemble/calibration.c assemble/count.c assemble/describe.c assemble/own_label.c
     assemble/factors.c assemble/loss_expression.c assemble/tables.c assemble/trial.c
   PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)

@@ -38,16 +38,19 @@ static bool find_own_run(const char *config, char out[PATH_MAX])
     return file_exists(decisions) || has_state(out);
 }
 
-static bool has_old_default(const struct settings *s, const char *config)
+bool stored_config_has_old_counters(const char *run)
 {
-    char run[PATH_MAX];
     struct ckpt *ckpt;
-    if (s->publish.with_counters || !find_own_run(config, run) ||
-        ckpt_peek_state(run, &ckpt, &(struct error){0}) != ST_OK)
-        return false;
+    if (ckpt_peek_state(run, &ckpt, &(struct error){0}) != ST_OK) return false;
     const bool has = stored_counters_were_opt_in(ckpt_meta(ckpt)->build);
     ckpt_close(ckpt);
     return has;
+}
+
+static bool has_old_default(const struct settings *s, const char *config)
+{
+    char run[PATH_MAX];
+    return !s->publish.with_counters && find_own_run(config, run) && stored_config_has_old_counters(run);
 }
 
 enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err)

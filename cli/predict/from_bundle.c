@@ -344,7 +344,7 @@ static enum status continue_counters(const struct from_bundle_spec *spec, struct
 {
     const struct data_cfg *data = &settings->data;
     if (spec->as_requests && spec->model->counters.n) return ST_OK;
-    if (counters_read_earlier_rows(data) && data->eval_counters == EVAL_COUNTERS_CONTINUED) {
+    if (counters_read_earlier_rows(data) && data->eval_counters != EVAL_COUNTERS_SEPARATE) {
         TRY(check_command(&data->train, spec->model->bundle->path, err));
         TRY(check_command(&data->valid.source, spec->model->bundle->path, err));
     }

@@ -100,10 +100,10 @@ static enum status look_at_served(const struct work *w, struct error *err)
 
 /* The test rows are data.eval only for a while. Neither the checkpoint nor the compared version may
  * depend on them. */
-static void attach_test(const struct work *w, bool continues_counters)
+static void attach_test(const struct work *w, bool is_for_export)
 {
     w->settings->data.eval = w->test;
-    if (continues_counters) w->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
+    if (is_for_export) w->settings->data.eval_counters = EVAL_COUNTERS_CONTINUED;
     w->session->spec.uses |= SESSION_EVAL;
 }
 
@@ -172,7 +172,7 @@ static enum status measure_test(struct work *w, struct error *err)
 static enum status test(struct work *w, struct error *err)
 {
     TRY(begin_phase(w, "testing the new model", err));
-    attach_test(w, !config_given(w->settings, "data.eval_counters"));
+    attach_test(w, false);
     enum status st = measure_test(w, err);
     detach_test(w);
     return st;
@@ -184,7 +184,7 @@ static enum status collect_test_rows(const struct work *w, struct error *err)
     struct session *s = w->session;
     const struct collection into = {.catalogue = s->catalogue, .histories = &s->histories};
     if (!w->p->options->counts_test || !s->catalogue) return ST_OK;
-    attach_test(w, !config_given(w->settings, "data.eval_counters"));
+    attach_test(w, false);
     enum status st = session_open_eval(s, err);
     if (st == ST_OK) st = collect_test(s->eval, &into, err);
     detach_test(w);
@@ -365,7 +365,7 @@ static void warn_of_missing_states(const struct work *w)
 {
     const struct settings *s = w->settings;
     if (w->p->version && s->hot_start.from && s->data.n_counters && !s->publish.with_counters &&
-        s->data.eval_counters == EVAL_COUNTERS_CONTINUED)
+        s->data.eval_counters != EVAL_COUNTERS_SEPARATE)
         log_line(LOG_WARN, "retrain",
                  "the version has no states of counters, so the comparison counts only the files "
                  "of data.train; if these lack earlier days, remove publish.with_counters");

@@ -21,6 +21,7 @@ struct former_default {
  * checkpoint with that value. Today's program stores every key that has a default, so only earlier releases lack one. */
 static const struct former_default former_defaults[] = {
     {"version", "1", .is_of_model = true},
+    {"data.eval_counters", "separate", .is_of_model = false},
 };
 
 static const struct former_default version_1[] = {

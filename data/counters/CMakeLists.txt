@@ -7,7 +7,7 @@ target_sources(mtps_feature PRIVATE
 target_sources(mtps_raw PRIVATE
   overlap.c snapshots.c warnings.c
   stored/draft.c stored/group_table.c stored/marks.c stored/rewrite.c stored/state_files.c
-  finished/bins.c finished/counting.c finished/finished_counts.c finished/glance.c finished/history.c finished/lines.c finished/merge.c
+  finished/bins.c finished/copies.c finished/counting.c finished/finished_counts.c finished/glance.c finished/history.c finished/lines.c finished/merge.c
   finished/packing.c finished/parcels.c finished/pause.c finished/pieces.c finished/plan.c
   finished/record_exchange.c finished/scan.c finished/spool.c finished/timeline.c finished/values.c
   followed/followed_counts.c followed/group_log.c followed/groups.c followed/eras.c followed/stored.c

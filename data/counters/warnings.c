@@ -64,14 +64,38 @@ void counter_warn_labels(const struct schema *schema)
         /* Other counters are refused instead (data/feature/schema_counters.c). */
         for (size_t k = 0; counter_is_plain(c) && k < c->of.n; k++) warn_label(schema, c, "of", c->of.v[k]);
         if (counter_is_plain(c)) warn_label(schema, c, "time", c->time.text);
-        if (data->negatives.sampled < 1)
-            log_line(LOG_WARN, "data",
-                     "data.counters: %s is computed from files whose negatives are "
-                     "sampled (data.negatives.sampled), but serving counts all rows, "
-                     "so scores will be wrong; write the counter as a column before sampling, "
-                     "or give all rows and use data.negatives.keep",
-                     c->name);
     }
+}
+
+/* Whether the expression reads a column of a label. */
+static bool reads_label(const struct schema *s, const struct text_cfg *text)
+{
+    struct error ignored; /* computing the counter reports it */
+    struct expr *e;
+    bool reads = false;
+    if (!text->text || expr_parse(text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK) return false;
+    for (size_t i = 0; i < expr_n_columns(e); i++) reads |= task_of(s, expr_column(e, i)) != NULL;
+    expr_destroy(e);
+    return reads;
+}
+
+enum status counter_check_sampling(const struct schema *schema, struct error *err)
+{
+    const struct data_cfg *data = &schema->settings->data;
+    const struct raw_columns columns = schema_columns(schema);
+    for (size_t i = 0; data->negatives.sampled < 1 && i < data->n_counters; i++) {
+        const struct counter_cfg *c = &data->counters[i];
+        if (!is_counted(schema->plan, &columns, c->name) || counter_is_untimed(c)) continue;
+        if (reads_label(schema, &c->where) || reads_label(schema, &c->sum)) continue;
+        error_set(err, ST_USAGE,
+                  "data.counters: %s would be computed from files whose negatives are sampled "
+                  "(data.negatives.sampled), but serving counts all rows, so scores would be wrong",
+                  c->name);
+        return error_hint(
+            err, ST_USAGE,
+            "give all rows and use data.negatives.keep, or write the counter as a column before sampling");
+    }
+    return ST_OK;
 }
 
 static void warn_hidden(const struct schema *s, const char *what, const char *name, int owner)
@@ -111,11 +135,10 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     size_t shared;
     for (size_t i = 0; i < data->n_counters; i++)
         counted |= !counter_is_untimed(&data->counters[i]) && is_counted(schema->plan, columns, data->counters[i].name);
-    if (data->eval_counters == EVAL_COUNTERS_CONTINUED) return;
     if (!counted || same_first_file(source, &data->train)) return;
     if (raw_common_files(source, &data->train, &shared, NULL) != ST_OK || shared) return;
     log_line(LOG_WARN, "data",
              "%s: counters start at zero because this source does not include the files of "
-             "data.train; to continue the counts of training, set data.eval_counters: continued",
+             "data.train; to continue the counts of training, set data.eval_counters: auto",
              source->files.v[0]);
 }

@@ -1,4 +1,4 @@
-/* Logs warnings about counters (data/counters/finished/finished_counts.h) that are valid but probably mistakes.
+/* Finds counters (data/counters/finished/finished_counts.h) that are valid but probably mistakes.
  * Only counters that the schema reads are checked. */
 #ifndef MTPS_DATA_COUNTERS_WARNINGS_H
 #define MTPS_DATA_COUNTERS_WARNINGS_H
@@ -6,15 +6,18 @@
 #include "data/feature/schema.h"
 
 /* Warns if `of` or `time` reads a column that a label reads. This is not an error: a
- * label may also read something known in advance, such as a video's length. It also
- * warns if the files hold only a sample of the negatives. */
+ * label may also read something known in advance, such as a video's length. */
 void counter_warn_labels(const struct schema *schema);
+
+/* ST_USAGE if the files hold only a sample of the negatives, and a counter would miss the others. A sum of labels
+ * does not, and a `where` that reads a label is taken to choose positive rows. */
+enum status counter_check_sampling(const struct schema *schema, struct error *err) MUST_USE;
 
 /* Warns if a column hides a counter or list statistic of the same name. This is not an
  * error: a log may hold the values that requests carried. */
 void counter_warn_hidden(const struct schema *schema);
 
-/* Warns if the source shares no file with data.train, so its counters start at zero. */
+/* Warns if the source shares no file with data.train. Call it only with `data.eval_counters: separate`. */
 void counter_warn_restart(const struct schema *schema, const struct source_cfg *source,
                           const struct raw_columns *columns);
 

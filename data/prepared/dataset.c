@@ -137,6 +137,7 @@ void dataset_close(struct dataset *d)
     mem_free(d->selected);
     mem_free(d->positives);
     mem_free(d->overrides.excluded);
+    mem_free(d->overrides.tested);
     mem_free(d->overrides.starts);
     mem_free(d->overrides.times);
     mem_free(d->overrides.ranges);

@@ -151,7 +151,7 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
     struct data_cfg *data = &settings->data;
     const struct hot_start_cfg *hot = &model->settings->hot_start;
     const bool is_hot = hot->given && hot->from;
-    const bool is_continued = data->eval_counters == EVAL_COUNTERS_CONTINUED;
+    const bool is_continued = data->eval_counters != EVAL_COUNTERS_SEPARATE;
     struct carried *c;
     if (!counters_read_earlier_rows(data) || !counter_lists_stored_files(&data->train, &model->settings->data.train) ||
         (!is_continued && !shares_files(source, &data->train)))

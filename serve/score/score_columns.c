@@ -173,7 +173,7 @@ enum status score_columns_read(const struct score_rows_spec *spec,
 {
     *out = (struct score_columns){.data = spec->settings->data, .source = *spec->source};
     /* What the training rows have says nothing of these, unless counters go on from them. */
-    if (out->data.eval_counters != EVAL_COUNTERS_CONTINUED) out->data.train.files.n = 0;
+    if (out->data.eval_counters == EVAL_COUNTERS_SEPARATE) out->data.train.files.n = 0;
     const bool has_sides = spec->model->inputs.joins || needs_only_vectors(spec->model);
     if (spec->vectors) TRY(find_needed(out, spec, err));
     TRY(first_file(spec->source, &out->first, err));

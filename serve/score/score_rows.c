@@ -105,7 +105,7 @@ static enum status open_rows(struct row_scoring *s, struct bad_rows *ledger, str
     TRY(score_columns_fault(&s->files, st, err));
     TRY(type_counters(s, err));
     bool has_states = s->spec->as_requests && s->model->history.n_counters;
-    if (!has_states && !s->spec->counts && s->files.data.eval_counters != EVAL_COUNTERS_CONTINUED)
+    if (!has_states && !s->spec->counts && s->files.data.eval_counters == EVAL_COUNTERS_SEPARATE)
         counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
     return ST_OK;
 }

@@ -214,7 +214,7 @@ static void advise(const struct baseline *b, size_t score, struct buffer *out)
     if (!counter && !data->time.text) buffer_printf(out, "; set data.time: %s", b->shown.time.text);
     bool has_own_files = !layout_shares_filters(&data->train, &data->eval);
     if (has_own_files && data->eval_counters == EVAL_COUNTERS_SEPARATE)
-        buffer_printf(out, "; set data.eval_counters: continued");
+        buffer_printf(out, "; set data.eval_counters: auto");
 }
 
 /* One warning is enough, because the advice is much the same for every task. */

@@ -10,6 +10,7 @@
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/passes.h"
+#include "data/prepared/learnt/tested_rows.h"
 #include "worker/erase/old_rows.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/learnt/new_rows.h"
@@ -97,7 +98,7 @@ static void write_note(struct finding *f)
     if (o->is_left_out)
         snprintf(f->note, sizeof f->note,
                  "%s: %" PRIu64 " of %" PRIu64 " rows are left out of the metrics, "
-                 "because an earlier run has learnt them%s",
+                 "because the model has learnt them%s",
                  f->name, o->learnt, o->rows, o->is_uncertain ? "; the model may have learnt others too" : "");
     else if (o->learnt)
         snprintf(f->note, sizeof f->note,
@@ -150,7 +151,7 @@ static enum status check_open_rows(struct session *s, struct error *err)
 static void tell(const struct session *s, struct finding *f)
 {
     if (!*f->note || f->is_told) return;
-    log_line(LOG_WARN, "data", "%s%s", f->note, advice(s, f));
+    log_line(is_spoilt(&f->overlap) ? LOG_WARN : LOG_INFO, "data", "%s%s", f->note, advice(s, f));
     f->is_told = true;
 }
 
@@ -330,6 +331,8 @@ static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struc
     struct start start = {0};
     if (session_follows(s)) return begin_passes(s, err);
     TRY(keep_split(s, err));
+    const struct training_sets sets = {s->train, s->valid, s->eval};
+    TRY(resumed ? tested_rows_restore(sets, resumed, err) : tested_rows_leave_out(sets, err));
     TRY(team_fold(s->team, &start, sizeof start, tell_start, s->learnt, err));
     if (!session_step_limit(s)) return ST_OK;
     TRY(new_rows_select(s, resumed && !start.is_undecided, &start.plan, &s->held_out->repeats, err));
@@ -387,6 +390,10 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     learnt_pack_periods(state->session->learnt, &periods);
     if (st == ST_OK) st = packed_status(&periods, "the record of learnt periods", err);
     state_arrays_take(out, LEARNT_PERIODS_ARRAY, &periods);
+    struct buffer tested = {0};
+    if (!session_follows(state->session)) tested_rows_pack(state->session->train, &tested);
+    if (st == ST_OK) st = packed_status(&tested, "the tested rows", err);
+    if (tested.n) state_arrays_take(out, TESTED_ROWS_ARRAY, &tested);
     struct min_hashes *positives = &state->session->learnt->positives;
     const struct named_array hashes = {LEARNT_POSITIVES_ARRAY, DTYPE_U64, positives->n, 2, 0, positives->v};
     if (positives->n) state_arrays_copy(out, &hashes, 1);

@@ -64,16 +64,16 @@ static bool warn_long_marker(const struct schema *s, size_t column)
     return false;
 }
 
-/* Warns if the list has -999, and the rows have that number all the same. A marker usually lies outside the real
+/* Refuses a list that has -999, if the rows have that number all the same. A marker usually lies outside the real
  * values, so it shows as the feature's most extreme one. */
-static bool warn_unmatched_marker(const struct fit *fit, const struct schema *s, size_t feature)
+static enum status check_feature(const struct fit *fit, const struct schema *s, size_t feature, struct error *err)
 {
     const struct schema_feature *f = &s->features[feature];
     const struct values_cfg *values = &s->settings->data.values;
     const size_t column = s->plan->features[feature].column;
     const struct list_cfg *list = markers_of(s, column);
     struct fit_spread spread;
-    if (f->kind != FEATURE_DENSE || f->width != 1 || !fit_spread(fit, f->place, &spread)) return false;
+    if (f->kind != FEATURE_DENSE || f->width != 1 || !fit_spread(fit, f->place, &spread)) return ST_OK;
     for (size_t i = 0; list && i < list->n; i++) {
         struct marker m;
         if (!read_marker(values, list->v[i], &m) || m.number != spread.extreme || strcmp(list->v[i], m.shortest) != 0)
@@ -83,24 +83,34 @@ static bool warn_unmatched_marker(const struct fit *fit, const struct schema *s,
             snprintf(longer, sizeof longer, "%s%c0", m.shortest, decimal_sign(values));
         else
             snprintf(longer, sizeof longer, "%s0", m.shortest);
-        log_line(LOG_WARN, "data",
-                 "column %s: `missing` lists \"%s\", but the files spell that number in another way, so training "
-                 "learns it as a value, while it is missing in a request; add the files' spelling to the list, "
-                 "such as \"%s\"",
-                 s->plan->columns[column].name, m.shortest, longer);
-        return true;
+        error_set(err, ST_DATA,
+                  "column %s: `missing` lists \"%s\", but the files spell that number in another way, so training "
+                  "would learn it as a value, while it is missing in a request",
+                  s->plan->columns[column].name, m.shortest);
+        return error_hint(err, ST_DATA, "add the files' spelling to the list, such as \"%s\"", longer);
     }
-    return false;
+    return ST_OK;
 }
 
-void warn_markers(const struct fit *fit, const struct schema *schema)
+/* The items of a list are compared as ids, which have one spelling. */
+static bool is_plain_column(const struct schema *s, size_t feature)
+{
+    return s->plan->features[feature].from == FROM_COLUMN && !item_rule_matters(s->features[feature].cfg);
+}
+
+enum status check_markers(const struct fit *fit, const struct schema *schema, struct error *err)
+{
+    for (size_t f = 0; f < schema->n_features; f++)
+        if (is_plain_column(schema, f)) TRY(check_feature(fit, schema, f, err));
+    return ST_OK;
+}
+
+void warn_markers(const struct schema *schema)
 {
     for (size_t f = 0; f < schema->n_features; f++) {
         const struct feature_plan *p = &schema->plan->features[f];
         for (size_t i = 0; p->from == FROM_EXPR && i < p->expr.n; i++)
             if (warn_long_marker(schema, p->expr.inputs[i])) return;
-        /* The items of a list are compared as ids, which have one spelling. */
-        if (p->from != FROM_COLUMN || item_rule_matters(schema->features[f].cfg)) continue;
-        if (warn_long_marker(schema, p->column) || warn_unmatched_marker(fit, schema, f)) return;
+        if (is_plain_column(schema, f) && warn_long_marker(schema, p->column)) return;
     }
 }

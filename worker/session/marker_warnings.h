@@ -1,4 +1,4 @@
-/* Warns of a number in `missing` that the routes to a score read in different ways.
+/* Finds a number in `missing` that the routes to a score read in different ways.
  *
  * A marker is compared as a text. A text file may spell a number as -999.0, but a number of a request, a data frame,
  * Parquet or JSON has its shortest spelling, -999. So the list needs both. Stored models may have learnt either one as
@@ -9,6 +9,8 @@
 #include "data/feature/fit.h"
 
 /* Gives at most one warning, because the features usually share one list. Only the leader should call it. */
-void warn_markers(const struct fit *fit, const struct schema *schema);
+void warn_markers(const struct schema *schema);
+/* ST_DATA if the training rows spell a marker in a way that the list lacks. */
+enum status check_markers(const struct fit *fit, const struct schema *schema, struct error *err) MUST_USE;
 
 #endif

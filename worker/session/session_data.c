@@ -115,7 +115,7 @@ static void warn_source(const struct session *s, enum use use, const struct data
     if (use == USE_TRAIN) {
         counter_warn_labels(s->schema);
         counter_warn_hidden(s->schema);
-    } else {
+    } else if (s->spec.settings->data.eval_counters == EVAL_COUNTERS_SEPARATE) {
         counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
     }
 }

@@ -4,10 +4,12 @@
 #include "common/base/log.h"
 #include "common/config/decisions.h"
 #include "common/upgrade/checkpoint_data.h"
+#include "data/counters/warnings.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/cache/digest.h"
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1_forms.h"
+#include "model/assemble/own_label.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
@@ -77,6 +79,14 @@ enum status load_statistics(struct run_parts *state, struct ckpt *from, struct e
     return upgrade_recount_labels(s, &stored, err);
 }
 
+/* Refuses features that would make a model wrong. A hot start keeps those that it loads. */
+static enum status check_new_model(const struct session *s, struct error *err)
+{
+    TRY(own_label_check_columns(s->schema, s->tables->graph, err));
+    TRY(counter_check_sampling(s->schema, err));
+    return check_markers(s->fit, s->schema, err);
+}
+
 enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -87,7 +97,8 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
     if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.untaught);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
-    if (!team_self(s->team)) warn_markers(s->fit, s->schema);
+    if (!team_self(s->team)) warn_markers(s->schema);
+    if (!from) TRY(check_new_model(s, err));
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
     if (!team_self(s->team)) label_decisions_record(settings, s->fit);
     return ST_OK;

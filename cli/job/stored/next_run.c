@@ -8,6 +8,7 @@
 #include "cli/job/stored/new_labels.h"
 #include "cli/job/stored/run_home.h"
 #include "cli/job/stored/stored_keys.h"
+#include "cli/job/stored_config.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
@@ -250,6 +251,9 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     if (o->next.load == NEXT_LOAD_UNSAID) o->next.load = NEXT_LOAD_ALL;
     TRY(settings_load(o->config, NULL, 0, &o->old, err));
     TRY(next_run_inherit(run, o->old, NULL, &o->keys, &is_guess, err));
+    const struct data_cfg *data = &o->old->data;
+    if (data->n_counters && data->eval_counters == EVAL_COUNTERS_SEPARATE && stored_config_has_old_counters(run))
+        key_changes_put_text(&o->keys, "data.eval_counters", "auto");
     const char *unpublished = next_run_unpublish(o->old, o->typed, &o->keys);
     if (o->tells) tell_of_inherited(o, run, unpublished, is_guess);
     return ST_OK;

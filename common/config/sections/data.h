@@ -160,7 +160,7 @@ static inline bool counter_is_untimed(const struct counter_cfg *c)
     return c->others > 0;
 }
 
-enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED };
+enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED, EVAL_COUNTERS_AUTO };
 
 /* Validation rows leave training: a source of its own, or a part of training. */
 struct valid_cfg {

@@ -12,7 +12,7 @@ static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
 static const char *const quote_styles[] = {"double", "none", NULL};
 static const char *const counter_outputs[] = {"rows", "seconds", "session", "age", NULL};
-static const char *const eval_countings[] = {"separate", "continued", NULL};
+static const char *const eval_countings[] = {"separate", "continued", "auto", NULL};
 static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 
 static const struct option reading_rows[] = {
@@ -318,11 +318,11 @@ static const struct option data_rows[] = {
     {"counters", OPTION_LIST, .group = &counter, AT(data_cfg, counters), N_AT(data_cfg, n_counters), .def_text = "none",
      .help = "Columns that are computed from the earlier rows of a group: counts, sums, "
              "rates and lists of the latest values (docs/train/counters.md)."},
-    {"eval_counters", OPTION_ENUM, .def = "separate", .names = eval_countings, AT(data_cfg, eval_counters),
+    {"eval_counters", OPTION_ENUM, .def = "auto", .names = eval_countings, AT(data_cfg, eval_counters),
      .flags = OPTION_RESUMABLE, .needs = {NEED_COUNTERS},
-     .help = "separate: the counters of files that are evaluated or scored see only those "
-             "files. continued: they also see the earlier rows of the training and "
-             "validation files."},
+     .help = "auto: the counters of files that are evaluated or scored go on from the training and validation rows, "
+             "and a copy of such a row is not counted again. continued: those files are a further part of the log, "
+             "so all their rows count, also in an export. separate: their counters start at zero."},
     {"user", OPTION_TEXT, .def_text = "inferred", AT(data_cfg, user), .shapes = SHAPES_METRICS,
      .flags = OPTION_RESUMABLE,
      .help = "The column that identifies the user. The events of a request update only "

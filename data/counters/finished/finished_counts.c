@@ -21,7 +21,7 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 struct finished_counts {
     struct counter_plan plan;
     struct counter_lines *lines;   /* of each thread */
-    struct counter_values *values; /* NULL: the stand-in would not be exact */
+    struct counter_values *values; /* NULL: the rows must be counted in another way */
 };
 
 void finished_counts_destroy(struct finished_counts *c)
@@ -40,7 +40,8 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later; /* the rows, than the stand-in; otherwise the training files are counted after all */
+    bool must_be_later;            /* the rows, than the stand-in; otherwise the training files are counted after all */
+    struct counter_copies *copies; /* NULL: all rows count, also copies of the earlier ones */
 };
 
 /* Collective, because only the leader need see the training files. Replaces these by their stand-in, if it has
@@ -108,7 +109,7 @@ static enum status scan_earlier(struct file_counting *g, struct counter_history 
             err, st,
             "the counters are computed from the training files too, so restore those files; "
             "a bundle that is exported with --with-counters needs them only for rows that are no later than its counters");
-    return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters: continued");
+    return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters");
 }
 
 static bool works_alone(const struct raw_assignment *a)
@@ -176,31 +177,40 @@ static enum status compute_values(struct file_counting *g, const struct finished
     TRY(open_counting(g, &c->plan, earlier, st, err));
     struct counter_history history = {
         .sources = earlier->sources, .n = earlier->n, .counted = a, .whole_files = works_alone(a)};
+    struct counter_copies *copies = earlier->copies;
+    if (copies && copies->are_possible) history.copies = copies;
     /* Rows that are only scored have no outcomes, and then see those of the earlier files. */
     const bool is_continued = earlier->n || earlier->has_stand_in;
-    const struct counter_scan_spec scan = {
-        .source = spec->source, .assignment = a, .lines = c->lines, .events_optional = is_continued};
+    const struct counter_scan_spec scan = {.source = spec->source,
+                                           .assignment = a,
+                                           .lines = c->lines,
+                                           .events_optional = is_continued,
+                                           .copies = history.copies};
     TRY(scan_earlier(g, &history, err));
+    if (history.copies) TRY(counter_copies_share(copies, a->team, err));
     TRY(counter_scan(&scan, &g->records, cut, err));
     TRY(counter_records_finish(&g->records, a->team, err));
     if (memchr(cut, true, a->all->n_files)) g->keeper = NULL;
-    if (earlier->has_stand_in && file_counting_has_old_rows(g)) {
-        if (earlier->must_be_later) return ST_OK;
-        if (!team_self(a->team))
-            read_warn(
-                (struct read_warning){0},
-                "data.eval_counters: continued: some rows are no later than the training files, which are gone, "
-                "so their counters may differ from those of the whole log; restore the training files for exact values");
+    const bool is_too_early = earlier->has_stand_in && file_counting_has_old_rows(g);
+    if (is_too_early && earlier->must_be_later) return ST_OK;
+    if (copies && !history.copies) {
+        TRY(counter_copies_expect(copies, g->records.pauses, c->plan.n_families, a->team, err));
+        if (copies->are_possible) return ST_OK;
     }
+    if (is_too_early && !team_self(a->team))
+        read_warn(
+            (struct read_warning){0},
+            "data.eval_counters: some rows are no later than the training files, which are gone, "
+            "so their counters may differ from those of the whole log; restore the training files for exact values");
     if (is_continued && spec->source->files.n)
         TRY(counter_pause_warn(g->records.pauses, &c->plan, a->team, spec->source->files.v[0], err));
     return give_values(g, spec->uses, c, err);
 }
 
-/* Leaves *out as it is if the stand-in would not be exact. */
-static enum status create_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
-                                const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
-                                struct error *err)
+/* Leaves *out as it is if the stand-in would not be exact, or if copies turn out to be possible. */
+static enum status try_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
+                             const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
+                             struct error *err)
 {
     struct finished_counts *c = mem_zeroed(1, sizeof *c);
     struct file_counting g = {.assignment = assignment, .job.cut.before = INFINITY};
@@ -214,6 +224,19 @@ static enum status create_after(const struct earlier_rows *earlier, const struct
     return st;
 }
 
+/* Leaves *out as it is if the stand-in would not be exact. */
+static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
+                                const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
+                                struct error *err)
+{
+    struct counter_copies copies = {0};
+    if (earlier.n && spec->data->eval_counters == EVAL_COUNTERS_AUTO) earlier.copies = &copies;
+    enum status st = try_after(&earlier, spec, assignment, cut, out, err);
+    if (st == ST_OK && copies.are_possible) st = try_after(&earlier, spec, assignment, cut, out, err);
+    counter_copies_close(&copies);
+    return st;
+}
+
 enum status finished_counts_create(const struct finished_counts_spec *spec, const struct raw_assignment *assignment,
                                    bool *cut, struct finished_counts **out, struct error *err)
 {
@@ -223,9 +246,9 @@ enum status finished_counts_create(const struct finished_counts_spec *spec, cons
     struct earlier_rows stored = files;
     *out = NULL;
     TRY(use_stand_in(spec->data, spec->which, spec->n, assignment->team, &stored, err));
-    TRY(create_after(&stored, spec, assignment, cut, out, err));
+    TRY(create_after(stored, spec, assignment, cut, out, err));
     if (*out && stored.has_stand_in) return ST_OK;
-    if (!*out) TRY(create_after(&files, spec, assignment, cut, out, err));
+    if (!*out) TRY(create_after(files, spec, assignment, cut, out, err));
     if (spec->data->counter_past && spec->data->counter_past->lacks_earlier_runs)
         read_warn((struct read_warning){0},
                   "the bundle is from a hot start, but these rows' counters are computed from the files alone, "

@@ -33,7 +33,7 @@ size_t counter_earlier_sources(const struct data_cfg *data, const struct source_
 {
     const struct source_cfg *const order[COUNTER_MOST_EARLIER] = {&data->train, &data->valid.source};
     size_t n = 0;
-    if (!data->n_counters || data->eval_counters != EVAL_COUNTERS_CONTINUED) return 0;
+    if (!data->n_counters || data->eval_counters == EVAL_COUNTERS_SEPARATE) return 0;
     for (size_t i = 0; i < COUNTER_MOST_EARLIER && !counter_lists_same_files(source, order[i]); i++)
         if (order[i]->files.n) out[n++] = order[i];
     return n;
@@ -44,7 +44,7 @@ struct text counter_earlier_runs(const struct data_cfg *data, const struct sourc
     const struct counter_past *past = data->counter_past;
     size_t n_shared = 0;
     if (!past || !past->snapshots.n) return (struct text){0};
-    if (data->eval_counters == EVAL_COUNTERS_CONTINUED || counter_lists_same_files(source, &data->train))
+    if (data->eval_counters != EVAL_COUNTERS_SEPARATE || counter_lists_same_files(source, &data->train))
         return past->snapshots;
     bool shares_files =
         data->train.files.n && raw_common_files(source, &data->train, &n_shared, NULL) == ST_OK && n_shared > 0;
@@ -148,6 +148,7 @@ static enum status scan_source(const struct counter_history *h, const struct sou
     const struct counter_scan_spec spec = {.source = source,
                                            .assignment = &s.assignment,
                                            .before = h->before,
+                                           .copies = h->copies,
                                            .where = source == h->sources[0] ? h->where : NULL};
     enum status st = team_self(team) ? ST_OK : make_list(h, source, seen, &s.list, err);
     st = team_agree(team, st, err);

@@ -1,5 +1,5 @@
-/* The sources whose rows only give events: those that `data.eval_counters: continued` puts before
- * evaluated files, and those whose final states a bundle gets. */
+/* The sources whose rows only give events: those that come before evaluated files
+ * (data.eval_counters), and those whose final states a bundle gets. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
 #define MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
 
@@ -27,9 +27,10 @@ struct counter_history {
     size_t n;
     /* The team, and the files that are counted anyway. Its progress is told of no bytes. */
     const struct raw_assignment *counted;
-    bool whole_files;             /* are read, and no ranges, so that none can be cut */
-    const double *before;         /* as in struct counter_scan_spec */
-    const struct text_cfg *where; /* the same, for the first source alone */
+    bool whole_files;              /* are read, and no ranges, so that none can be cut */
+    const double *before;          /* as in struct counter_scan_spec */
+    const struct text_cfg *where;  /* the same, for the first source alone */
+    struct counter_copies *copies; /* lists the rows, or is NULL */
 };
 /* Scans each file of the sources that is not counted already, under whatever name. Collective.
  * *is_cut tells all members that a file was cut (raw_range_end), so that the records are wrong. */

@@ -47,6 +47,13 @@ static void add_member(void *own, void *all)
     counter_pause_merge(all, own);
 }
 
+enum status counter_pause_unite(struct counter_pause *own, const struct team *team, struct counter_pause *out,
+                                struct error *err)
+{
+    *out = counter_pause_empty();
+    return team_fold(team, out, sizeof *out, add_member, own, err);
+}
+
 /* A single time that lies beyond the other side's is left out. */
 static double length_of(const struct counter_pause *p)
 {
@@ -94,8 +101,8 @@ enum status counter_pause_warn(struct counter_pause *pauses, const struct counte
     double seconds = 0, last_age = 0;
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];
-        struct counter_pause all = counter_pause_empty();
-        TRY(team_fold(team, &all, sizeof all, add_member, &pauses[k], err));
+        struct counter_pause all;
+        TRY(counter_pause_unite(&pauses[k], team, &all, err));
         keep_highest(all.ends, counter_plan_newest(plan, f->first)->times.latest);
         for (size_t i = 0; i < f->family.n; i++) {
             double max_age = counter_max_age(f->family.counters[i]);

@@ -21,6 +21,9 @@ void counter_pause_add(struct counter_pause *p, double time, bool is_evaluated);
 void counter_pause_renew(struct counter_pause *p, const struct counter_row *rows, size_t n);
 
 void counter_pause_merge(struct counter_pause *to, const struct counter_pause *from);
+/* Collective. Merges the rows of all members. */
+enum status counter_pause_unite(struct counter_pause *own, const struct team *team, struct counter_pause *out,
+                                struct error *err) MUST_USE;
 /* Collective. pauses[plan->n_families] have this member's rows. The leader logs at most one line,
  * which begins with `what`. */
 enum status counter_pause_warn(struct counter_pause *pauses, const struct counter_plan *plan, const struct team *team,

@@ -56,6 +56,7 @@ struct scanner {
     double range_done;
     struct counter_records seen; /* what it knows of its rows; the spool stays empty */
     struct counter_timeline timeline;
+    struct buffer listed; /* for spec->copies */
 
     /* Of the current turn. */
     struct buffer *bins;    /* [n_families][n_bins] */
@@ -245,7 +246,11 @@ static enum status add_row(struct scanner *t, const struct raw_row *row, bool is
     enum status st = read_row(t, row, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     if (lines) TRY(counter_lines_add(lines, row->line, st == ST_OK ? NULL : &why, err));
-    return st == ST_OK ? add_records(t, tag, is_repeated, err) : ST_OK;
+    if (st != ST_OK) return ST_OK;
+    const struct counter_copies *copies = s->spec->copies;
+    if (copies && !lines) counter_copies_list(copies, s->plan, t->rows, &t->listed);
+    if (copies && lines) is_repeated |= counter_copies_has(copies, s->plan, t->rows);
+    return add_records(t, tag, is_repeated, err);
 }
 
 static enum status take_records(void *records, UNUSED size_t thread, struct parcel_label label, struct text bytes,
@@ -448,6 +453,7 @@ static void close_scanner(struct scanner *t)
     counter_reading_destroy(t->reading);
     counter_records_close(&t->seen);
     counter_timeline_close(&t->timeline);
+    buffer_close(&t->listed);
 }
 
 static enum status add_seen(struct counter_records *to, struct scanner *t, struct error *err)
@@ -455,6 +461,7 @@ static enum status add_seen(struct counter_records *to, struct scanner *t, struc
     struct buffer state = {0};
     enum status st = ST_OK;
     if (t->lines) counter_lines_finish(t->lines);
+    if (t->scan->spec->copies) counter_copies_add(t->scan->spec->copies, &t->listed);
     if (to->timeline) counter_timeline_merge(to->timeline, &t->timeline);
     for (size_t f = 0; f < to->plan->n_families; f++) {
         widen(&to->spans[f], &to->first_rows[f], (struct extent){t->seen.spans[f], t->seen.first_rows[f]});

@@ -5,6 +5,7 @@
 
 #include "common/base/log_clock.h"
 #include "data/counters/arithmetic/prior.h"
+#include "data/counters/finished/copies.h"
 #include "data/counters/finished/lines.h"
 #include "data/counters/finished/pause.h"
 #include "data/counters/finished/plan.h"
@@ -54,6 +55,8 @@ struct counter_scan_spec {
     bool events_optional;         /* as in struct counter_reader_spec */
     const double *before;         /* without `lines`: only rows before this time count; or NULL */
     const struct text_cfg *where; /* the same for the rows that it selects */
+    /* NULL, or lists the rows that only give events. A row with `lines` that it has listed gives none. */
+    struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);
 /* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */

@@ -244,7 +244,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         enum status st = raw_expand(earlier[i], &files, &n, err);
         /* Earlier files may be gone if no counter reads them: the checkpoint has the lists without times. */
         if (st == ST_NOINPUT && !counters_read_earlier_rows(data)) continue;
-        if (st != ST_OK) return error_wrap(err, st, "data.eval_counters: continued");
+        if (st != ST_OK) return error_wrap(err, st, "data.eval_counters");
         pack_files(spec, 1 + data->n_joins + i, files, n, out);
         mem_free(files);
         *n_all += n;
@@ -429,6 +429,8 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
+    if (data->eval_counters == EVAL_COUNTERS_AUTO && counter_earlier_sources(data, spec->source, earlier))
+        source_hash_text(h, "skips copies");
     if (!data->counter_past) return;
     if (data->counter_past->lacks_earlier_runs) source_hash_text(h, "warns of lost runs");
     const struct text stand_in = data->counter_past->stand_in.snapshots;

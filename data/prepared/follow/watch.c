@@ -497,7 +497,7 @@ static void skip_redelivered(const struct log_watch *w, struct log_file *f)
     if (!last.complete || address_is(last.path) || text_set_find(&w->planned, raw_text_of(f->path)) != SET_NONE) return;
     f->next.row = log_file_repeated_rows(f, &last, is_table && source->header);
     if (f->next.row)
-        log_line(LOG_WARN, "follow", "%s begins with the last %llu rows of %s, which are not read again", f->path,
+        log_line(LOG_INFO, "follow", "%s begins with the last %llu rows of %s, which are not read again", f->path,
                  (unsigned long long)f->next.row, last.path);
 }
 

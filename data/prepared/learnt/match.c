@@ -206,8 +206,9 @@ enum status learnt_keep_split(const struct learnt *l, struct dataset *d, struct 
 enum status learnt_drop_split(struct dataset *train, struct error *err)
 {
     assert(train->spec.use == USE_TRAIN && !train->spec.one_pass);
-    mem_free(train->overrides.excluded);
-    mem_free(train->overrides.starts);
-    train->overrides = (struct row_overrides){.is_unsplit = true, .hash = 1};
+    struct row_overrides *o = &train->overrides;
+    mem_free(o->excluded);
+    mem_free(o->starts);
+    *o = (struct row_overrides){.is_unsplit = true, .hash = 1, .tested = o->tested, .tested_hash = o->tested_hash};
     return dataset_select(train, err);
 }

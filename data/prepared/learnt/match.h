@@ -29,7 +29,7 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
  * which move when a file before them comes, goes or grows. This gives each learnt file its old split.
  * The data set is one of data.train, and has no open scan. */
 enum status learnt_keep_split(const struct learnt *l, struct dataset *d, struct error *err) MUST_USE;
-/* Collective. Makes the training data select its validation rows too, and any that were left out. */
+/* Collective. Makes the training data select its validation rows too, and any learnt ones that were left out. */
 enum status learnt_drop_split(struct dataset *train, struct error *err) MUST_USE;
 
 #endif

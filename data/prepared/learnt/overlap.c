@@ -8,6 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/base/partition.h"
+#include "data/counters/finished/history.h"
 #include "data/prepared/learnt/copies.h"
 #include "data/prepared/learnt/match.h"
 #include "data/prepared/read/cursor.h"
@@ -114,7 +115,7 @@ static enum status plan_filters(struct search *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->applies, s->splits->n_splits);
     for (size_t i = 0; s->applies && i < s->n_spans; i++) {
         uint32_t k = s->spans[i].split;
-        if (s->applies[k]) continue;
+        if (s->applies[k] || !strcmp(s->splits->splits[k].where, LEARNT_IN_PART)) continue;
         s->applies[k] = true;
         TRY(list_columns(s, s->splits->splits[k].where, err));
         TRY(list_columns(s, s->splits->splits[k].valid_where, err));
@@ -135,7 +136,7 @@ static enum status open_wider(struct search *s, struct error *err)
     if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) &&
         s->wider->inputs.n_files == s->data->inputs.n_files) {
         s->wider->overrides = s->data->overrides; /* lent */
-        return s->data->overrides.hash ? dataset_select(s->wider, err) : ST_OK;
+        return s->data->overrides.hash || s->data->overrides.tested ? dataset_select(s->wider, err) : ST_OK;
     }
     /* The files have grown in the meantime. */
     dataset_close(s->wider);
@@ -395,6 +396,14 @@ static enum status make_bits(const struct dataset *d, const struct marks *v, siz
     return ST_OK;
 }
 
+/* Whether the test is all of a log, of which data.train.where chooses a part. */
+static bool surrounds_training(const struct dataset *d)
+{
+    const struct data_cfg *data = &d->spec.schema->settings->data;
+    return d->spec.use == USE_EVAL && data->train.where.text && !d->spec.source->where.text &&
+           counter_lists_same_files(d->spec.source, &data->train);
+}
+
 static enum status conclude(struct search *s, struct learnt_overlap *out, struct error *err)
 {
     struct marks *v = (void *)s->marks.text;
@@ -405,7 +414,7 @@ static enum status conclude(struct search *s, struct learnt_overlap *out, struct
     for (size_t i = 0; i < n; i++) {
         out->learnt += (uint64_t)__builtin_popcountll(v[i].learnt);
         out->doubtful += (uint64_t)__builtin_popcountll(v[i].doubtful);
-        if (v[i].own) leaves_out = false;
+        if (v[i].own && !surrounds_training(s->data)) leaves_out = false;
     }
     out->is_left_out = leaves_out && out->learnt && out->learnt + s->least_rows <= out->rows;
     const struct team *team = s->data->spec.team;

@@ -17,8 +17,8 @@ struct learnt_overlap {
 };
 
 /* Collective, and only the leader needs the record. With `leaves_out`, the data set stops selecting
- * the learnt rows, unless too few would remain or the model's own run has learnt any: its
- * configuration asks for that. The data set may then have no open scan. */
+ * the learnt rows, unless too few would remain, or the model's own run has learnt any and the test is not
+ * simply the whole log: the user asks for that. The data set may then have no open scan. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 

@@ -413,13 +413,16 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train, stru
 {
     const struct inputs *in = &train->inputs;
     const size_t n = in->n_files;
-    uint32_t split;
+    uint32_t split, in_part = 0;
     struct file_place *places;
     const struct settings *settings = train->spec.schema->settings;
     struct learnt_split own = learnt_split_of(settings, train->spec.source);
     if (train->overrides.is_unsplit) own = (struct learnt_split){own.where, "", "", .command = own.command};
     own.sides = learnt_hash_sides(train->spec.schema, &own);
     TRY(add_split(l, own, &split, err));
+    own.where = LEARNT_IN_PART;
+    own.sides = 0;
+    if (train->overrides.tested) TRY(add_split(l, own, &in_part, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
     TRY(learnt_place_files(train, &places, err));
     struct sampling s = {train, in->files, l->files + l->n_files, n};
@@ -429,7 +432,9 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train, stru
     for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
         f.number = l->splits[split].valid_fraction > 0 ? places[i].split_number : 0;
-        f.split = split;
+        f.split = count_row_bits(train->overrides.tested, places[i].number, places[i].number + places[i].n_rows)
+                      ? in_part
+                      : split;
         f.is_whole = true;
         if (f.bytes && f.end_row) l->files[l->n_files++] = f;
     }
@@ -460,6 +465,7 @@ static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file
         if (e->hash != f->hash && !begins_alike) continue;
         if (f->first_row >= e->end_row || e->first_row >= f->end_row) continue;
         const char *then = l->splits[e->split].where, *now = l->splits[f->split].where;
+        if (!strcmp(then, LEARNT_IN_PART)) continue;
         if (!*then || !*now || !strcmp(then, now)) return true;
     }
     return false;

@@ -37,6 +37,9 @@ enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 
 /* The end of the rows of a file that data.one_pass has read, which does not count them. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
+/* The `where` of a file that has tested rows (tested_rows.h). Only the sample knows which of its rows are learnt. */
+#define LEARNT_IN_PART "0"
+
 /* How a training has selected its rows. A text is "" if it is not given. */
 struct learnt_split {
     const char *where, *valid_where, *valid_by;

@@ -39,11 +39,14 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (!counters_read_earlier_rows(data)) return ST_OK;
     TRY(carried_create(data, s->arena, &c, err));
     TRY(carried_read(c, ckpt, err));
-    if (!c->after.snapshots.n || data->eval_counters != EVAL_COUNTERS_CONTINUED) return ST_OK;
+    if (!c->after.snapshots.n || data->eval_counters == EVAL_COUNTERS_SEPARATE) return ST_OK;
     TRY(names_own_files(data, ckpt, &is_own, err));
     if (!is_own) return ST_OK;
     /* Ranks may see different files. The leader's view decides, so all need the snapshots. */
     c->past.stand_in.snapshots = c->after.snapshots;
+    /* A stream would not give the same rows again. */
+    if (data->train.files.n && !strcmp(data->train.files.v[0], SOURCE_STREAM))
+        return carried_stand_in(c, (struct list_cfg){0}, true, err);
     /* Whoever counts the files reports those that cannot be read. */
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;

@@ -260,6 +260,7 @@ void filter_override(struct filter *f, struct row_overrides o)
 {
     f->overrides = o;
     if (o.hash) source_hash_add(&f->hash, &o.hash, sizeof o.hash);
+    if (o.tested) source_hash_add(&f->hash, &o.tested_hash, sizeof o.tested_hash);
     const struct erased_ids *e = o.erased;
     if (!e) return;
     source_hash_add(&f->hash, e->fingerprints, e->n * sizeof *e->fingerprints);
@@ -277,7 +278,9 @@ static bool is_old(struct filter *f, const struct page *p, size_t row)
 
 static bool is_excluded(const struct filter *f, uint64_t number)
 {
-    return f->overrides.excluded && f->overrides.excluded[number / 64] >> number % 64 & 1;
+    const struct row_overrides *o = &f->overrides;
+    const uint64_t word = (o->excluded ? o->excluded[number / 64] : 0) | (o->tested ? o->tested[number / 64] : 0);
+    return word >> number % 64 & 1;
 }
 
 static bool is_excluded_in_pass(struct filter *f, size_t row, uint64_t number)
@@ -312,12 +315,12 @@ bool filter_splits(const struct filter *f)
 bool filter_selects_all(const struct filter *f)
 {
     return !f->where.expr && !filter_splits(f) && !f->negatives && !f->overrides.excluded && !f->overrides.ranges &&
-           !f->overrides.erased;
+           !f->overrides.erased && !f->overrides.tested;
 }
 
 bool filter_uses_numbers(const struct filter *f)
 {
-    return (f->fraction > 0 && !f->by.expr) || f->negatives || f->overrides.excluded;
+    return (f->fraction > 0 && !f->by.expr) || f->negatives || f->overrides.excluded || f->overrides.tested;
 }
 
 static enum status is_validation_row(struct filter *f, size_t row, bool *out, struct error *err)
@@ -366,7 +369,7 @@ bool filter_drops(const struct filter *f, const struct page *p, size_t row, uint
 static size_t list_candidates(struct filter *f, const struct page *p, uint64_t first_row)
 {
     const struct row_overrides *o = &f->overrides;
-    const bool has_rules = f->negatives || o->excluded || o->ranges || o->erased;
+    const bool has_rules = f->negatives || o->excluded || o->tested || o->ranges || o->erased;
     size_t n = 0;
     for (; !has_rules && n < p->n_rows; n++) f->rows[n] = (uint32_t)n;
     for (uint32_t row = 0; has_rules && row < p->n_rows; row++) {

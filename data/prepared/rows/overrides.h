@@ -30,6 +30,8 @@ struct row_overrides {
     bool *ranges;    /* NULL: it excludes none */
     bool is_unsplit; /* no row goes to validation */
     uint64_t hash;   /* of all this */
+    /* NULL, or a bit for each accepted row that is measured, and so never selected (learnt/tested_rows.h). */
+    uint64_t *tested, tested_hash;
     /* NULL, or the ids whose old rows are never selected (erased_rows.h). They are borrowed. */
     const struct erased_ids *erased;
     bool spares_unsettled;

@@ -112,7 +112,7 @@ same "  whose counters start anew" "$(printf %.5f "$(json auc <"$out")")" "$(tai
 
 # ---- what scripts can ask
 more=(job.yaml --set 'tasks.long={label: "play > length"}' --set 'data.optional_columns=[other]')
-same "config get gives a default" '"separate"' "$("$MTPS" config get job.yaml data.eval_counters)"
+same "config get gives a default" '"auto"' "$("$MTPS" config get job.yaml data.eval_counters)"
 same "  but not with --written" null "$("$MTPS" config get job.yaml --written data.eval_counters)"
 same "  and the names of keys" "click long" "$("$MTPS" config get "${more[@]}" --written --names tasks | xargs)"
 expect_error 64 "no key 'data.cach'" "  and refuses an unknown key" "$MTPS" config get job.yaml data.cach

@@ -119,11 +119,11 @@ check "and names it" grep -q '^hint: .*ages.csv, was not found' "$err"
 
 for model in --ckpt=runs/c --bundle=bundles; do
     for case in b.csv:1 ./log.csv:0 values.csv:0; do
-        run "$MTPS" predict "$model" -i "${case%:*}"
+        run "$MTPS" predict "$model" -i "${case%:*}" --set data.eval_counters=separate
         same "$model warns of counters that start anew in $case times" "0 ${case#*:}" "$code $(grep -c 'start at zero' "$err")"
     done
 done
-run "$MTPS" eval --ckpt runs/c --set data.eval.files=b.csv
+run "$MTPS" eval --ckpt runs/c --set data.eval.files=b.csv --set data.eval_counters=separate
 check "and so does eval" grep -q 'start at zero' "$err"
 
 need_server

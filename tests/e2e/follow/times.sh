@@ -253,9 +253,8 @@ same "  keeps its ids" "$(list 0 6)" "$(kept)"
 
 finished=("$MTPS" train -c job.yaml --set data.train=order/rows --set data.joins.0.files=order/likes)
 story=finished
-expect_exit 0 "finished logs" "${finished[@]}" --run-dir finished/run --set data.negatives.sampled=0.5
+expect_exit 0 "finished logs" "${finished[@]}" --run-dir finished/run
 same "  have the same labels" "3 4 6 8 9 10 11" "$(labelled)"
 check "  with a few false ones only at the edges of the missing file" test "$(false_labels)" -le 20
 check "  and the same warning" grep -q 'rows get no labels from the event log order/likes' "$err"
-check "counters of sampled files are a warning" grep -q 'data.counters: since .*(data.negatives.sampled)' "$err"
 finish

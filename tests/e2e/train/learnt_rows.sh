@@ -81,7 +81,8 @@ is_silent
 expect_exit 0 "eval without the column of the split" "$MTPS" eval later copy.csv.gz
 says "has learnt $(days 1 7) of these 4000 rows"
 train "splits that overlap" both 'data.train.where=day <= 6' 'data.eval={files: log.csv, where: day >= 6}'
-says "has learnt $(days 6 6) of these $(days 6 11) rows"
+says "$(days 6 6) rows of data.train are not trained on"
+is_silent
 
 share=('data.valid={fraction: 0.3}' 'train.early_stop={patience: 1}')
 train "a validation share" share "${share[@]}"

@@ -11,6 +11,7 @@
 #include "data/feature/schema_compare.h"
 #include "data/feature/schema_plan.h"
 #include "model/assemble/describe.h"
+#include "model/assemble/own_label.h"
 #include "worker/hot/plan/hot_changes_impl.h"
 #include "worker/hot/plan/hot_names.h"
 
@@ -198,44 +199,6 @@ static enum status no_labels(struct comparing *g, size_t k, const char *key)
     return error_hint(g->err, ST_MISMATCH, "check the task's `label` and `present`");
 }
 
-/* The feature among the marked blocks that is computed from this column alone, or NULL. */
-static const char *feature_of_column(const struct comparing *g, const bool *reached, const char *column)
-{
-    const struct schema *s = g->c->now;
-    for (size_t i = 0; i < s->n_features; i++) {
-        const struct feature_plan *p = &s->plan->features[i];
-        if (p->from == FROM_CROSS || (p->from == FROM_EXPR && p->expr.n != 1)) continue;
-        if (strcmp(s->plan->columns[p->from == FROM_EXPR ? p->expr.inputs[0] : p->column].name, column) != 0) continue;
-        for (size_t b = 0; b < g->graph->n_features; b++)
-            if (reached[b] && !strcmp(g->graph->features[b].name, s->features[i].name)) return s->features[i].name;
-    }
-    return NULL;
-}
-
-/* Refuses an added task whose inputs hold every column of its label. It would copy them, and seem perfect. */
-static enum status check_added_label(struct comparing *g, size_t k)
-{
-    const struct schema_plan *plan = g->c->now->plan;
-    const struct schema_expr *label = &plan->tasks[k].label;
-    const char *task = g->settings->tasks[k].name, *feature = NULL, *column = NULL;
-    if (k >= g->settings->n_ranking_tasks || g->settings->pretrain.given || !label->n) return ST_OK;
-    bool *reached = arena_take(&g->c->arena, g->graph->n_blocks, sizeof *reached);
-    TRY(arena_status(&g->c->arena, "plan of the hot start", g->err));
-    for (size_t i = 0; i < g->graph->tasks[k].output.n; i++) reached[g->graph->tasks[k].output.v[i]->index] = true;
-    graph_mark_sources(g->graph, reached);
-    for (size_t i = 0; i < label->n; i++) {
-        column = plan->columns[label->inputs[i]].name;
-        feature = feature_of_column(g, reached, column);
-        if (!feature) return ST_OK;
-    }
-    error_set(g->err, ST_MISMATCH, "task %s would copy its label from the feature %s, which reads the column '%s'",
-              task, feature, column);
-    return error_hint(g->err, ST_MISMATCH,
-                      "remove %s from `features`, since a label is not known when a row is scored; "
-                      "for a draft, run `mtps init` again with all labels",
-                      feature);
-}
-
 /* Decides on a task that the checkpoint has too, under its own name or a declared one. Its output
  * restarts if the loss or the label's definition has changed, which needs labels in the new data.
  * A declared name says that the label still means the same, unless its scale shows otherwise. */
@@ -251,7 +214,7 @@ static enum status compare_task(struct comparing *g, size_t k)
     t->note.name = arena_printf(&c->arena, "task/%s", now->name);
     if (!t->note.name) return mem_error(g->err, "plan of the hot start", 0);
     t->old = old < then->n_tasks ? old : SIZE_MAX;
-    if (t->old == SIZE_MAX) return check_added_label(g, k);
+    if (t->old == SIZE_MAX) return own_label_check(g->c->now, g->graph, k, ST_MISMATCH, g->err);
 
     const bool had_units = loss_grows_with_label(then->tasks[old].loss);
     const bool other_scale = had_units && has_moved(now->loss, fit_base(g->old_fit, old), fit_base(g->fit, k));

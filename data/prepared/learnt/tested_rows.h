@@ -1,0 +1,28 @@
+/* Keeps the rows of data.eval and of validation files out of a training whose own files have them too.
+ *
+ * They are found as learnt rows are (overlap.h): by their files and `where`, and by a sample, which also knows copied
+ * rows. Rows that only may be the same stay. If hardly any others are left, the user means to measure the training
+ * rows, and all stay. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_TESTED_ROWS_H
+#define MTPS_DATA_PREPARED_LEARNT_TESTED_ROWS_H
+
+#include "data/prepared/learnt/record.h"
+
+/* The array of a checkpoint, of type DTYPE_U8, that has the bytes of tested_rows_pack(). */
+#define TESTED_ROWS_ARRAY "tested_rows"
+
+/* The data sets of a training. All but the first may be NULL, and none has an open scan. */
+struct training_sets {
+    struct dataset *train, *valid, *eval;
+};
+
+/* Collective. Makes the training rows, and validation rows that are a fraction of them, leave out the tested ones.
+ * data.one_pass cannot do that, and gives ST_USAGE if its files include tested ones. */
+enum status tested_rows_leave_out(struct training_sets sets, struct error *err) MUST_USE;
+/* Collective, and only the leader needs the checkpoint. Leaves out the rows that its run has left out, whatever is
+ * tested now. */
+enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, struct error *err) MUST_USE;
+/* Appends nothing if no row is left out. */
+void tested_rows_pack(const struct dataset *train, struct buffer *out);
+
+#endif

@@ -1,0 +1,14 @@
+/* Refuses a task whose inputs hold every column of its label. It would copy them, and seem perfect. */
+#ifndef MTPS_MODEL_ASSEMBLE_OWN_LABEL_H
+#define MTPS_MODEL_ASSEMBLE_OWN_LABEL_H
+
+#include "data/feature/schema.h"
+#include "model/blocks/graph.h"
+
+/* Checks task k, and gives the status `refusal` if it fails. */
+enum status own_label_check(const struct schema *schema, const struct graph *graph, size_t k, enum status refusal,
+                            struct error *err) MUST_USE;
+/* Checks those tasks of a new model whose label is just a column. A formula of the features may be meant. */
+enum status own_label_check_columns(const struct schema *schema, const struct graph *graph, struct error *err) MUST_USE;
+
+#endif
