@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct buffer note = {0};
     command_files_note(&source, &note);
     FUZZ_CHECK(!note.n || (strlen(note.text) == note.n && note.text[note.n - 1] == '\n'));
-    command_files_warn_of_changes(&source, text);
+    (void)command_files_hash_changes(&source, text, &(struct source_hash){0});
     buffer_close(&note);
     free(text);
     return 0;

@@ -11,9 +11,6 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/os/program_path.h"
-#include "common/base/read_warnings.h"
-#include "common/base/text/shell_quote.h"
-#include "data/raw/io/source_hash.h"
 
 enum {
     HASH_LIMIT = 64 << 20, /* of a larger file, only a sample is compared */
@@ -224,27 +221,17 @@ void command_files_record_written(const struct source_cfg *source, const char *n
 
 /* ---- changes ---- */
 
-static void warn(const struct source_cfg *source, const char *path)
+bool command_files_hash_changes(const struct source_cfg *source, const char *note, struct source_hash *key)
 {
-    struct buffer cache = {0};
-    shell_quote(&cache, source->cache);
-    /* No segment may store this warning, because it ends when the change is undone. */
-    struct read_warnings *collection = read_warnings_collect(NULL);
-    read_warn((struct read_warning){.subject = path},
-              "%s has changed, but the cached output of the command that names it is still used; "
-              "a model that has learnt those rows needs --fresh, or one `mtps retrain` without --hot; "
-              "to convert the files again, first run: mtps data cache clean --dir %s",
-              path, cache.failed ? source->cache : cache.text);
-    read_warnings_collect(collection);
-    buffer_close(&cache);
-}
-
-void command_files_warn_of_changes(const struct source_cfg *source, const char *note)
-{
+    bool has_changed = false;
     for (struct named_file f; next_line(&note, &f);) {
         struct found_file now;
         uint64_t contents;
         if (!find(&f, &now) || now.stamp == f.stamp || is_written(source, &f)) continue;
-        if (hash_contents(&now, &contents) && contents != f.contents) warn(source, now.path);
+        if (!hash_contents(&now, &contents) || contents == f.contents) continue;
+        source_hash_text(key, f.word);
+        source_hash_add(key, &contents, sizeof contents);
+        has_changed = true;
     }
+    return has_changed;
 }

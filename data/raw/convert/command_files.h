@@ -1,7 +1,7 @@
 /* Notices changes of the files that a converter names inside an argument, or finds on the PATH.
  *
  * Which words of a command are files that it reads is only a guess. So these files are no part of a
- * name in the cache. An entry has a note of them instead, and a change gives a warning.
+ * name in the cache. An entry has a note of them instead, and a change leads on to another entry.
  * Interpreters such as python3 and sh are left out, because they differ between hosts and
  * environments while the converter stays the same.
  *
@@ -11,15 +11,16 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/config/settings.h"
+#include "data/raw/io/source_hash.h"
 
 /* Appends a note of the files as they are now. It is lines of text, and is empty without a command. */
 void command_files_note(const struct source_cfg *source, struct buffer *note);
 
 /* Call this after the command has run, with the note from before. It records in the source's cache
- * which files the command has written, such as its log. Those give no warning for any entry. */
+ * which files the command has written, such as its log. Those count as unchanged in all entries. */
 void command_files_record_written(const struct source_cfg *source, const char *note);
 
-/* Warns of each noted file that now has other contents, once in a process. */
-void command_files_warn_of_changes(const struct source_cfg *source, const char *note);
+/* Adds each noted file that now has other contents to the key, and returns whether there is one. */
+bool command_files_hash_changes(const struct source_cfg *source, const char *note, struct source_hash *key);
 
 #endif

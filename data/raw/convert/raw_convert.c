@@ -343,24 +343,6 @@ static void add_note(const struct source_cfg *source, const struct conversion *m
     buffer_close(&note);
 }
 
-static bool find_cached(const struct source_cfg *source, struct conversion *m, const char *info_path)
-{
-    char *info;
-    size_t n;
-    uint64_t size = 0;
-    int note = 0;
-    struct stat s;
-    shared_file_refresh(info_path);
-    if (file_read_all(info_path, &info, &n, INFO_LIMIT, NULL) != ST_OK) return false;
-    const bool found = sscanf(info, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64 " %n", &m->text.bytes,
-                              &m->text.hash.a, &m->text.hash.b, &size, &note) == 4 &&
-                       shared_file_stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
-    if (found) command_files_warn_of_changes(source, info + note);
-    if (found && !info[note]) add_note(source, m, info_path, &s);
-    mem_free(info);
-    return found;
-}
-
 static void name_entry(const struct source_cfg *source, const struct source_hash *key, struct conversion *m,
                        char info_path[PATH_MAX])
 {
@@ -368,13 +350,34 @@ static void name_entry(const struct source_cfg *source, const struct source_hash
     snprintf(info_path, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache, key->a, key->b);
 }
 
+/* Sets m->path and info_path, whether or not that entry exists. The output of an edited converter gets an entry of its
+ * own, because another job may still read the old one. */
+static bool find_cached(const struct source_cfg *source, struct source_hash key, struct conversion *m,
+                        char info_path[PATH_MAX])
+{
+    char *info;
+    size_t n;
+    uint64_t size = 0;
+    int note = 0;
+    struct stat s;
+    name_entry(source, &key, m, info_path);
+    shared_file_refresh(info_path);
+    if (file_read_all(info_path, &info, &n, INFO_LIMIT, NULL) != ST_OK) return false;
+    const bool is_read = sscanf(info, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64 " %n", &m->text.bytes,
+                                &m->text.hash.a, &m->text.hash.b, &size, &note) == 4;
+    const bool is_outdated = is_read && command_files_hash_changes(source, info + note, &key);
+    const bool found = is_read && !is_outdated && shared_file_stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
+    if (found && !info[note]) add_note(source, m, info_path, &s);
+    mem_free(info);
+    return is_outdated ? find_cached(source, key, m, info_path) : found;
+}
+
 static enum status convert_to_cache(const struct source_cfg *source, enum input_kind kind, const char *file,
                                     const struct source_hash *key, struct conversion *m, struct error *err)
 {
     char info_path[PATH_MAX];
     struct atomic_file text;
-    name_entry(source, key, m, info_path);
-    if (find_cached(source, m, info_path)) return ST_OK;
+    if (find_cached(source, *key, m, info_path)) return ST_OK;
     /* Once per process: a source may have thousands of files, and a sweep lists all. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
@@ -473,9 +476,8 @@ bool raw_convert_is_cached(const struct source_cfg *source, const char *file)
     char info_path[PATH_MAX];
     source = origin_of(source);
     if (!source->cache || !cache_key(source, kind_of(source, file), file, &key)) return false;
-    name_entry(source, &key, &m, info_path);
     pthread_mutex_lock(&lock);
-    const bool is_cached = find_cached(source, &m, info_path);
+    const bool is_cached = find_cached(source, key, &m, info_path);
     pthread_mutex_unlock(&lock);
     return is_cached;
 }

@@ -4,7 +4,7 @@
  * ordinary file that several threads may read repeatedly.
  *
  * The text of a file is cached in data.cache for as long as the file, the command and
- * the files that are its arguments are unchanged. Standard input, and a command
+ * the files that it names are unchanged. Standard input, and a command
  * without {file}, go to a temporary file that disappears with the process.
  *
  * The output of a failed command is discarded. Thread-safe. */

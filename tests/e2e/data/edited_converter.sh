@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The cached output of an edited converter is not used in silence, and an unchanged converter gives no warning.
+# An edited converter runs again, and an unchanged one does not.
 # shellcheck source=tests/e2e/lib.sh disable=SC2016 # the converters' shells expand these
 . "${TOP:?}/tests/e2e/lib.sh"
 
@@ -23,46 +23,42 @@ YAML
     prepare
 }
 prepare() { "$MTPS" data prepare -q -c job.yaml >"$out" 2>"$err"; }
-warnings() { prepare && { grep -c "${1:-} has changed" "$err" || true; }; }
+entries() { find "a cache" -name '*.rows' | wc -l; }
+conversions() { local before && before=$(entries) && prepare && echo $(($(entries) - before)); }
 trained() { "$MTPS" train -q job.yaml --run-dir run --fresh "$@" >"$out" 2>"$err" && digest run; }
 day 1 && day 2
 
-while read -r file command; do
+while read -r command; do
     job "$command"
     converters 0 1
-    same "[$command]: a new time alone is no change" 0 "$(warnings)"
+    same "[$command]: a new time alone is no change" 0 "$(conversions)"
     converters 1 0
-    same "  but an edit gives one warning" 1 "$(warnings "$file")"
+    same "  but an edit converts both files again" 2 "$(conversions)"
+    same "  only once" 0 "$(conversions)"
 done <<'COMMANDS'
-labels.sed sh, -c, 'cat $0|sed -f labels.sed;'
-labels.sed sh, -c, 'sed -f "$RULES/labels.sed" $0'
-labels.sed sed, -flabels.sed
-all.sed sed, --file=my rules/all.sed
-all.sed sh, -c, 'sed -f "my rules/all.sed" $0'
-to-rows sh, -c, 'chmod +x bin/to-rows; bin/to-rows $0'
-to-rows sh, -c, 'to-rows $0'
-to-rows to-rows
+sh, -c, 'cat $0|sed -f labels.sed;'
+sh, -c, 'sed -f "$RULES/labels.sed" $0'
+sed, -flabels.sed
+sed, --file=my rules/all.sed
+sh, -c, 'sed -f "my rules/all.sed" $0'
+sh, -c, 'chmod +x bin/to-rows; bin/to-rows $0'
+sh, -c, 'to-rows $0'
+to-rows
 COMMANDS
-same "no converter runs for a check" 2 "$(wc -l <calls)"
-offered=$(sed -n 's/.*run: mtps //p' "$err")
-stale=$(trained)
-expect_exit 0 "the offered command works as typed" bash -c "\"\$MTPS\" $offered"
-same "  and leads to the model of an empty cache" "$(trained --set data.cache=empty)" "$(trained)"
-different "  which is another one" "$stale" "$(digest run)"
-same "  without a warning" 0 "$(warnings)"
+same "no converter runs for a check" 4 "$(wc -l <calls)"
+same "the model is that of an empty cache" "$(trained --set data.cache=empty)" "$(trained)"
 
 job "sed, -f, labels.sed"
 converters 1 0
 same "a file that is a whole argument converts again" "$(digest run)" "$(trained)"
-same "  without a warning" 0 "$(warnings)"
 
 job to-rows
 sed -i '2,$d' "a cache"/*.known
-same "entries without a note stay valid" "0 2" "$(warnings) $(wc -l <calls)"
+same "entries without a note stay valid" "0 2" "$(conversions) $(wc -l <calls)"
 converters 1 0
-same "  and a later edit is noticed" 1 "$(warnings to-rows)"
+same "  and a later edit is noticed" 2 "$(conversions)"
 converters 0 1
-same "  until it is undone" 0 "$(warnings)"
+same "  until it is undone" 0 "$(conversions)"
 
 # Each version of this program runs the converter with the real shell.
 interpreter() { printf '#!/bin/sh\n# %s\nexec /bin/sh "$@"\n' "$2" >"bin/$1" && chmod +x "bin/$1"; }
@@ -70,7 +66,7 @@ while read -r expected name command; do
     interpreter "$name" old
     job "$command"
     interpreter "$name" new
-    same "[$command]: another $name gives $expected warnings" "$expected" "$(warnings)"
+    same "[$command]: another $name converts $expected files" "$expected" "$(conversions)"
 done <<'COMMANDS'
 0 python3 python3, bin/to-rows
 0 python3.11 env, python3.11, bin/to-rows
@@ -78,18 +74,18 @@ done <<'COMMANDS'
 0 python3-dbg python3-dbg, bin/to-rows
 0 pipenv pipenv, bin/to-rows
 0 perl sh, -c, 'bin/perl bin/to-rows $0'
-1 python3-rows python3-rows, bin/to-rows
+2 python3-rows python3-rows, bin/to-rows
 COMMANDS
 job "python3, -c, 'to-rows \$0'"
 for entry in "a cache"/*.known; do printf '%016x %016x ppython3\n' 1 1 >>"$entry"; done
-same "an interpreter in a stored note gives no warning" 0 "$(warnings)"
+same "an interpreter in a stored note converts nothing" 0 "$(conversions)"
 converters 1 0
-same "  but its edited script does" 1 "$(warnings to-rows)"
+same "  but its edited script does" 2 "$(conversions)"
 rm bin/p*
 
 touch rare.log errors.log
 job "sh, -c, 'echo \$0 | tee -a all.log >&2; [ \$0 != log/3.csv ] || date | tee rare.log >&2; to-rows \$0 2>>errors.log'"
 day 3 && prepare
 echo rotated | tee all.log >errors.log
-same "files that the command writes give no warning" 0 "$(warnings)"
+same "files that the command writes convert nothing" 0 "$(conversions)"
 finish
