@@ -112,6 +112,26 @@ static const struct option *chosen_row(const struct key *k)
     return option_find(k->o->group, word->text);
 }
 
+static bool is_in_same_file(const struct node *a, const struct node *b)
+{
+    return a && a->at.file && b->at.file && !strcmp(a->at.file, b->at.file);
+}
+
+/* Under `model`, one file may hold the sizes of several types. It has mistaken the key if it names a type, and sizes
+ * only the parts of others. */
+static bool sizes_only_other_types(const struct search *x, const struct key *k)
+{
+    const struct node *model = config_node(x->s, "model");
+    if (!is_in_same_file(node_get(model, "type"), k->value)) return false;
+    for (size_t i = 0; i < model->n; i++) {
+        const struct option *o = option_find(&option_model, model->keys[i]->text);
+        if (o && o->models && o->group && preset_uses(&x->s->model, o) &&
+            writers_of(&x->writers, o, model->items[i]) != WRITER_NOBODY)
+            return false;
+    }
+    return true;
+}
+
 /* Adds the key with the first cause for which it has no effect, if there is one. */
 static bool lacks_any(struct search *x, const struct key *k)
 {
@@ -122,8 +142,10 @@ static bool lacks_any(struct search *x, const struct key *k)
     for (size_t i = 0; chosen && i < OPTION_MOST_NEEDS; i++)
         if (lacks(x, k, chosen->needs[i])) return true;
     if (x->command->scored || preset_uses(&x->s->model, k->o)) return false;
-    /* Under `model`, one file may hold the sizes of several types. */
-    add(x, k, NEED_NOTHING, *k->place.owner ? WRITER_PRINTED : WRITER_TYPED);
+    if (*k->place.owner)
+        add(x, k, NEED_NOTHING, WRITER_PRINTED);
+    else
+        add(x, k, NEED_NOTHING, sizes_only_other_types(x, k) ? WRITER_IN_FILE : WRITER_TYPED);
     return true;
 }
 
