@@ -1,6 +1,6 @@
 # What the rows say about the keys that a short file leaves open.
 mtps_library(from_rows
-  SOURCES config/from_rows.c config/computed_label.c config/plain_columns.c config/varied_columns.c
+  SOURCES config/from_rows.c config/computed_label.c config/plain_columns.c config/repeated_items.c config/varied_columns.c
   PUBLIC mtps::base mtps::config
   PRIVATE mtps::init mtps::prepared mtps::feature mtps::raw)
 
@@ -22,7 +22,7 @@ mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/holdout.c job/kept_erasures.c job/inherit.c job/job.c job/job_shape.c job/layout.c
     job/binding.c job/lend.c job/moved_objects.c job/own_files.c job/run_files.c job/sampled_files.c job/stale_inputs.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
-  PRIVATE mtps::cli mtps::launch mtps::math)
+  PRIVATE mtps::cli mtps::from_rows mtps::launch mtps::math)
 add_dependencies(mtps_job mtps_build_id)
 
 # Scoring rows with a stored model, and comparing two models.

@@ -130,6 +130,7 @@ enum status compare_inherit(struct settings *s, struct error *err)
     struct ckpt *c = NULL;
     char *path = NULL;
     TRY(from_rows_settle(s, false, err));
+    TRY(from_rows_settle_streams(s, false, err));
     if (!h->from || h->mode == HOT_COLD) return ST_OK;
     enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);

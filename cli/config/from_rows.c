@@ -6,6 +6,7 @@
 
 #include "cli/config/computed_label.h"
 #include "cli/config/plain_columns.h"
+#include "cli/config/repeated_items.h"
 #include "cli/config/varied_columns.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
@@ -34,7 +35,7 @@ struct settling {
     struct varied_columns varied;       /* if a hash of them chooses the test rows */
     struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
     size_t n_names[N_PLAIN_KINDS];
-    bool tells;
+    bool tells, reads_streams;
 };
 
 /* A name that is no column has no values to sample, just like a counter. */
@@ -85,19 +86,24 @@ static enum status settle_feature(struct settling *x, const char *name, struct e
 {
     struct guess_column *c = guess_find(x->guess, name);
     if (c && identifies(x->s, name)) c->said = SAID_TOKEN;
-    const struct plain_reading r =
+    struct plain_reading r =
         c ? plain_column_feature(x->guess, c) : plain_column_counter(x->guess, counter_named(&x->s->data, name));
+    const char *buckets = guess_print(x->guess, "{bucketize: %d}", PLAIN_BUCKETS);
+    if (r.kind == PLAIN_ID_AND_NUMBER && !open_keys_may_add_number(x->s, name)) r.kind = PLAIN_DOUBTFUL_ID;
     TRY(guess_status(x->guess, ST_OK, err));
     if (r.warning && x->tells) log_line(LOG_WARN, "config", "%s", r.warning);
     if (x->n_names[r.kind]++ < NAMES_SHOWN)
         buffer_printf(&x->names[r.kind], "%s%s", x->names[r.kind].n ? ", " : "", name);
-    return open_keys_note_feature(x->s, name, r.keys, r.reason, err);
+    TRY(open_keys_note_feature(x->s, name, r.keys, r.reason, err));
+    return r.kind == PLAIN_ID_AND_NUMBER ? open_keys_note_number(x->s, name, buckets, err) : ST_OK;
 }
 
 static void tell_features(struct settling *x)
 {
-    static const char *const words[] = {
-        [PLAIN_NUMBER] = "numbers", [PLAIN_LIST] = "lists of ids", [PLAIN_VECTOR] = "vectors"};
+    static const char *const words[] = {[PLAIN_NUMBER] = "numbers",
+                                        [PLAIN_LIST] = "lists of ids",
+                                        [PLAIN_VECTOR] = "vectors",
+                                        [PLAIN_ID_AND_NUMBER] = "ids or quantities, and are read as both"};
     for (size_t as = PLAIN_NUMBER; as < N_PLAIN_KINDS; as++) {
         struct buffer *names = &x->names[as];
         if (x->n_names[as] > NAMES_SHOWN) buffer_printf(names, " and %zu more", x->n_names[as] - NAMES_SHOWN);
@@ -263,13 +269,26 @@ static enum status note_findings(struct settling *x, struct error *err)
     return open_keys_share(s) ? settle_share(x, err) : ST_OK;
 }
 
+/* Whether the rows, or those of a side table, come from a command or from standard input. */
+static bool is_stream(const struct settings *s)
+{
+    return s->data.train.files.n && !schema_can_read_header(s, &s->data.train);
+}
+
+static bool can_read(const struct settling *x)
+{
+    return x->reads_streams || schema_can_read_header(x->s, &x->s->data.train);
+}
+
 static enum status settle_unread(const struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
     bool has_plain = false;
     if (open_keys_share(s)) return refuse_share(s, "these rows cannot be read before training", err);
     for (size_t i = 0; i < s->n_features; i++) has_plain |= open_keys_has_feature(s, &s->features[i]);
-    if (has_plain && x->tells)
+    if (has_plain && x->tells && is_stream(s) && !x->reads_streams)
+        log_line(LOG_DETAIL, "config", "the kinds of plain columns stay open until training reads the rows");
+    else if (has_plain && x->tells)
         log_line(LOG_WARN, "config",
                  "the rows cannot be read before training, so a new model takes every plain column "
                  "in `features` for ids; write {name: NAME, bucketize: %d} for a number",
@@ -279,12 +298,27 @@ static enum status settle_unread(const struct settling *x, struct error *err)
 
 static enum status look_at_rows(struct settling *x, struct error *err)
 {
-    if (!schema_can_read_header(x->s, &x->s->data.train)) return settle_unread(x, err);
+    if (!can_read(x)) return settle_unread(x, err);
     enum status st = read_sample(x, err);
     if (st == ST_OK) return note_findings(x, err);
     /* A followed folder may be empty so far, or begin with a file that the job will skip. */
     if (st != ST_NOMEM && x->s->follow.enabled) return settle_unread(x, err);
+    /* A command that has failed must not run again, and standard input cannot be read again. */
+    if (x->reads_streams && !x->columns.n) return st;
     return st == ST_NOINPUT || (st == ST_USAGE && !x->schema) ? ST_OK : st;
+}
+
+static enum status settle_repeats(const struct settling *x, struct error *err)
+{
+    double share;
+    TRY(repeated_items_share(x->s, &share, err));
+    if (share < REPEATED_ITEMS_OFTEN) return ST_OK;
+    if (x->tells)
+        log_line(LOG_INFO, "config",
+                 "%.0f%% of the positive rows repeat an item of their user, so a new model gets "
+                 "retrieve.keep_seen: true",
+                 100 * share);
+    return open_keys_note_repeats(x->s, err);
 }
 
 /* Files that cannot be read are reported by whatever reads the data next. */
@@ -358,17 +392,29 @@ enum status from_rows_settle_vectors(struct settings *s, const char *path, struc
     return ST_OK;
 }
 
+static enum status settle(struct settling *x, struct error *err)
+{
+    const bool has_keys = open_keys_exist(x->s), has_repeats = open_keys_has_repeats(x->s) && can_read(x);
+    if (!has_keys && !has_repeats) return ST_OK;
+    enum status st = has_keys ? look_at_rows(x, err) : ST_OK;
+    if (st == ST_OK && has_repeats) st = settle_repeats(x, err);
+    for (size_t as = 0; as < N_PLAIN_KINDS; as++) buffer_close(&x->names[as]);
+    guess_destroy(x->guess);
+    schema_destroy(x->schema);
+    raw_columns_close(&x->columns);
+    return st == ST_OK ? settings_inherit(x->s, NULL, INHERIT_RUN, err) : st;
+}
+
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
     if (vector_features_are_open(s) && !s->retrieve) TRY(settle_vectors(s, err));
-    if (!open_keys_exist(s)) return ST_OK;
-    struct settling x = {.s = s, .tells = tells};
-    enum status st = look_at_rows(&x, err);
-    for (size_t as = 0; as < N_PLAIN_KINDS; as++) buffer_close(&x.names[as]);
-    guess_destroy(x.guess);
-    schema_destroy(x.schema);
-    raw_columns_close(&x.columns);
-    return st == ST_OK ? settings_inherit(s, NULL, INHERIT_RUN, err) : st;
+    return settle(&(struct settling){.s = s, .tells = tells}, err);
+}
+
+enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err)
+{
+    if (!is_stream(s) || open_keys_are_noted(s)) return ST_OK;
+    return settle(&(struct settling){.s = s, .tells = tells, .reads_streams = true}, err);
 }
 
 void from_rows_tell(const char *file, const char *const *sets, size_t n_sets)

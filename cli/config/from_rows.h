@@ -11,6 +11,10 @@
  * whatever reads the data next. */
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err) MUST_USE;
 
+/* Settles what from_rows_settle() has left open because the rows come from a command or from standard input. Only the
+ * process that will read those rows calls it, and keeps their text for training. */
+enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err) MUST_USE;
+
 /* For a followed job, whose first file may come after its start: whether that file has the column
  * of a vector feature that `s` still looks up by id. The second function then makes it dense. */
 bool from_rows_has_own_vectors(const struct settings *s, const char *path);

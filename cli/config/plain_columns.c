@@ -148,7 +148,8 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
                                                       : "it is empty in the sampled rows");
     r.warning = text_warning(g, c);
     if (!r.warning) r.warning = guess_words_warning(g, c);
-    if (!r.warning && is_doubtful_id(c)) r.kind = PLAIN_DOUBTFUL_ID;
+    const bool has_buckets = guess_is_number(p) && !p->unreadable && !p->zero_led && p->tally.n > PLAIN_BUCKETS;
+    if (!r.warning && is_doubtful_id(c)) r.kind = has_buckets ? PLAIN_ID_AND_NUMBER : PLAIN_DOUBTFUL_ID;
     return r;
 }
 

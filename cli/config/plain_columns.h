@@ -1,6 +1,6 @@
 /* The keys of a short file's plain columns and tasks, from what the guesser of mtps init finds in
- * their values. A draft may drop a column or use it twice. A short file must read it in one way,
- * and so warns where the values allow another. */
+ * their values. Numbers that may be ids or quantities are read in both ways. Other columns are read
+ * in one way, with a warning where the values allow another. */
 #ifndef MTPS_CLI_CONFIG_PLAIN_COLUMNS_H
 #define MTPS_CLI_CONFIG_PLAIN_COLUMNS_H
 
@@ -9,7 +9,15 @@
 /* Quantile buckets need no scale, and suit skewed numbers, outliers and missing values alike. */
 enum { PLAIN_BUCKETS = 32 };
 
-enum plain_kind { PLAIN_ID, PLAIN_NUMBER, PLAIN_LIST, PLAIN_VECTOR, PLAIN_DOUBTFUL_ID, N_PLAIN_KINDS };
+enum plain_kind {
+    PLAIN_ID,
+    PLAIN_NUMBER,
+    PLAIN_LIST,
+    PLAIN_VECTOR,
+    PLAIN_ID_AND_NUMBER, /* the keys are those of the id */
+    PLAIN_DOUBTFUL_ID,
+    N_PLAIN_KINDS
+};
 
 /* The guess owns the texts. */
 struct plain_reading {

@@ -6,7 +6,7 @@ mtps_library(init
     columns/guess_label_values.c columns/guess_leak.c columns/guess_names.c columns/guess_profile.c
     columns/guess_split.c columns/guess_tally.c columns/guess_task.c columns/guess_vocabulary.c
     columns/guess_commas.c columns/guess_vectors.c columns/guess_words.c columns/vector_survey.c
-    columns/dropped_columns.c columns/guess_currency.c columns/joined_numbers.c columns/wrapped_columns.c
+    columns/dropped_columns.c columns/guess_currency.c columns/wrapped_columns.c
     columns/unread_lists.c
     impressions/counters.c impressions/list_weights.c impressions/survey.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c

@@ -5,7 +5,6 @@
 
 #include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
-#include "cli/init/columns/joined_numbers.h"
 #include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
@@ -149,11 +148,9 @@ static enum status read_all(struct guess *g, struct guess_request *q,
         TRY(guess_drop_constant(g, q->keep_constant, err));
         TRY(check_inputs(g, err));
     }
-    struct joined_numbers joined = {g, .is_settled = g->retrieval != NULL};
-    TRY(guess_split(g, &joined, err));
+    TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
     if (g->retrieval) return feed_plan(g, err);
-    TRY(joined_numbers_find(&joined, err));
     guess_plan_default(g);
     return ST_OK;
 }

@@ -100,7 +100,6 @@ struct guess_column {
     const char *leak;  /* that doubt, if the values prove it */
     bool of_path; /* in the names of folders */
     bool has_missing;
-    bool is_always_joined; /* columns/joined_numbers.h */
     bool unsure;       /* GUESS_ID: whole numbers that may be amounts */
     bool log;          /* GUESS_NUMBER: not negative and far from even */
     bool whole_keys;   /* slot text: every value is a number below 2^64 */

@@ -14,7 +14,6 @@
  *   guess_drop_constant  columns/guess_leak.c     labels that never vary
  *   guess_split          columns/guess_split.c    evaluation and validation rows
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
- *   joined_numbers_find  columns/joined_numbers.c   numbers of side tables that no row lacks
  *   guess_plan_default   guess.c                  a plain model
  *
  * For a log without labels, log/ replaces the stages of labels, and retrieval/ the model.
@@ -155,8 +154,6 @@ enum status guess_label_values(struct guess *g, uint64_t most_rows, size_t n, ro
 
 /* ---- stages ---- */
 
-struct joined_numbers;
-
 /* What the format or the header line of its source says of a column (guess_sparse.c). */
 enum guess_said guess_says(const struct guess *g, const struct source_cfg *source,
                            const char *name);
@@ -200,7 +197,7 @@ struct log_reading;
 enum status guess_leaks(struct log_reading *log, struct error *err) MUST_USE;
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
 enum status guess_drop_constant(struct guess *g, bool keep, struct error *err) MUST_USE;
-enum status guess_split(struct guess *g, struct joined_numbers *joined, struct error *err) MUST_USE;
+enum status guess_split(struct guess *g, struct error *err) MUST_USE;
 enum status guess_bad_values(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 
 /* Counts what the text says about the decimal sign and the order of dates (guess_locale.c). */

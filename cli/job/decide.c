@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/config/from_rows.h"
 #include "cli/config/model_limits.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
@@ -44,6 +45,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without it */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
+    if (!resume && !start->run && !start->is_pretraining) TRY(from_rows_settle_streams(s, true, err));
     TRY(inherit_from_checkpoint(s, resume, &start->hot, err));
     if (start->run) TRY(auto_weight_keep(s, start->run, NULL, err));
     if (!resume && !start->run) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/config/from_rows.h"
 #include "cli/job/job_shape.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
@@ -116,6 +117,7 @@ enum status inherit_from_journal(struct settings *s, const char *replay, struct 
     if (found) return keep_followed_weights(s, s->run_dir, err);
     if (replay) TRY(inherit_from_run(s, replay, &found, err));
     if (replay) return keep_followed_weights(s, replay, err);
+    TRY(from_rows_settle_streams(s, true, err));
     if (s->hot_start.from) {
         TRY(hot_start_find(s, false, hot, err));
         TRY(inherit_from_checkpoint(s, NULL, hot, err));

@@ -12,6 +12,7 @@
 #include "common/math/target.h"
 #include "data/feature/feature_notes.h"
 #include "data/feature/feature_uses.h"
+#include "data/feature/funnel.h"
 #include "data/feature/id_advice.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/marked_items.h"
@@ -760,6 +761,14 @@ static bool reads_absent(const struct feature_scratch *x, const struct schema_ex
     return false;
 }
 
+/* Whether the row's file lacks a column of the expression. The readers of CSV and Parquet give such a field no array. */
+static bool file_lacks(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields)
+{
+    for (size_t i = 0; i < e->n && !source_names_values(s->settings->data.train.format); i++)
+        if (!fields[e->inputs[i]].v && s->plan->columns[e->inputs[i]].owner < 0) return true;
+    return false;
+}
+
 static enum status label_and_weight(const struct schema *s, size_t task,
                                     const struct raw_field *fields,
                                     struct feature_scratch *x, float *label,
@@ -767,7 +776,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
 {
     const struct task_cfg *t = &s->settings->tasks[task];
     const struct task_plan *p = &s->plan->tasks[task];
-    *label = NAN;
+    *label = LABEL_UNKNOWN;
     *weight = 0;
     bool present;
     if (!p->label.expr || reads_absent(x, &p->label) || reads_absent(x, &p->present)) return ST_OK;
@@ -775,6 +784,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     if (!present) return ST_OK;
     float y, w = 1;
     TRY(label_float(s, task, fields, x, &y, err));
+    if (isnan(y) && !file_lacks(s, &p->label, fields)) *label = NAN;
     if (isnan(y)) return ST_OK;
     if (loss_is_binary(t->loss) && (y < 0 || y > 1))
         return bad_result(x, &p->label, y, err, FEATURE_NOT_BINARY, t->name);
@@ -796,7 +806,7 @@ enum status feature_label(const struct schema *s, size_t task,
     enum status st = label_and_weight(s, task, fields, x, label, weight, err);
     if (st != ST_DATA || !s->plan->labels_optional) return st;
     /* A row to be scored needs no label. */
-    *label = NAN;
+    *label = LABEL_UNKNOWN;
     *weight = 0;
     return ST_OK;
 }

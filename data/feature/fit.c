@@ -125,12 +125,13 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->labels = arena_take(f->arena, tasks, sizeof *f->labels);
     f->limits = arena_take(f->arena, tasks, sizeof *f->limits);
     f->funnel = arena_take(f->arena, tasks, sizeof *f->funnel);
+    f->funnel_fills = arena_take(f->arena, tasks, sizeof *f->funnel_fills);
     f->distinct_share = arena_take(f->arena, s->n_ids + 1, sizeof *f->distinct_share);
     f->mean_per_row = arena_take(f->arena, s->n_ids + 1, sizeof *f->mean_per_row);
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
         !f->mean_per_row || !f->limits || !f->weight_caps || !f->label_scales ||
-        !f->stored_weights || !f->boosts || !f->label_facts) {
+        !f->stored_weights || !f->boosts || !f->label_facts || !f->funnel_fills) {
         fit_destroy(f);
         return no_memory(err);
     }

@@ -36,7 +36,7 @@ enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
 /* Unless this is GIVEN, the base rate comes from an earlier training. With ABSENT the
  * presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
-/* Training treats a label as missing if its row weight reaches the limit, or if it is a placeholder
+/* Training and the metrics treat a label as missing if its row weight reaches the limit, or if it is a placeholder
  * that does (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
 struct fit_limits {
     float label, weight;

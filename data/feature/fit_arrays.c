@@ -5,9 +5,10 @@
 #include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/number_lists.h"
+#include "data/feature/open_numbers.h"
 
 /* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK, weight_cap/TASK,
- * task_weight/TASK and observed/NAME. Everything is found by name, so the order of features may change. */
+ * task_weight/TASK, funnel_fill/TASK and observed/NAME. Everything is found by name, so the order of features may change. */
 
 enum { REPEAT = 2, LABELS = 2, LIMITS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
 
@@ -61,7 +62,7 @@ static const char *observed_array(struct fit *f, const char *feature)
 
 static bool list_dense(struct fit *f, const struct schema_feature *g)
 {
-    size_t n = g->cfg->n_transforms;
+    size_t n = f->columns[g->place].cfg->n_transforms;
     double *def = arena_take(f->arena, g->width, sizeof *def);
     double *stat = arena_take(f->arena, g->width * (n + 1) * 2, sizeof *stat);
     if (!def || !stat) return false;
@@ -118,7 +119,7 @@ enum { SCALED_LABELS = LABELS + 2 };
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + 5 * s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + 6 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -141,7 +142,8 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
         const size_t n = label_scale_is_set(scale) ? SCALED_LABELS : LABELS;
         const char *name =
             arena_printf(f->arena, "fit/task/%s", s->settings->tasks[k].name);
-        ok = add(f, name, DTYPE_F64, n, 0, labels) && list_limits(f, k) && list_weights(f, k);
+        ok = add(f, name, DTYPE_F64, n, 0, labels) && list_limits(f, k) && list_weights(f, k) &&
+             list_number(f, "funnel_fill", k, f->funnel_fills[k], false);
     }
     return ok ? ST_OK : no_memory(err);
 }
@@ -181,11 +183,24 @@ static enum status find(struct fit *f, const struct fit_source *from, const char
     return ST_OK;
 }
 
-static enum status restore_dense(struct fit *f, const struct fit_source *from,
+/* A number without transforms has statistics if training has chosen to standardize it. */
+static enum status restore_scaling(struct fit *f, const struct fit_source *from, size_t i, struct error *err)
+{
+    const struct schema_feature *g = &f->schema->features[i];
+    const char *name = feature_array(f, g->name, "statistics");
+    if (!name) return no_memory(err);
+    if (g->cfg->n_transforms || !from->find(from->arg, name)) return ST_OK;
+    if (open_numbers_has_key(f->schema, i, "transform")) return open_numbers_scale(f, i, err);
+    error_set(err, ST_MISMATCH, "the model standardizes feature %s, but the configuration does not", g->name);
+    return error_hint(err, ST_MISMATCH, "remove the feature's `transform`, or train a new model");
+}
+
+static enum status restore_dense(struct fit *f, const struct fit_source *from, size_t i,
                                  const struct schema_feature *g, struct error *err)
 {
     const struct named_array *def, *stat;
-    size_t n = g->cfg->n_transforms;
+    TRY(restore_scaling(f, from, i, err));
+    size_t n = f->columns[g->place].cfg->n_transforms;
     TRY(find(f, from, feature_array(f, g->name, "default"), DTYPE_F64, g->width, 0, &def,
              err));
     for (size_t j = 0; j < g->width; j++)
@@ -295,7 +310,7 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];
         if (g->kind == FEATURE_DENSE)
-            TRY(restore_dense(f, from, g, err));
+            TRY(restore_dense(f, from, i, g, err));
         else if (g->kind == FEATURE_ID)
             TRY(restore_id(f, from, i, g, err));
         else
@@ -306,6 +321,9 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
         TRY(restore_labels(f, from, k, err));
         TRY(restore_limits(f, from, k, err));
         TRY(restore_weights(f, from, k, err));
+        double fills = 0;
+        TRY(restore_number(f, from, task_array(f, "funnel_fill", k), &fills, err));
+        f->funnel_fills[k] = fills != 0;
     }
     return fit_list_arrays(f, err);
 }

@@ -154,9 +154,9 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     const struct fit_observed *then = observed(p->old, p->old_feature, j);
     const char *poor = poor_values(then, observed(p->now, p->feature, j));
     struct scale a, b;
-    if (!fitted_scale(old, &a) || !fitted_scale(column(p->now, p->feature, j), &b))
-        return old->cfg->default_mean ? poor : NULL;
+    if (!fitted_scale(column(p->now, p->feature, j), &b)) return old->cfg->default_mean ? poor : NULL;
     if (poor) return poor;
+    if (!fitted_scale(old, &a)) return "a constant"; /* see open_numbers_same_transforms() */
     bool constant =
         a.spread == 0 || (then->count == FIT_COUNT_UNKNOWN && fit_is_rounding_noise(a.center, a.center + a.spread));
     bool same = a.spread == b.spread && a.center == b.center;
@@ -196,7 +196,7 @@ static enum status carry_numbers(const struct fit_pair *p, bool keep, struct fit
         struct scale unused;
         bool has_statistics = now->cfg->default_mean || fitted_scale(now, &unused);
         if (unfounded || !keep || !has_statistics) continue;
-        if (now->cfg->default_mean == old->cfg->default_mean) now->default_value = old->default_value;
+        if (now->cfg->default_mean && old->cfg->default_mean) now->default_value = old->default_value;
         memcpy(now->stat, old->stat, sizeof now->stat);
         *observed(p->now, p->feature, j) = *then;
     }

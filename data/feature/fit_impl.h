@@ -40,6 +40,7 @@ struct fit {
     struct fit_limits *limits;             /* [n_tasks] */
     struct funnel_rows *funnel;            /* [n_tasks] counted by fit_compute alone */
     const struct overview *overview;       /* likewise; NULL if loaded */
+    bool *funnel_fills;                    /* [n_tasks] funnel_fill() */
     double *distinct_share, *mean_per_row; /* [n_ids] */
     const struct histories *histories;     /* borrowed: fit_set_histories() */
     struct named_array *arrays;

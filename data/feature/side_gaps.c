@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "data/feature/open_numbers.h"
 #include "data/feature/schema_plan.h"
 
 enum { LEAST_LACKING = 20 };
@@ -35,11 +36,12 @@ bool side_gaps_have_grown(struct side_gaps g)
 }
 
 /* A feature of the table that reads a missing number as 0, or NULL. */
-static const char *find_zeroed(const struct schema *s, size_t join)
+static const char *find_zeroed(const struct schema *s, struct side_gaps g)
 {
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *f = &s->features[i];
-        if (!side_gaps_show_in(s, i, join) || s->plan->features[i].from != FROM_COLUMN) continue;
+        if (!side_gaps_show_in(s, i, g.join) || s->plan->features[i].from != FROM_COLUMN) continue;
+        if (g.in_training == 0 && open_numbers_has_key(s, i, "default")) continue;
         if (f->kind == FEATURE_DENSE && !f->cfg->default_mean && f->cfg->default_value == 0) return f->name;
     }
     return NULL;
@@ -49,7 +51,7 @@ bool side_gaps_warning(const struct schema *s, struct side_gaps g, char *out, si
 {
     if (!side_gaps_have_grown(g)) return false;
     const struct join_cfg *table = &s->settings->data.joins[g.join];
-    const char *zeroed = find_zeroed(s, g.join);
+    const char *zeroed = find_zeroed(s, g);
     char advice[256] = "";
     if (zeroed)
         snprintf(advice, sizeof advice,

@@ -1,13 +1,17 @@
 #include "model/assemble/assemble.h"
 
+#include <string.h>
+
 #include "common/base/mem.h"
 #include "common/kinds/loss.h"
 #include "common/math/bf16/bf16.h"
 #include "common/math/target.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_carry.h"
+#include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/negatives.h"
+#include "data/feature/open_numbers.h"
 #include "data/feature/task_boost.h"
 #include "model/assemble/describe.h"
 #include "model/assemble/loss_expression.h"
@@ -221,10 +225,26 @@ static bool has_network(const struct graph *g)
     return false;
 }
 
+/* A number that blocks bring into an output without learnt weights is meant in its own unit. */
+static enum status keep_units_of_terms(const struct graph *g, struct fit *fit, struct error *err)
+{
+    const struct schema *schema = fit->schema;
+    bool *is_term = mem_zeroed(g->n_blocks + 1, sizeof *is_term);
+    if (!is_term) return mem_error(err, "model", g->n_blocks);
+    graph_mark_terms(g, is_term);
+    for (size_t i = 0; i < g->n_features; i++)
+        for (size_t k = 0; is_term[i] && k < schema->n_features; k++)
+            if (schema->features[k].kind == FEATURE_DENSE && !strcmp(schema->features[k].name, g->features[i].name))
+                open_numbers_unscale(fit, k);
+    mem_free(is_term);
+    return ST_OK;
+}
+
 enum status assemble_settle_units(const struct settings *s, const struct graph *g, struct fit *fit,
                                   struct error *err)
 {
     TRY(scale_formulas(s, fit, err));
+    TRY(keep_units_of_terms(g, fit, err));
     for (size_t k = 0; k < g->n_tasks; k++)
         if (graph_fixes_unit(g, k)) fit_set_label_scale(fit, k, (struct label_scale){0});
     if (has_network(g)) task_boost_decide(fit);

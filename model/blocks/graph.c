@@ -70,6 +70,19 @@ static bool is_free_term(const struct graph *g, const struct block *b, size_t ta
     return is_free && (b->task == task || g->n_tasks == 1);
 }
 
+void graph_mark_terms(const struct graph *g, bool *is_term)
+{
+    static const struct block_kind *const unweighted[] = {
+        &block_add, &block_multiply, &block_scale, &block_activation, &block_stop_gradient, &block_joint, NULL};
+    for (size_t k = 0; k < g->n_tasks; k++)
+        for (size_t i = 0; i < g->tasks[k].output.n; i++) is_term[g->tasks[k].output.v[i]->index] = true;
+    for (size_t i = g->n_blocks; i-- > g->n_features;) {
+        const struct block *b = g->blocks[i];
+        for (size_t kind = 0; is_term[i] && unweighted[kind]; kind++)
+            for (size_t j = 0; b->kind == unweighted[kind] && j < b->of.n; j++) is_term[b->of.v[j]->index] = true;
+    }
+}
+
 bool graph_fixes_unit(const struct graph *g, size_t task)
 {
     const struct block_list *output = &g->tasks[task].output;

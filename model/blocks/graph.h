@@ -97,6 +97,8 @@ void graph_mark_sources(const struct graph *g, bool *reached);
 /* Whether the task's logit is a product along the funnel, so that its own blocks give a
  * conditional probability. */
 bool graph_is_conditional(const struct graph *g, size_t task);
+/* Sets is_term[g->n_blocks] for the blocks that reach an output through sums, products and activations alone. */
+void graph_mark_terms(const struct graph *g, bool *is_term);
 /* Whether blocks build the task's output in the label's unit: by adding a feature, bounding it with
  * an activation, or using another task's output. Such an output must not be rescaled. */
 bool graph_fixes_unit(const struct graph *g, size_t task);

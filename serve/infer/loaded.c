@@ -131,7 +131,7 @@ struct statistics {
     bool no_memory; /* then an array only seems to be missing */
 };
 
-/* Calibrations and factors check their own numbers, because one that is missing is no error. */
+/* Calibrations and factors check their own numbers, because one that is missing is no error. A limit may be infinite. */
 static const struct named_array *find_state(void *arg, const char *name)
 {
     static const enum dtype types[SECTION_TYPES] = {DTYPE_U8,  DTYPE_U32, DTYPE_U64,   DTYPE_I64,
@@ -141,7 +141,8 @@ static const struct named_array *find_state(void *arg, const char *name)
     const char *full = arena_printf(m->arena, "state/%s", name);
     const struct bundle_section *s = full ? bundle_find(m->bundle, full) : NULL;
     bool good = s && (bundle_is_finite(s) || !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)) ||
-                      !strncmp(name, FACTOR_PREFIX, strlen(FACTOR_PREFIX)));
+                      !strncmp(name, FACTOR_PREFIX, strlen(FACTOR_PREFIX)) ||
+                      !strncmp(name, "limits/", strlen("limits/")));
     struct named_array *a = good ? arena_take(m->arena, 1, sizeof *a) : NULL;
     from->no_memory |= !full || (good && !a);
     if (a) *a = (struct named_array){name, types[s->type], s->rows, s->cols, 0, (void *)s->data};

@@ -215,8 +215,12 @@ static enum status read_labels(struct row_scoring *s, const struct raw_row *row,
         *column = s->scratch->bad_column;
         if (st != ST_OK) return st;
     }
-    const float factor = row_labels_finish(s->spec->settings, s->labels + at, s->negative_weight);
-    for (size_t i = at; i < at + tasks; i++) s->weights[i] *= factor;
+    const struct fit *fit = s->model->fit;
+    const float factor = row_labels_finish(s->spec->settings, fit, s->labels + at, s->weights + at, s->negative_weight);
+    for (size_t k = 0, i = at; k < tasks; k++, i++) {
+        if (fit_is_extreme(fit_limits(fit, k), s->labels[i], s->weights[i])) s->labels[i] = NAN;
+        s->weights[i] *= factor;
+    }
     if (!s->schema->plan->group.expr) return ST_OK;
     enum status st = feature_group(s->schema, row->fields, s->scratch, &s->group[s->block.n], err);
     *column = s->scratch->bad_column;

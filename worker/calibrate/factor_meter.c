@@ -96,7 +96,6 @@ static void add_batch(struct meter *m, size_t place, const struct batch *b, cons
         if (!m->is_due[k]) continue;
         struct amount_tally own = {0};
         for (size_t i = k; i < b->n_rows * b->n_tasks; i += b->n_tasks) {
-            if (fit_is_extreme(fit_limits(s->fit, k), b->labels[i], b->weights[i])) continue;
             const float prediction = model_link(s->model, k, logits[i]);
             amount_tally_add(&m->tallies[k], b->labels[i], prediction, b->weights[i]);
             amount_tally_add(&own, b->labels[i], prediction, b->weights[i]);

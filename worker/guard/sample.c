@@ -69,10 +69,8 @@ enum status sample_end(struct sample *s, struct error *err)
     const struct range parts = {0, builder_n_parts(&s->record)};
     for (size_t first = 0; first < s->store->n; first += SAMPLE_BATCH) {
         size_t left = s->store->n - first, i = s->n_batches++;
-        struct batch_rows rows = {.store = s->store,
-                                  .order = s->order + first,
-                                  .n = left < SAMPLE_BATCH ? left : SAMPLE_BATCH,
-                                  .omits_extremes = true};
+        struct batch_rows rows = {
+            .store = s->store, .order = s->order + first, .n = left < SAMPLE_BATCH ? left : SAMPLE_BATCH};
         TRY(builder_build(s->builder, &rows, parts, s->buffers[i], err));
         s->batches[i] = batch_buffer_batch(s->buffers[i]);
     }

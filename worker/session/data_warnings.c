@@ -71,12 +71,12 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
                      "model.funnel: %llu training rows have %s without %s, "
                      "which must come first; they are treated as negatives of %s",
                      (unsigned long long)f->violations, name, before, name);
-        if (f->ended && f->unlabelled == f->ended)
+        if (f->ended && f->unlabelled == f->ended && !f->without.n && f->after.n &&
+            settings->tasks[steps->v[i]].present.text)
             log_line(LOG_WARN, "data",
-                     "model.funnel: all training rows without %s have an empty %s label, "
-                     "so that task ignores them; to count them as negatives, write label: "
-                     "\"coalesce(COLUMN, 0)\"",
-                     before, name);
+                     "model.funnel: tasks.%s.present leaves out all training rows without %s, "
+                     "but a funnel needs them as negatives; remove that key",
+                     name, before);
     }
 }
 

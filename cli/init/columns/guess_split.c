@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/init/columns/joined_numbers.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
 #include "cli/init/times/times.h"
@@ -63,9 +62,9 @@ static bool add_times(void *times, UNUSED size_t consumer, const struct row_bloc
     return true;
 }
 
-/* Samples the rows' times, as the expression `text` computes them. `joined` may be NULL. */
+/* Samples the rows' times, as the expression `text` computes them. */
 static enum status read_times(struct guess *g, const struct source_cfg *source, const char *text,
-                              struct joined_numbers *joined, struct times *t, struct error *err)
+                              struct times *t, struct error *err)
 {
     struct guess_column *c = guess_find(g, g->when);
     const char *formula = c->formula;
@@ -77,7 +76,7 @@ static enum status read_times(struct guess *g, const struct source_cfg *source, 
     t->step = 1;
     data.train = *source;
     c->formula = text;
-    enum status st = joined ? joined_numbers_read_with(joined, &sample, err) : times_sample(g, &data, &sample, NULL, err);
+    enum status st = times_sample(g, &data, &sample, NULL, err);
     c->formula = formula;
     qsort(t->v, t->n, sizeof *t->v, guess_by_number);
     return st;
@@ -140,14 +139,12 @@ void guess_hold_out_newest(struct guess *g, const struct guess_column *time, dou
     g->split_note = guess_print(g, "the newest %.2g%% of the rows, by %s", 100 * share, time->name);
 }
 
-static enum status split_by_time(struct guess *g, struct joined_numbers *joined, struct error *err)
+static enum status split_by_time(struct guess *g, struct error *err)
 {
     const char *name = time_as_number(g, "seconds");
     struct times *t = arena_take(g->arena, 1, sizeof *t);
     if (!t) return guess_no_memory(err);
-    const bool shares = joined_numbers_are_open(joined);
-    if (shares) TRY(read_times(g, &g->data.train, name, joined, t, err));
-    if (!shares || !joined->is_settled) TRY(read_times(g, &g->data.train, name, NULL, t, err));
+    TRY(read_times(g, &g->data.train, name, t, err));
     size_t kept = 0, left = 0;
     double at = cut_at(t, t->n, part, &kept);
     if (isnan(at) || !is_enough(g, g->rows * (double)(t->n - kept) / (double)t->n)) return ST_OK;
@@ -172,12 +169,12 @@ enum status guess_newest_rows(struct guess *g, double share, const char **where,
     if (!t) return guess_no_memory(err);
     const char *name = time_as_number(g, "seconds");
     size_t kept = 0;
-    TRY(read_times(g, &g->data.train, name, NULL, t, err));
+    TRY(read_times(g, &g->data.train, name, t, err));
     size_t n = t->n - (size_t)round(g->newest_held_out * (double)t->n);
     double at = cut_at(t, n, share, &kept);
     if (isnan(at) || !is_enough(g, g->rows * (double)(n - kept) / (double)t->n)) return ST_OK;
     if (g->data.eval.files.n && !g->data.eval.where.text) {
-        TRY(read_times(g, &g->data.eval, name, NULL, t, err));
+        TRY(read_times(g, &g->data.eval, name, t, err));
         if (t->n && t->v[t->n / 2] < at) return ST_OK;
     }
     *where = guess_print(g, guess_find(g, g->when)->has_missing ? "coalesce(%s, 0) >= %s" : "%s >= %s",
@@ -279,13 +276,13 @@ static enum status check_eval(struct guess *g, struct error *err)
     return st;
 }
 
-enum status guess_split(struct guess *g, struct joined_numbers *joined, struct error *err)
+enum status guess_split(struct guess *g, struct error *err)
 {
     find_time_features(g);
     if (g->data.eval.files.n) {
         TRY(check_eval(g, err));
     } else {
-        if (g->when) TRY(split_by_time(g, joined, err));
+        if (g->when) TRY(split_by_time(g, err));
         if (!g->data.eval.files.n) TRY(split_by_hash(g, err));
     }
     bool held = g->data.eval.files.n > 0;

@@ -107,7 +107,7 @@ static void put_dense(struct easyrec *e, const struct easyrec_feature *f)
     const struct normalized x = normalize(e, f, strtod(missing, NULL));
     if (x.is_changed) {
         put(e, "expr", x.expr);
-        buffer_printf(&e->entries, ", kind: dense, default: %.9g", x.missing);
+        buffer_printf(&e->entries, ", kind: dense, default: %.9g, transform: []", x.missing);
         return;
     }
     put_column(e, f);

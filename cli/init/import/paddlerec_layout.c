@@ -64,7 +64,7 @@ static const struct reader_layout layouts[] = {
     /* autoint, on Criteo. The values of categorical fields are always 1 and are skipped. */
     {"attn_layer_sizes", " ", "click id*39 value*39", "click",
      "  - {names: [id14..39]}\n"
-     "  - {names: [value1..13], kind: dense}\n"},
+     "  - {names: [value1..13], kind: dense, default: 0, transform: []}\n"},
     /* ncf */
     {"num_users", ",", "user item click", "click", "  - {names: [user, item]}\n"},
 };

@@ -132,11 +132,9 @@ static void write_entry(struct guess *g, const struct guess_column *const *v, si
         buffer_printf(b, "%s%s}\n", *keys ? ", " : "", keys);
 }
 
-/* All columns chosen as groups of one kind; keys: what follows the names. Columns that are
- * always joined get joined_keys unless that is NULL. They keep their places, because the order
- * of the features decides the initial weights. */
-static void write_entries(struct guess *g, choose_fn choose, unsigned way, const char *comment,
-                          const char *keys, const char *joined_keys, struct buffer *b)
+/* All columns chosen as groups of one kind; keys: what follows the names. */
+static void write_group(struct guess *g, choose_fn choose, unsigned way,
+                        const char *comment, const char *keys, struct buffer *b)
 {
     const struct guess_column **v = arena_take(g->arena, g->n_columns + 1, sizeof *v);
     size_t n = 0;
@@ -145,18 +143,10 @@ static void write_entries(struct guess *g, choose_fn choose, unsigned way, const
             if (choose(g, c, way) && guess_is_simple_name(c->name) == simple) v[n++] = c;
     if (n) text_comment(b, 2, "%s", comment);
     for (size_t first = 0, end; first < n; first = end) {
-        const bool is_joined = joined_keys && v[first]->is_always_joined;
-        for (end = first + 1; end < n && guess_is_simple_name(v[end]->name); end++)
-            if (joined_keys && v[end]->is_always_joined != is_joined) break;
-        if (is_joined) text_comment(b, 2, "A row whose key is not in the side table gets the mean.");
-        write_entry(g, v + first, end - first, is_joined ? joined_keys : keys, b);
+        end = first + 1;
+        while (end < n && guess_is_simple_name(v[end]->name)) end++;
+        write_entry(g, v + first, end - first, keys, b);
     }
-}
-
-static void write_group(struct guess *g, choose_fn choose, unsigned way,
-                        const char *comment, const char *keys, struct buffer *b)
-{
-    write_entries(g, choose, way, comment, keys, NULL, b);
 }
 
 enum { WAY_HASH = 1, WAY_LOG = 1, WAY_MEAN = 2 };
@@ -281,11 +271,6 @@ static bool is_clipped(const struct guess *g, const struct guess_column *c)
     return p && !g->sparse && (guess_has_outliers(p) || (c->log && p->low < 0));
 }
 
-static bool takes_mean(const struct guess_column *c)
-{
-    return c->has_missing || c->is_always_joined;
-}
-
 static bool is_number(const struct guess *g, const struct guess_column *c, unsigned way)
 {
     return is_dense(g, c) && !guess_is_embedded(g, c) && !is_clipped(g, c) &&
@@ -398,7 +383,7 @@ static void write_single_numbers(struct guess *g, bool embedded, const char *com
         introduce(&first, comment, b);
         write_name(g, c, embedded ? "number" : NULL, b);
         buffer_printf(b, ", kind: dense%s,\n     transform: [",
-                      takes_mean(c) ? ", default: mean" : "");
+                      c->has_missing ? ", default: mean" : "");
         if (is_clipped(g, c))
             buffer_printf(b, "%s, ", clip_text(g, c->profile->usual_low, c->profile->usual_high));
         buffer_printf(b, "%sstandardize, {clip: [-3, 3]}]}\n", c->log ? "log1p, " : "");
@@ -418,7 +403,7 @@ static void write_pieces(struct guess *g, struct buffer *b)
                       b);
             write_name(g, c, guess_print(g, "part%zu", k), b);
             buffer_printf(b, ", kind: dense, %stransform: [%s, %s]}\n",
-                          takes_mean(c) ? "default: mean, " : "",
+                          c->has_missing ? "default: mean, " : "",
                           clip_text(g, s->edges[kind][k - 1], s->edges[kind][k]),
                           kind == PIECES_FINE ? "standardize" : "minmax");
         }
@@ -634,8 +619,8 @@ void guess_features(struct guess *g, struct buffer *b)
     write_lists(g, b);
     for (unsigned way = 0; way < 4; way++) {
         bool zero = way & WAY_MEAN && (g->sparse || g->data.train.format == SOURCE_LIBSVM);
-        write_entries(g, is_number, way, zero ? absent : numbers[way],
-                      zero ? "kind: dense, default: 0" : keys[way], keys[way | WAY_MEAN], b);
+        write_group(g, is_number, way, zero ? absent : numbers[way],
+                    zero ? "kind: dense, default: 0, transform: []" : keys[way], b);
     }
     write_single_numbers(g, false, "Dense features with a few extreme values, which are clipped.", b);
     write_single_numbers(g, true,

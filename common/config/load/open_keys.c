@@ -13,11 +13,13 @@
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/load/earlier_name.h"
+#include "common/config/load/vector_features.h"
 #include "common/config/tree/flow.h"
 
 #define HASH_BEGIN "hash(concat("
 #define HASH_END ")) % 1000000 < "
-#define FINDINGS "the data" /* the origin of what the rows have settled */
+#define FINDINGS "the data"      /* the origin of what the rows have settled */
+#define AS_NUMBER "%s_as_number" /* the second feature of a column that may hold ids or quantities */
 enum { HASH_PARTS = 1000000 };
 
 static struct node *child(const struct node *map, const char *key)
@@ -90,6 +92,49 @@ bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t)
     return is_open_task(child(child(s->tree->written, "tasks"), t->name));
 }
 
+/* The `retrieve` of a tree's first retrieval task, or NULL. The tree may not be checked yet. */
+static struct node *find_retrieve(const struct node *root)
+{
+    const struct node *tasks = child(root, "tasks");
+    for (size_t k = 0; tasks && k < tasks->n; k++) {
+        struct node *retrieve = child(tasks->items[k], "retrieve");
+        if (retrieve && retrieve->kind == NODE_MAP) return retrieve;
+    }
+    return NULL;
+}
+
+static bool leaves_repeats_open(const struct node *root)
+{
+    const struct node *retrieve = find_retrieve(root);
+    return retrieve && child(child(root, "data"), "user") && !child(retrieve, "keep_seen") && !child(retrieve, "seen");
+}
+
+bool open_keys_has_repeats(const struct settings *s)
+{
+    return leaves_repeats_open(s->tree->written);
+}
+
+bool open_keys_are_noted(const struct settings *s)
+{
+    const struct node *features = child(s->tree->found, "features"), *tasks = child(s->tree->found, "tasks");
+    for (size_t i = 0; features && i < features->n; i++)
+        if (!vector_feature_is_open(s, node_get(features->items[i], "name")->text)) return true;
+    return tasks && tasks->n;
+}
+
+static bool mentions(const struct node *node, const char *word)
+{
+    for (size_t i = 0; i < node->n; i++)
+        if (mentions(node->items[i], word)) return true;
+    return text_of(node) && !strcmp(node->text, word);
+}
+
+bool open_keys_may_add_number(const struct settings *s, const char *name)
+{
+    const struct node *model = child(s->tree->written, "model");
+    return model && !s->retrieve && !child(model, "blocks") && !child(model, "user") && !mentions(model, name);
+}
+
 const struct origin *open_keys_share(const struct settings *s)
 {
     const struct node *share = find_share(s->tree->written);
@@ -133,6 +178,23 @@ enum status open_keys_note_feature(struct settings *s, const char *name, const c
     TRY(derived_put_text(s->arena, entry, "reason", reason, entry->at, err));
     TRY(derived_put_text(s->arena, entry, "name", name, entry->at, err));
     return node_append(s->arena, features, NULL, entry) ? ST_OK : config_no_memory(err);
+}
+
+enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err)
+{
+    const char *own = arena_printf(s->arena, AS_NUMBER, name);
+    if (!own) return config_no_memory(err);
+    TRY(open_keys_note_feature(s, own, keys, "the column may hold quantities", err));
+    const struct node *features = node_get(s->tree->found, "features");
+    return derived_put_text(s->arena, features->items[features->n - 1], "column", name, features->at, err);
+}
+
+enum status open_keys_note_repeats(struct settings *s, struct error *err)
+{
+    struct node *data, *value;
+    TRY(find_section(s, "data", &data, err));
+    TRY(parse_finding(s, "true", &value, err));
+    return node_put(s->arena, data, "keep_seen", value->at, value) ? ST_OK : config_no_memory(err);
 }
 
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,
@@ -313,6 +375,19 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
 }
 
+/* Appends the column's second feature if `source` has one, which is where its first has come from. */
+static enum status add_number(const struct filling *f, const char *name, const struct node *source,
+                              const struct node *taken, struct node *list)
+{
+    static const char *const keys[] = {"name", "column", "bucketize", NULL};
+    const char *own = arena_printf(f->arena, AS_NUMBER, name);
+    struct node *entry = node_map(f->arena, list->at);
+    if (!own || !entry) return config_no_memory(f->err);
+    if (!node_get(source, own) || node_get(taken, own)) return ST_OK;
+    TRY(copy_missing(f, node_get(source, own), keys, entry));
+    return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
+}
+
 static enum status fill_features(const struct filling *f, struct node *root)
 {
     static const char *const keys[] = {"kind", "bucketize", "split",     "weight_split",
@@ -331,8 +406,10 @@ static enum status fill_features(const struct filling *f, struct node *root)
         const char *name = text_of(node_get(list->items[i], "name"));
         if (!name || !is_open_feature(list->items[i])) continue;
         const struct node *from = node_get(earlier, name);
-        if (!from || is_computed(from)) from = node_get(found, name);
+        const struct node *source = from && !is_computed(from) ? earlier : found;
+        from = node_get(source, name);
         TRY(copy_missing(f, from, keys, list->items[i]));
+        TRY(add_number(f, name, source, taken, list));
         const struct decision kind = {"features.*.kind", .of = name, .key = "features.*.kind"};
         record(f, kind, kind_of, from, node_get(found, name));
     }
@@ -363,6 +440,14 @@ static enum status fill_losses(const struct filling *f, struct node *tasks)
         record(f, loss, loss_of, from, found);
     }
     return ST_OK;
+}
+
+static enum status fill_repeats(const struct filling *f, struct node *root)
+{
+    static const char *const keys[] = {"keep_seen", NULL};
+    const struct node *earlier = find_retrieve(f->earlier);
+    if (!leaves_repeats_open(root)) return ST_OK;
+    return copy_missing(f, earlier ? earlier : child(f->found, "data"), keys, find_retrieve(root));
 }
 
 /* The condition of a tree's share without its limit. Its `s` is NULL if there is none. */
@@ -419,5 +504,6 @@ enum status open_keys_fill(const struct settings *s, struct node *root, const st
     const struct filling f = {s, s->arena, earlier, s->tree->found, err};
     TRY(fill_features(&f, root));
     TRY(fill_losses(&f, node_get(root, "tasks")));
+    TRY(fill_repeats(&f, root));
     return fill_share(&f, root);
 }

@@ -3,6 +3,7 @@
  *   features: [price]     whether the column has ids, numbers or lists
  *   tasks: [watch_time]   the loss
  *   holdout: 0.2          the condition that chooses the rows; the same for `eval: 0.2`
+ *   retrieve: {item: x}   keep_seen
  *
  * Loading reads no rows, so these have the defaults of the option table at first. A command then
  * notes what it finds in the rows (cli/config/from_rows.h), and settings_inherit() fills it in. The
@@ -19,12 +20,22 @@ bool open_keys_exist(const struct settings *s);
 /* These two hold until the keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
+/* Whether the file of a feed with data.user leaves out both retrieve.keep_seen and retrieve.seen. */
+bool open_keys_has_repeats(const struct settings *s);
+/* Whether the rows have been asked about a feature or a task. */
+bool open_keys_are_noted(const struct settings *s);
+/* Whether the model finds its features without naming this one, so that it would also read one that is added. */
+bool open_keys_may_add_number(const struct settings *s, const char *name);
 /* Where the file asks for a share of test rows, or NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
 /* `keys` is a mapping as flow text, such as {bucketize: 32}. The reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys, const char *reason,
                                    struct error *err) MUST_USE;
+/* Adds the feature NAME_as_number, which reads the same column with these keys. */
+enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err) MUST_USE;
+/* Sets retrieve.keep_seen. */
+enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,
                                 struct error *err) MUST_USE;
 /* A message about the loss that was noted for this task. It waits for open_keys_tell_losses(),

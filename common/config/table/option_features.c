@@ -89,12 +89,12 @@ static const struct option feature_rows[] = {
      .kinds = DENSE,
      .help = "Length of a vector, such as a content embedding. Its column contains an "
              "array or a list of exactly this many numbers (docs/reference/values.md)."},
-    {"transform", OPTION_TRANSFORMS, .def = "[]", .kinds = DENSE,
+    {"transform", OPTION_TRANSFORMS, .def_text = "standardize for a single number far from unit size", .kinds = DENSE,
      .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: "
              "[low, high]}. The statistics of standardize and minmax are fitted on the "
-             "training rows and stored in the checkpoint."},
-    {"default", OPTION_REAL, .def = "0", .word = "mean", AT(feature_cfg, default_value),
-     FLAG(feature_cfg, default_mean), .kinds = DENSE,
+             "training rows and stored in the checkpoint. `[]` leaves the numbers as they are."},
+    {"default", OPTION_REAL, .def_text = "the mean of a single number that no training row lacks; otherwise 0",
+     .word = "mean", AT(feature_cfg, default_value), FLAG(feature_cfg, default_mean), .kinds = DENSE,
      .help = "Replaces a missing value before the transforms: "
              "a number, or `mean` for the mean of the training rows."},
     {"max_levels", OPTION_COUNT, .def = "1000", .min = 1, .max = 65536, .unit = "values", AT(feature_cfg, max_levels),

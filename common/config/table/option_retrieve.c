@@ -79,7 +79,8 @@ static const struct option rows[] = {
              "not depend on the rows that training selects (docs/serve/retrieval.md)."},
     {"keep_seen", OPTION_BOOL, .def = "false", AT(retrieve_cfg, keep_seen), SERVING,
      .help = "Lets lists repeat the items that the user has seen. A request can still ask "
-             "for new items alone, with drop_seen."},
+             "for new items alone, with drop_seen. If this key and `seen` are left out, a new model "
+             "turns it on where a tenth of the positive rows are repeats."},
     {"candidates", OPTION_STRINGS, AT(retrieve_cfg, candidates), SERVING, .def_text = "only those that the model finds",
      .help = "Counters that add to the candidates which a named score ranks. A list of the "
              "user's items adds its latest items, and a counter of the item adds the items "

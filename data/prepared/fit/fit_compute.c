@@ -8,8 +8,10 @@
 #include "data/feature/fit_values.h"
 #include "data/feature/label_rules.h"
 #include "data/feature/number_lists.h"
+#include "data/feature/open_numbers.h"
 #include "data/feature/task_columns.h"
 #include "data/prepared/dataset_impl.h"
+#include "data/prepared/fit/funnel_gaps.h"
 #include "data/prepared/fit/repeats.h"
 #include "data/prepared/fit/summary.h"
 #include "data/raw/value_warnings.h"
@@ -193,7 +195,7 @@ static void warn_of_weights(const struct fitting *g, size_t k, uint64_t n, float
     if (!n || team_self(g->d->spec.team)) return;
     log_line(LOG_WARN, "data",
              "task %s: %llu training row%s an extreme row_weight, beyond %.9g and far from all others, so the "
-             "task does not learn from %s; set `present` to leave such rows out of the metrics too",
+             "task and its metrics leave %s out",
              g->schema->settings->tasks[k].name, (unsigned long long)n, n == 1 ? " has" : "s have",
              (double)limit, n == 1 ? "it" : "them");
 }
@@ -221,10 +223,9 @@ static void warn_of_far_labels(const struct fitting *g, size_t k, const struct l
     if (l->n_placeholders)
         log_line(LOG_WARN, "data",
                  "task %s: %llu training row%s an extreme label that looks like a placeholder, such as "
-                 "2147483647, and is not learnt; set `present` to leave such rows out of the metrics too, "
-                 "or use `loss: log_mse` to learn them",
+                 "2147483647, and is not learnt; the metrics leave such labels out too",
                  task, (unsigned long long)l->n_placeholders, l->n_placeholders == 1 ? " has" : "s have");
-    if (n_kept)
+    if (n_kept && loss_grows_with_label(g->schema->settings->tasks[k].loss))
         log_line(LOG_WARN, "data",
                  "task %s: %llu training row%s a label beyond %.9g, far from all others; "
                  "the task learns such labels, so leave them out with `present` if they are faults",
@@ -297,8 +298,11 @@ static enum status take_labels(struct fitting *g, const struct summary *s, struc
 {
     const size_t n_tasks = g->schema->settings->n_tasks;
     bool again = false;
-    for (size_t k = 0; g->request.is_first && k < n_tasks; k++)
+    for (size_t k = 0; g->request.is_first && k < n_tasks; k++) {
+        TRY(funnel_gaps_decide(g->schema->settings, k, &s->labels[k].funnel, &g->fit->funnel_fills[k], err));
         again |= set_limits(g, k, &s->labels[k]);
+        again |= g->fit->funnel_fills[k];
+    }
     g->request.labels = again;
     g->needs_round |= again;
     if (again) return ST_OK;
@@ -326,6 +330,11 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
         fit->observed[q] = (struct fit_observed){(double)t->n, t->low, t->high};
         if (q < schema->n_dense && fit->columns[q].cfg->default_mean && t->n)
             fit->columns[q].default_value = exact_sum_value(&t->raw) / (double)t->n;
+    }
+    for (size_t f = 0; f < schema->n_features; f++) {
+        if (schema->features[f].kind != FEATURE_DENSE) continue;
+        const struct number_summary *t = &s->numbers[schema->features[f].place];
+        if (t->n) open_numbers_offer_mean(fit, f, exact_sum_value(&t->raw) / (double)t->n, dataset_rows(g->d));
     }
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t f = schema->plan->ids[i];
@@ -372,6 +381,7 @@ static enum status take_round(struct fitting *g, struct summary *s, struct error
     g->request.is_first = false;
     if (g->needs_round) return ST_OK;
     fit_settle_constants(g->fit, dataset_rows(g->d));
+    open_numbers_settle(g->fit);
     for (size_t f = 0; f < schema->n_features; f++)
         if (schema->features[f].kind == FEATURE_DENSE)
             TRY(check_logs(g, &schema->features[f], err));
@@ -387,6 +397,7 @@ static enum status begin(struct fitting *g, struct error *err)
                          "no training rows are left after filtering (`where`) and the "
                          "validation split");
     TRY(fit_create(s, &g->fit, err));
+    TRY(open_numbers_begin(g->fit, err));
     *r = (struct summary_request){.fit = g->fit, .is_first = true, .labels = true};
     ARENA_ARRAY(&g->arena, r->clip, s->settings->n_tasks);
     ARENA_ARRAY(&g->arena, r->stage, s->n_dense);

@@ -12,7 +12,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 10,  /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
     LEAST_LEVELS = 1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
 
@@ -48,7 +48,7 @@ static enum status summary_open(const struct summary_request *request, struct su
     ARENA_ARRAY(&s->arena, s->levels, schema->n_one_hot);
     ARENA_ARRAY(&s->arena, s->labels, settings->n_tasks);
     ARENA_ARRAY(&s->arena, s->items, schema->plan->n_multi);
-    ARENA_ARRAY(&s->arena, s->row_labels, settings->n_tasks);
+    ARENA_ARRAY(&s->arena, s->row_labels, 2 * settings->n_tasks);
     TRY(arena_status(&s->arena, "statistics", err));
     s->overview = overview_create(settings->n_tasks);
     if (!s->overview) return no_memory(err);
@@ -98,6 +98,7 @@ static bool count_numbers(struct summary *s, const struct page_slice *slice, siz
     struct number_summary *t = &s->numbers[q];
     uint32_t counts[PAGE_ROWS];
     if (!r->is_first && stage == NO_STAGE) return true;
+    const bool needs_mean = q < n_dense && (r->fit->columns[q].cfg->default_mean || r->fit->columns[q].cfg->width == 1);
     slice_count(slice, c, counts);
     for (size_t v = 0; v < c->n_values; v++) {
         double x = c->numbers[v];
@@ -107,7 +108,7 @@ static bool count_numbers(struct summary *s, const struct page_slice *slice, siz
             if (!histogram_add(&s->histograms[q - n_dense], c->numbers[v], counts[v])) return false;
             continue;
         }
-        if (r->fit->columns[q].cfg->default_mean) exact_sum_add(&t->raw, x, counts[v]);
+        if (needs_mean) exact_sum_add(&t->raw, x, counts[v]);
         if (stage == NO_STAGE) continue;
         x = fit_transform_first(&r->fit->columns[q], x, stage);
         exact_sum_add(&t->sum, x, counts[v]);
@@ -163,19 +164,22 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
     const struct schema *schema = schema_of(s);
     const struct settings *settings = schema->settings;
     const struct layout *l = p->layout;
-    for (size_t k = 0; k < settings->n_tasks; k++) s->row_labels[k] = column_number(&p->columns[l->labels + k], row);
+    float *weights = s->row_labels + settings->n_tasks;
+    for (size_t k = 0; k < settings->n_tasks; k++) {
+        s->row_labels[k] = column_number(&p->columns[l->labels + k], row);
+        weights[k] = schema->plan->row_weights ? column_number(&p->columns[l->weights + k], row) : 1;
+    }
+    funnel_fill(settings, s->request->fit->funnel_fills, s->row_labels, weights);
     const struct negatives_cfg *negatives = &settings->data.negatives;
     float factor = negatives_include(negatives, s->row_labels) ? negatives_training_weight(negatives) : 1;
     for (size_t k = 0; k < settings->n_tasks; k++) {
         struct label_summary *t = &s->labels[k];
-        float y = funnel_label(settings, s->row_labels, k), weight = 1, duration = 0;
+        float y = funnel_label(settings, s->row_labels, k), weight = weights[k], duration = 0;
         funnel_count(settings, s->row_labels, k, &t->funnel);
         if (isnan(y)) continue;
-        if (schema->plan->row_weights) {
-            weight = column_number(&p->columns[l->weights + k], row);
-            magnitudes_add(&t->weights, weight);
-        }
-        if (loss_grows_with_label(settings->tasks[k].loss)) magnitudes_add(&t->labels, y);
+        if (schema->plan->row_weights) magnitudes_add(&t->weights, weight);
+        if (label_rules_apply_to(&settings->tasks[k]) && !loss_has_duration(settings->tasks[k].loss))
+            magnitudes_add(&t->labels, y);
         t->n_placeholders += fit_is_extreme(&s->request->fit->limits[k], y, 0);
         if (fit_is_extreme(&s->request->fit->limits[k], y, weight)) continue;
         weight *= factor;
@@ -249,6 +253,10 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
     t->funnel.violations += more->funnel.violations;
     t->funnel.ended += more->funnel.ended;
     t->funnel.unlabelled += more->funnel.unlabelled;
+    t->funnel.after.n += more->funnel.after.n;
+    t->funnel.after.empty += more->funnel.after.empty;
+    t->funnel.without.n += more->funnel.without.n;
+    t->funnel.without.empty += more->funnel.without.empty;
 }
 
 static enum status merge(struct summary *s, struct unpacker *u, struct error *err)
@@ -286,7 +294,7 @@ static struct source_hash first_round_key(const struct summary_request *r)
     source_hash_text(&h, time ? time->text : "");
     for (size_t k = 0; k < s->n_dense; k++) {
         const struct feature_cfg *c = r->fit->columns[k].cfg;
-        const uint64_t column[] = {c->default_mean, r->stage[k]};
+        const uint64_t column[] = {c->default_mean, c->width == 1, r->stage[k]};
         source_hash_add(&h, column, sizeof column);
         if (r->stage[k] != NO_STAGE)
             for (size_t i = 0; i < r->stage[k]; i++) {

@@ -62,7 +62,7 @@ struct summary {
     struct level_count *levels;     /* [n_one_hot] */
     struct label_summary *labels;   /* [n_tasks] */
     uint64_t *items;                /* [M] in all lists */
-    float *row_labels;              /* [n_tasks] scratch */
+    float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
     struct overview *overview;      /* owned; later rounds leave it empty */
     struct row_expr time;           /* open while the first round counts a segment */
     struct arena arena;

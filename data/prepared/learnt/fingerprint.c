@@ -175,7 +175,12 @@ void fingerprint_add_features(const struct page_slice *s, const size_t *features
 
 void fingerprint_add_label(const struct page_slice *s, size_t task, uint64_t *hashes)
 {
-    hash_column(s, &s->page->columns[s->page->layout->labels + task], false, hashes);
+    const struct column *c = &s->page->columns[s->page->layout->labels + task];
+    for (size_t i = 0; i < s->n; i++) {
+        /* A row without a label is the same row, whatever the cause (LABEL_UNKNOWN). */
+        const uint32_t code = column_code(c, s->rows[i]);
+        hashes[i] = fold(hashes[i], c->words[code] & (isnan(c->numbers[code]) ? INT32_MAX : UINT32_MAX));
+    }
 }
 
 /* Times count in milliseconds, since formats round finer ones differently. */

@@ -334,8 +334,7 @@ static void build_rest(const struct gathering *g, struct batch_buffer *to)
     gather_words(g->own, n, w->labels, tasks, to->labels, tasks);
     if (s->plan->row_weights)
         gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
-    if (g->rows->trains || g->rows->omits_extremes)
-        for (size_t k = 0; k < tasks; k++) drop_extremes(g, k, to);
+    for (size_t k = 0; k < tasks; k++) drop_extremes(g, k, to);
     for (const struct label_mask *m = w->masks; m && m->rows; m++)
         mask_labels(m, n, tasks, to);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */

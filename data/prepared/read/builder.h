@@ -62,9 +62,8 @@ struct batch_rows {
     const uint32_t *donor;
     const bool *only; /* [n_features] or NULL; any other id feature gets no keys */
     /* Training rows get samples of the lists without times, which follow from the seed, the step
-     * and the row's number. Their extreme labels become missing (fit_limits()). */
+     * and the row's number. */
     bool trains;
-    bool omits_extremes; /* other rows lose those labels too */
     uint64_t seed;
     /* With batch_buffer_add_pool(), the places of the step's negatives. They are borrowed for as
      * long as the batch is in use. */

@@ -534,7 +534,9 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s, 
     for (size_t i = 0; i < t.n; i++) {
         uint64_t number = s->first_row + s->offsets[first + i];
         memcpy(t.records[i] + r->row, &number, sizeof number);
-        const float factor = row_labels_finish(r->schema->settings, t.records[i] + r->labels, r->negative_weight);
+        uint32_t *weights = r->weights < r->durations ? t.records[i] + r->weights : NULL;
+        const float factor =
+            row_labels_finish(r->schema->settings, r->fit, t.records[i] + r->labels, weights, r->negative_weight);
         if (r->factor < r->bounds) memcpy(t.records[i] + r->factor, &factor, sizeof factor);
     }
     if (r->bounds < r->lists) copy_lists(r, &t);

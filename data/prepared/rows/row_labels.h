@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "data/feature/feature.h"
-#include "data/feature/schema_plan.h"
+#include "data/feature/fit_impl.h"
 #include "data/raw/raw.h"
 
 /* Whether the task reads an event log that does not cover the row. */
@@ -34,16 +34,18 @@ static inline enum status row_labels_read(const struct schema *s, size_t task, c
 {
     TRY(feature_label(s, task, row->fields, x, label, weight, err));
     if (s->settings->data.n_joins && row_labels_are_unknown(s->plan, task, row)) {
-        *label = NAN;
+        *label = LABEL_UNKNOWN;
         *weight = 0;
     }
     return ST_OK;
 }
 
-/* The second step, for the floats labels[n_tasks], which may lie in memory of any type. It returns
- * the factor of the row's weights: a row without a positive decisive label stands for the negatives
- * that were dropped. The label of a funnel's step becomes the product of the labels up to it. */
-static inline float row_labels_finish(const struct settings *s, void *labels, float negative_weight)
+/* The second step, for the floats labels[n_tasks] and weights[n_tasks], which may lie in memory of any type.
+ * `weights` may be NULL. It returns the factor of the row's weights: a row without a positive decisive
+ * label stands for the negatives that were dropped. The label of a funnel's step becomes the product of the
+ * labels up to it. */
+static inline float row_labels_finish(const struct settings *s, const struct fit *fit, void *labels, void *weights,
+                                      float negative_weight)
 {
     const struct sizes_cfg *decisive = &s->data.negatives.decisive, *steps = &s->model.steps;
     char *const bytes = labels;
@@ -52,6 +54,7 @@ static inline float row_labels_finish(const struct settings *s, void *labels, fl
         memcpy(&label, bytes + decisive->v[i] * sizeof label, sizeof label);
         if (label > 0) factor = 1;
     }
+    if (steps->n) funnel_fill(s, fit->funnel_fills, labels, weights);
     for (size_t i = 0; i < steps->n; i++) {
         memcpy(&label, bytes + steps->v[i] * sizeof label, sizeof label);
         reached *= label;

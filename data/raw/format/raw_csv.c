@@ -319,6 +319,7 @@ static enum status find_columns(struct raw_csv *c, const char *path, struct erro
         const char *name = c->want.names[i];
         uint32_t found = text_set_find(&names, raw_text_of(name));
         c->place[i] = SET_NONE;
+        c->fields[i].v = found == SET_NONE ? NULL : &c->texts[i];
         if (found == SET_NONE)
             st = no_column(c, path, name, err);
         else if (cell[found] == SET_NONE)

@@ -590,7 +590,8 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
     struct text t = v.column && !typed ? text_of(r, cell, v) : (struct text){0};
     for (uint32_t i = cells->first[index]; i != RAW_NO_COLUMN; i = cells->next[i]) {
         if (!t.s) {
-            cells->fields[i] = (struct raw_field){&empty, typed, typed ? &cell->typed : NULL};
+            cells->fields[i] =
+                (struct raw_field){cell->column || typed ? &empty : NULL, typed, typed ? &cell->typed : NULL};
             continue;
         }
         const struct list_cfg *own = own_missing(&cells->want, i);

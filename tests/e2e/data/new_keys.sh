@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Videos reach the log before their side table: drafts give them the mean, and every command names the table.
+# Videos reach the log before their side table: their numbers count as the mean, and every command names the table.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 
@@ -27,32 +27,30 @@ is_quiet() {
 # ---- drafts
 init=("$MTPS" init --quick --join videos.csv:video --join users.csv:user --label finish)
 expect_exit 0 "a model is drafted" "${init[@]}" --data old.csv --eval known.csv -o mean.yaml
-same "in which only the joined number gets the mean" seconds "$(grep -B1 'default: mean' mean.yaml | sed -n 's/.*names: \[\([^]]*\)\].*/\1/p')"
 sed -i 's/^  epochs: .*/  epochs: 3/' mean.yaml
-sed -e '/names: \[seconds\]/,+1d' -e 's/names: \[volume\]/names: [volume, seconds]/' mean.yaml >zero.yaml
+mv mean.yaml draft.yaml
+sed '/names: \[volume, seconds\]/s/names: \[volume, seconds\],/names: [volume], kind: dense, transform: [standardize]}\n  - {names: [seconds], default: DEFAULT,/' draft.yaml >form.yaml
+sed s/DEFAULT/mean/ form.yaml >mean.yaml
+sed s/DEFAULT/0/ form.yaml >zero.yaml
 for model in mean zero; do
     is_quiet train "$model.yaml" --run-dir "$model"
     "$MTPS" predict -q "$model" known.csv -o "$model.csv"
 done
 same_bytes "the default changes no score of a known video" mean.csv zero.csv
-awk 'NR == 800 { sub(/,v[0-9]+/, ",v999") } 1' old.csv >gap.csv
-expect_exit 0 "a log has a gap that the sample misses" "${init[@]}" --data gap.csv --rows 200 -o gap.yaml
-same "so the mean would change its weights, and is not drafted" 0 "$(grep -c 'default: mean' gap.yaml)"
-for log in old:1 gap:0; do
-    awk '{ print (NR > 1 ? 1700000000 + NR * 60 : "ts") "," $0 }' "${log%:*}.csv" >timed.csv
-    expect_exit 0 "${log%:*}.csv is split by a time" "${init[@]}" --data timed.csv --rows 200 -o timed.yaml --force
-    same "  and that reading decides on the mean" "1 ${log#*:}" "$(grep -c 'newest(ts' timed.yaml) $(grep -cm1 'default: mean' timed.yaml)"
-done
+sed 's/ default: DEFAULT,//' form.yaml >open.yaml
+is_quiet train open.yaml --run-dir open
+for model in mean open; do "$MTPS" predict -q "$model" new.csv -o "$model.csv"; done
+same_bytes "without a default, a new video gets the mean" mean.csv open.csv
 
 # ---- scoring
-warns --input predict zero new.csv -o scores.csv
+warns --data predict zero new.csv -o scores.csv
 check "  and the number that is read as 0" grep -q 'feature seconds is 0 in these rows' "$err"
 expect_exit 0 "the model is exported with its tables" "$MTPS" export mean -o whole --with-joins
 expect_exit 0 "and without them" "$MTPS" export mean -o bare --without-joins
 awk -F, 'NR == 1 || ($3 ~ /^v3..$/ && n++ < 10)' new.csv >few.csv
 both=(--set 'data.eval.files=[known.csv, new.csv]')
 for model in --ckpt=mean --bundle=whole --bundle=bare; do
-    warns --input predict "$model" -i new.csv -o scores.csv
+    warns --data predict "$model" -i new.csv -o scores.csv
     is_quiet predict "$model" -i few.csv -o scores.csv
     warns data.eval eval "$model" "${both[@]}" --set 'data.eval.where=part == 2'
     is_quiet eval "$model" "${both[@]}" --set 'data.eval.where=part == 3'
@@ -105,8 +103,4 @@ assert not told(model, "new.csv")
 END
 expect_exit 0 "Python warns once, unless the rows bring their own values" \
     env MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" "$python" -B score.py
-LC_ALL=C sed 's/mtps_side_tables_warning/mtps_side_tables_unknown/g' "$library" >older.so
-expect_exit 0 "Python scores with a library that lacks the warning" \
-    env MTPS_INFER_LIBRARY="$PWD/older.so" PYTHONPATH="$TOP/serve/python" "$python" -B -W error::UserWarning -c \
-    'import mtps_infer; assert len(mtps_infer.Model("whole").score([{"video": "v999", "user": None, "volume": None}] * 30)) == 30'
 finish

@@ -92,7 +92,7 @@ awk 'BEGIN { srand(5); for (q = 0; q < 80; q++) for (d = 0; d < 8; d++) {
     x = rand(); printf "%d qid:%d 4:%.3f%s # docid = d%d\n", x * 3, q, x, d == q % 8 ? " 9:1" : "", d } }' >rank.txt
 drafted libsvm "LETOR" rank.txt --label label
 check "its groups" grep -qx '  group: qid' draft.yaml
-check "a number that most rows lack is 0 there" grep -q 'names: \[9\], kind: dense, default: 0}' draft.yaml
+check "a number that most rows lack is 0 there" grep -q 'names: \[9\], kind: dense, default: 0, transform: \[\]}' draft.yaml
 
 # Two labels on a line look like a number with a decimal comma.
 sed 's/^2 /1,3 /' rank.txt >labels.txt

@@ -142,7 +142,7 @@ expect_exit 0 "also for a regression, on validation rows" "$MTPS" train "${lengt
     --set data.eval=null --set 'data.valid={files: [cents.csv]}' --set 'tasks={play: {label: play, loss: mse}}'
 warns 'data.valid: task play: RMSE .* no better than .*: feature length' "is it named"
 expect_exit 0 "a large number without a transform" "$MTPS" train "${length[@]}" --run-dir runs/large --set data.eval=null \
-    --set 'features.length={kind: dense, expr: "length * 100000"}'
+    --set 'features.length={kind: dense, transform: [], expr: "length * 100000"}'
 warns 'data.train: task click: log loss .*: feature length gives inputs up to 2.9e\+06; scale it' "is named without held-out data"
 
 # Side tables in a bundle.

@@ -82,7 +82,7 @@ same "counts them, too" 40 "$(metric like violations "$out")"
 same "as no like" "$(awk -F, 'NR > 1 && $6 == 1 && $7 == 1' odd.csv | wc -l)" "$(metric like sum "$out" | cut -d. -f1)"
 sed 's/like: {label: like}/like: {label: like, present: "click == 1"}/; s/name: funnel/name: gaps/' funnel.yaml >gaps.yaml
 expect_exit 0 "likes that are known after a click alone" "$MTPS" train -c gaps.yaml --set model.type=esmm --set train.max_steps=2
-check "are not made to be 0, and this is said" grep -q 'all training rows without click have an empty like label' "$err"
+check "are not made to be 0, and this is said" grep -q 'tasks.like.present leaves out all training rows without click' "$err"
 
 # ---- refused
 sed 's/, like\]/, lik]/' funnel.yaml >misspelt.yaml

@@ -93,14 +93,15 @@ awk 'BEGIN { print "shop_id\tx\tcount\tv1\tv2\tclick"
     for (i = 1; i <= 300; i++) printf "%d\t%d\t%d\t[0.%d, 1.5]\t%d.5\t%d\n", i, 7 * i, i, i, i, i % 2 }' >kinds.tsv
 printf 'data: {train: kinds.tsv}\nfeatures: "*"\ntasks: click\nmodel: lr\n' >kinds.yaml
 same "each column of a pattern gets its own kind" "$(shown kinds.yaml --set version=2 --set data.train.format=tsv --set 'features=[{name: shop_id},
-    {name: x}, {name: count, bucketize: 32}, {name: v1, kind: dense, width: 2}, {name: v2, bucketize: 32}]')" "$(shown kinds.yaml)"
-check "  and the doubtful one a warning" grep -q 'too many values: x;' "$err"
+    {name: x}, {name: count, bucketize: 32}, {name: v1, kind: dense, width: 2}, {name: v2, bucketize: 32},
+    {name: x_as_number, column: x, bucketize: 32}]')" "$(shown kinds.yaml)"
+check "  and the doubtful one is named" grep -q 'are read as both: x$' "$err"
 same "so does each of a range" "dense id" "$(value_of kind kinds.yaml --set 'features=[v1..2]')"
 same "--set overrides a kind" "id id id dense" "$(value_of kind short.yaml --set features.price.kind=dense)"
 awk 'BEGIN { print "a\tb\tclick"
     for (i = 1; i <= 3500; i++) printf "%d\t%d\t%d\n", 1000 + i % 100, -20 * log(i / 3501), i % 2 }' >kinds.tsv
 shown kinds.yaml >"$out"
-check "an amount with 30 rows a value is doubtful, but no such id" grep -q 'too many values: b;' "$err"
+check "an amount with 30 rows a value is doubtful, but no such id" grep -q 'are read as both: b$' "$err"
 
 # ---- tasks
 with_tasks() { grep -v ^tasks short.yaml && printf 'tasks:%b\n' "$1"; }

@@ -11,6 +11,7 @@
 #include "common/config/print/diff.h"
 #include "common/config/same_meaning.h"
 #include "data/feature/missing_items.h"
+#include "data/feature/open_numbers.h"
 #include "data/feature/schema_compare.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/skew.h"
@@ -66,27 +67,20 @@ void hot_say_other_source(struct comparing *g, struct hot_note *note, const char
 
 /* ---- features ---- */
 
-static bool same_transforms(const struct feature_cfg *a, const struct feature_cfg *b)
+static bool same_default(const struct feature_cfg *a, const struct feature_cfg *b)
 {
-    if (a->n_transforms != b->n_transforms) return false;
-    for (size_t i = 0; i < a->n_transforms; i++) {
-        const struct transform_cfg *x = &a->transform[i], *y = &b->transform[i];
-        if (x->kind != y->kind) return false;
-        if (x->kind == TRANSFORM_CLIP && (x->low != y->low || x->high != y->high)) return false;
-    }
-    return true;
+    return a->default_mean == b->default_mean && (a->default_mean || a->default_value == b->default_value);
 }
 
 /* The key that turns the same raw value into another input, or NULL. */
-static const char *other_encoding(const struct feature_cfg *a, const struct feature_cfg *b)
+static const char *other_encoding(const struct fit_pair *p, const struct feature_cfg *a, const struct feature_cfg *b)
 {
     if (a->kind != b->kind) return "kind";
     if (a->bucketize != b->bucketize) return "bucketize";
     if (a->kind != FEATURE_DENSE && !a->bucketize) return NULL;
     if (!schema_same_missing(a, b)) return "missing";
-    if (!same_transforms(a, b)) return "transform";
-    bool same_default = a->default_mean == b->default_mean && (a->default_mean || a->default_value == b->default_value);
-    return same_default ? NULL : "default";
+    if (a->kind == FEATURE_DENSE && !open_numbers_same_transforms(p)) return "transform";
+    return same_default(a, b) ? NULL : "default";
 }
 
 static const struct named_array *find_state(void *ckpt, const char *name)
@@ -268,7 +262,9 @@ static enum status compare_feature(struct comparing *g, size_t i)
     const char *source = declared ? NULL : schema_other_source(c->now, i, c->then, old);
     struct feature_cfg encoding = *then->cfg;
     align_mean(&encoding, c->now, i, g->ckpt);
-    const char *key = other_encoding(now->cfg, &encoding);
+    if (!source && now->kind == FEATURE_DENSE)
+        TRY(open_numbers_inherit(&pair, same_default(now->cfg, &encoding), g->err));
+    const char *key = other_encoding(&pair, now->cfg, &encoding);
     if (!key && now->kind == FEATURE_ID)
         key = hot_other_vectors(c->now->tables[now->table], c->then->tables[then->table]);
     f->other_ids = source || key;

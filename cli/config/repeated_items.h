@@ -1,0 +1,14 @@
+/* Measures whether the users of a feed come back to the same items, which decides retrieve.keep_seen. */
+#ifndef MTPS_CLI_CONFIG_REPEATED_ITEMS_H
+#define MTPS_CLI_CONFIG_REPEATED_ITEMS_H
+
+#include "common/config/settings.h"
+
+/* From this share of repeats on, lists keep the seen items, as in a draft. */
+#define REPEATED_ITEMS_OFTEN 0.1
+
+/* Gives the share of the first positive training rows whose user has had the item at another time. It is 0 if the
+ * rows cannot be read, which training reports. */
+enum status repeated_items_share(const struct settings *s, double *out, struct error *err) MUST_USE;
+
+#endif

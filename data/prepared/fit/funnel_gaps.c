@@ -1,0 +1,39 @@
+#include "data/prepared/fit/funnel_gaps.h"
+
+enum {
+    FAR_APART = 3,  /* shares of rows that differ by this factor have different causes */
+    LEAST_ROWS = 20 /* fewer rows are no reason to refuse */
+};
+static const double FEW = 0.1; /* of the cells */
+
+static double empty_share(struct funnel_cells c)
+{
+    return (double)c.empty / (double)c.n;
+}
+
+/* An empty label has no row weight, so it can only borrow that of the step before. */
+static bool has_own_weights(const struct task_cfg *t, const struct task_cfg *before)
+{
+    return t->row_weight.text && !(before->row_weight.text && !strcmp(t->row_weight.text, before->row_weight.text));
+}
+
+enum status funnel_gaps_decide(const struct settings *s, size_t task, const struct funnel_rows *rows, bool *fills,
+                               struct error *err)
+{
+    *fills = false;
+    if (rows->after.n == rows->after.empty || !rows->without.empty) return ST_OK;
+    const struct task_cfg *t = &s->tasks[task], *before = &s->tasks[s->model.steps.v[funnel_step(s, task) - 1]];
+    const double after = empty_share(rows->after), without = empty_share(rows->without);
+    const bool mean_zero = after <= FEW && without > FEW / 2 && without > FAR_APART * after;
+    const bool are_mixed = FAR_APART * (1 - without) < 1 - after && rows->after.n - rows->after.empty >= LEAST_ROWS;
+    *fills = mean_zero && !has_own_weights(t, before);
+    if (*fills || (!mean_zero && !are_mixed)) return ST_OK;
+    error_set(err, ST_DATA,
+              "model.funnel: the label of %s is empty in %.0f%% of the training rows without %s, "
+              "and in %.0f%% of those with it, so the task would learn a wrong rate",
+              t->name, 100 * without, before->name, 100 * after);
+    return error_hint(err, ST_DATA,
+                      "if only some periods have the label, name them in tasks.%s.present; "
+                      "if every empty cell means 0, write label: \"coalesce(COLUMN, 0)\"",
+                      t->name);
+}
