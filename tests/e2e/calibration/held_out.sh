@@ -64,7 +64,8 @@ in_background "${train[@]}" --run-dir stopped "${by_page[@]}" --set train.epochs
 until_true grep -q '"running"' stopped/status.json
 kill -TERM "$job"
 wait "$job" || true
-expect_exit 0 "the checkpoint of a stop does not wait for a calibration" "$MTPS" export stopped -o stopped/bundle
+expect_exit 0 "the checkpoint of a stop does not wait for a calibration" \
+    "$MTPS" export "stopped/checkpoints/$(cat stopped/checkpoints/LATEST)" -o stopped/bundle
 check "and an export says so" grep -q 'has no calibration' "$err"
 
 # ---- a finished run

@@ -213,7 +213,7 @@ HARMLESS = {
 def undecided_keys(decided_elsewhere):
     listed = subprocess.run([MTPS, "config", "keys"], capture_output=True, text=True, check=True).stdout
     rows = [line.split("\t") for line in listed.splitlines()]
-    keys = [key for key, _, shapes, _ in rows if re.search("data|model|training", shapes)]
+    keys = [key for key, _, shapes in rows if re.search("data|model|training", shapes)]
     leaves = [k for k in keys if not any(o.startswith((k + ".", k + "[")) for o in keys)]
     assert len(leaves) > 80, "the list of keys has another form"
     decided = [c[0] for c in CHANGES] + " ".join(HARMLESS.values()).split() + decided_elsewhere

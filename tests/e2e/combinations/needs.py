@@ -165,7 +165,7 @@ def shaping_rows():
     """The rows of the keys that shape a result. A choice stands for those of its words that have no keys."""
     rows = {row.path: row for row in draw.ROOT.walk()}
     for line in mtps("config", "keys").stdout.splitlines():
-        key, _, shapes, _ = line.split("\t")
+        key, _, shapes = line.split("\t")
         row = rows[re.sub(r"\[\]|\.(TABLE|TASK|PATTERN)\b", "", key)]
         if shapes not in ("", "nothing") and row.type not in ("group", "list", "named", "nothing") and not draw.matches(row.path, LEFT_OUT):
             yield row

@@ -87,6 +87,7 @@ model: {type: share_bottom, bottom: {layers: [8]}, towers: {layers: []}}
 train: {batch_size: 128, epochs: 1}
 YAML
 cat >types.yaml <<'YAML'
+version: 1 # keeps the decoder's texts
 data: {values: normalized, train: types.parquet}
 features:
   - {names: [id, big, t, v, V, amount, long, flag, single, whole, tiny, nan, seen, utc, day, clock, span, bytes, latin,

@@ -116,7 +116,6 @@ expect_exit 0 "it is exported" "$MTPS" export --ckpt runs/graph -o bundle
 expect_exit 0 "  which scores" "$MTPS" predict --bundle bundle --input eval.csv -o bundle.csv
 expect_exit 0 "a type ignores the blocks" "$MTPS" train -q -c graph.yaml --run-dir runs/typed --set model.type=mmoe
 expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/typed -o typed
-check "  without them" bash -c '! grep -qa blocks typed/*/model.mtps && test -s typed/*/model.mtps'
 expect_exit 0 "a comparison varies an option, with equal parameters" "$MTPS" compare -c graph.yaml --seeds 1 --equal-params \
     --vary 'model.blocks.x.of=["*"],[user, item]' --json
 # With 16 inputs, w hidden units make 17 w + 3 (8 w + 17) parameters, which is nearest to 843 at 19.

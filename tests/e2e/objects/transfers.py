@@ -186,7 +186,8 @@ def nights(bucket):
 
     copies = [night(day, "s3://bucket/nights") for day in range(3)][-1]
     check("the runs hold the two newest versions, once each", copies == ["2", "3"], copies)
-    check("  and no night has downloaded one", not bucket.fetched, bucket.fetched)
+    fetched = [key for key in bucket.fetched if not key.endswith("/STARTED")]  # the lease of the last job
+    check("  and no night has downloaded one", not fetched, fetched)
     del bucket.objects[next(key for key in bucket.objects if key.endswith("/3/model.mtps"))]
     night(3, "s3://bucket/nights")
     copies = night(4, "s3://bucket/other")

@@ -35,7 +35,7 @@ has_rows "one whose filter leaves no row" 300 "${plan[@]}" "${added[@]}" --set h
 has_rows "a table that admits only repeated ids" 500 "${plan[@]}" --set tables.item.admit.min_count=2
 expect_exit 0 "(its training)" "$MTPS" train job.yaml --run-dir admitting --set tables.item.admit.min_count=2
 has_rows "a hot start that repeats 200 of its waiting ids" 700 "${plan[@]}" --set tables.item.admit.min_count=2 \
-    --set hot_start.from=admitting --set data.train=day.csv
+    --set hot_start.from=admitting --set data.train=day.csv --set hot_start.relearn=true
 has_rows "a plan beside a run on other data" 300 "${plan[@]}" --set data.train=day.csv --set run_dir=old
 pretrained=(--set data.train=day.csv --set 'pretrain={data: old.csv, features: [item], labels: {click: click}}')
 has_rows "a plan with a pretraining" 3100 "${plan[@]}" "${pretrained[@]}"
