@@ -38,7 +38,7 @@ mtps_library(worker
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/report_repeats.c report/result_table.c report/statistics.c report/tensorboard.c report/wait_times.c
     retrieval/erased_items.c retrieval/inheritance.c retrieval/session_retrieval.c retrieval/session_trends.c
-    session/data_warnings.c session/kernels.c session/marker_warnings.c session/row_checks.c session/session.c session/session_data.c
+    session/data_warnings.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
     session/session_parts.c session/session_shape.c session/shape_history.c session/signals.c
     state/arrays.c state/parts.c state/train_state.c
     session/label_decisions.c session/table_matches.c

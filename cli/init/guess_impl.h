@@ -33,6 +33,7 @@
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
 #include "data/raw/row_sample.h"
+#include "data/feature/values/spelling.h"
 
 /* ---- what a name says (guess_names.c) ---- */
 
@@ -78,18 +79,6 @@ struct list_profile {
     uint64_t shared;   /* words that came in a second distinct cell */
     uint64_t moved[2]; /* of these, those at another position there: from the start, and from the end */
     struct value_tally tally;
-};
-
-/* What a text with digits says of the decimal sign. */
-enum number_form {
-    FORM_OTHER,      /* no number */
-    FORM_SMALL,      /* 999 */
-    FORM_LARGE,      /* 1234 */
-    FORM_COMMA,      /* 1,5 or 1.234,5 or 1.234.567 */
-    FORM_POINT,      /* 1.5 or 1,234.5 or 1,234,567 */
-    FORM_COMMA_OPEN, /* 1,234 */
-    FORM_POINT_OPEN, /* 1.234 */
-    N_FORMS
 };
 
 struct guess_profile {

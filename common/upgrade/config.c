@@ -22,6 +22,7 @@ struct former_default {
 static const struct former_default former_defaults[] = {
     {"version", "1", .is_of_model = true},
     {"data.eval_counters", "separate", .is_of_model = false},
+    {"data.match_spelling", "true", .is_of_model = true},
 };
 
 static const struct former_default version_1[] = {

@@ -449,9 +449,10 @@ static enum status list_numbers(const struct schema *s, size_t feature, const st
 {
     const struct feature_plan *p = &s->plan->features[feature];
     char buf[ID_TEXT];
-    struct text t = {0};
+    struct value v = {.kind = VALUE_MISSING};
     if (p->follows) TRY(find_gaps(s, feature, fields, x, err));
-    if (p->from == FROM_EXPR) TRY(expression_id(s, &p->expr, fields, x, buf, &t, err));
+    if (p->from == FROM_EXPR) TRY(evaluate(s, &p->expr, fields, x, &v, err));
+    const struct text t = value_id_text(&v, buf);
     const struct raw_field computed = {.v = &t, .n = t.s != NULL};
     enum status st = number_list_read(s, feature, p->from == FROM_EXPR ? &computed : &fields[p->column],
                                       p->follows ? &x->gaps : NULL, out, err);

@@ -196,6 +196,8 @@ const char *schema_other_reading(const struct schema *a, const struct schema *b)
     if (x->values.reading == READ_NORMALIZED &&
         (x->values.typed != y->values.typed || unwraps != source_values_are_unwrapped(b->settings)))
         return "data.typed_values";
+    if (x->values.reading == READ_NORMALIZED && x->values.matches_spelling != y->values.matches_spelling)
+        return "data.match_spelling";
     if (x->values.decimal != y->values.decimal) return "data.decimal";
     if (x->values.dates != y->values.dates) return "data.dates";
     if (!same_list(&x->train.missing, &y->train.missing, same_text)) return "data.missing";

@@ -146,8 +146,8 @@ const char *schema_describe(const struct schema *s)
     put_counters(&w, data);
     const struct values_cfg *v = &data->values;
     if (v->reading == READ_NORMALIZED)
-        buffer_printf(&w, "values normalized %d %d%s%s\n", (int)v->decimal, (int)v->dates,
-                      v->hex_ids ? " hex_ids" : "", v->typed ? " typed" : "");
+        buffer_printf(&w, "values normalized %d %d%s%s%s\n", (int)v->decimal, (int)v->dates,
+                      v->hex_ids ? " hex_ids" : "", v->typed ? " typed" : "", v->matches_spelling ? "" : " by_value");
     if (v->reading == READ_NORMALIZED && source_values_are_unwrapped(s->settings))
         buffer_puts(&w, "unwrapped\n");
     buffer_printf(&w, "slot order=%d", (int)data->slot.order);

@@ -11,11 +11,12 @@
 enum { FILES_AHEAD = 8, EXPECTED_BYTES = 1 << 20 }; /* that a store fetches before they are read */
 
 struct raw_reader {
-    /* A shared reader borrows these four from the one that it was made from. */
+    /* A shared reader borrows these five from the one that it was made from. */
     struct raw_wanted want; /* without partition columns */
     struct raw_form form;
     const char **files;
     enum column_use *uses; /* of want */
+    struct column_kind *kinds;
 
     struct raw_kind_spec spec;
     const struct raw_kind *kind;
@@ -40,6 +41,9 @@ static enum status open_files(struct raw_reader *r, const struct raw_wanted *wan
     struct raw_wanted all = *want;
     all.source = &r->form.source;
     TRY(raw_path_split(&all, r->files, n, &r->want, &r->paths, err));
+    r->want.kinds = r->kinds = mem_array(r->want.n + 1, sizeof *r->kinds);
+    if (!r->kinds) return mem_error(err, "columns", r->want.n * sizeof *r->kinds);
+    TRY(column_kinds(want->source, r->want.names, r->want.n, r->kinds, err));
     r->spec.want = &r->want;
     r->spec.form = &r->form;
     r->spec.files = r->files;
@@ -99,7 +103,8 @@ enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad
     r->spec.by_range = true;
     r->spec.origin = from->spec.origin ? from->spec.origin : from->rows;
     r->next_file = r->spec.n_files;
-    return create_rows(r, raw_path_share(from->paths, &r->paths, err), bad, out, err);
+    enum status st = raw_path_share(from->paths, &r->paths, err);
+    return create_rows(r, st, bad, out, err);
 }
 
 void raw_reader_close(struct raw_reader *r)
@@ -107,6 +112,7 @@ void raw_reader_close(struct raw_reader *r)
     if (!r) return;
     if (r->rows) r->kind->destroy(r->rows);
     raw_path_close(r->paths);
+    mem_free(r->kinds);
     mem_free(r->files);
     mem_free(r->uses);
     mem_free(r);

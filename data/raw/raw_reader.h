@@ -10,6 +10,8 @@
 #ifndef MTPS_DATA_RAW_READER_H
 #define MTPS_DATA_RAW_READER_H
 
+#include "data/feature/column_kinds.h"
+#include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
 #include "data/raw/format/raw_split.h"
@@ -30,10 +32,25 @@ struct raw_wanted {
     const struct list_cfg *const *missing; /* [n]; an entry NULL: the source's */
     size_t n;
     const enum column_use *uses; /* [n]; NULL: all are read as text */
+    const struct column_kind *kinds; /* [n] set by raw_reader_open(); NULL: none has one */
+    bool keeps_spelling;         /* the texts are written out again, and need no translation */
     bool plain;                  /* rows may be plain (raw.h) */
     bool last_file_first;        /* the files are read in reverse order */
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
+
+static inline bool raw_wanted_is_numeric(const struct raw_wanted *want, size_t i)
+{
+    return want->kinds && column_kind_is_numeric(&want->kinds[i]);
+}
+
+/* Trims a text of wanted column i, and returns whether it is a value. */
+static inline bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t)
+{
+    const struct list_cfg *own = want->missing ? want->missing[i] : NULL;
+    return values_present_as(want->source->values, own ? own : &want->source->missing, own != NULL,
+                             raw_wanted_is_numeric(want, i), t);
+}
 
 enum raw_parsed { PARSED_ROW, PARSED_BLANK, PARSED_BAD };
 

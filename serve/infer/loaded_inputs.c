@@ -9,6 +9,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/kinds/loss.h"
+#include "data/feature/column_kinds.h"
 #include "data/feature/feature_uses.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
@@ -170,6 +171,18 @@ static void find_counter_uses(struct mtps_model *m, const enum column_use *uses)
     }
 }
 
+static enum status find_numeric(struct mtps_model *m, struct error *err)
+{
+    const struct schema_plan *p = m->schema->plan;
+    const char **names = arena_take(m->arena, p->n_columns + 1, sizeof *names);
+    struct column_kind *kinds = arena_take(m->arena, p->n_columns + 1, sizeof *kinds);
+    if (!names || !kinds) return loaded_no_memory(err);
+    for (size_t c = 0; c < p->n_columns; c++) names[c] = p->columns[c].name;
+    TRY(column_kinds(&m->settings->data.train, names, p->n_columns, kinds, err));
+    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].is_numeric = column_kind_is_numeric(&kinds[c]);
+    return ST_OK;
+}
+
 static enum status find_typed(struct mtps_model *m, struct error *err)
 {
     size_t n = m->schema->plan->n_columns;
@@ -182,7 +195,7 @@ static enum status find_typed(struct mtps_model *m, struct error *err)
         l->use = m->named.is_column[c] ? COLUMN_TEXT : uses[c];
         l->vector = l->use == COLUMN_VECTOR && !l->list;
     }
-    return ST_OK;
+    return find_numeric(m, err);
 }
 
 /* False if the training files had a column of that name, or if the bundle does not say.

@@ -26,10 +26,11 @@ struct loaded_column {
     const struct values_cfg *values;
     const struct list_cfg *missing; /* texts that mean missing */
     bool alone;                     /* ... and no others */
+    bool is_numeric;                /* ... and match as numbers */
     bool trim;
     bool trims_sent; /* a request's text is trimmed even without `trim`, unlike a side table's cell */
     bool list;       /* slot data: any number of texts */
-    /* As in JSON Lines, a list is not compared with `missing` as a whole, so ["-1"] has one item. */
+    /* As in JSON Lines, a list is not compared with `missing` as a whole, unless it has one item. */
     bool has_arrays;
     bool is_counted;     /* its values are a counter's numbers, even if they are sent */
     enum column_use use; /* the form in which its readers take such a number */

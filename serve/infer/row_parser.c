@@ -99,14 +99,6 @@ static void put_bytes(struct row_parser *s, const char *bytes, size_t n)
     s->n_digits += n;
 }
 
-/* Where files write fractions with a comma, 1.234 in them is 1234. */
-static void use_comma(const struct row_parser *s, const struct values_cfg *values, struct text t)
-{
-    bool comma = values_normalized(values) && values->decimal == DECIMAL_COMMA;
-    char *point = comma && t.s ? memchr(s->digits + (t.s - s->digits), '.', t.n) : NULL;
-    if (point) *point = ',';
-}
-
 /* Would the text be cut, or read as a list itself? Then it stands in quotes, as in JSON. */
 static bool needs_quotes(const struct loaded_column *c, const struct mtps_value *v)
 {
@@ -138,7 +130,7 @@ static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
         struct text t;
         if (i) put_bytes(s, c->pair, strlen(c->pair));
         TRY(scalar(s, &v->u.list[i], c->sent, &t, err));
-        if (i && v->u.list[i].kind == MTPS_REAL) use_comma(s, c->values, t);
+        if (i && v->u.list[i].kind == MTPS_REAL) values_use_decimal(c->values, s->digits + s->n_digits - t.n, t.n);
         if (v->u.list[i].kind != MTPS_TEXT) continue; /* a number is there already */
         if (quotes)
             put_escaped(s, t);
@@ -211,7 +203,8 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
                               struct error *err)
 {
     const struct loaded_column *c = &s->model->inputs.columns[column];
-    if (c->vector && row_take_vector(s, column, v)) return ST_OK;
+    const bool may_be_marker = v->kind == MTPS_LIST && v->n == 1 && values_match_by_value(c->values);
+    if (c->vector && !(may_be_marker && keeps_gaps(s, c)) && row_take_vector(s, column, v)) return ST_OK;
     if (c->is_counted && row_take_count(s, column, v)) return ST_OK;
     struct text t;
     bool list = v->kind == MTPS_LIST && c->list, joined = v->kind == MTPS_LIST && !c->list && c->joint;
@@ -222,7 +215,7 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
         TRY(join(s, v, c, &t, err));
         if (s->meter.limit && values_may_compose(t)) meter_note(&s->meter, METER_VALUES, t.n * COMPOSED_BYTE_STEPS);
         if (values_normalized(c->values)) t.n = values_compose(s->digits + (t.s - s->digits), t.n);
-        if (c->has_arrays && t.n)
+        if (c->has_arrays && t.n && !may_be_marker)
             s->texts[column][s->fields[column].n++] = t;
         else
             put_text(s, column, trimmed_if_sent(c, t));
@@ -237,7 +230,7 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
         } else {
             TRY(scalar(s, one, c->sent, &t, err));
         }
-        if (one->kind == MTPS_REAL) use_comma(s, c->values, t);
+        if (one->kind == MTPS_REAL) values_use_decimal(c->values, s->digits + start, t.n);
         if (list && !t.n && keeps_gaps(s, c)) t = raw_text_of("[" VALUES_NO_ELEMENT "]");
         put_text(s, column, trimmed_if_sent(c, composed(s, c->values, t)));
     }

@@ -93,7 +93,7 @@ static inline bool row_text_is_missing(const struct loaded_column *c, struct tex
 {
     if (!t->s) return true;
     if (c->trim) *t = raw_text_trim(*t);
-    return !values_present(c->values, c->missing, c->alone, t);
+    return !values_present_as(c->values, c->missing, c->alone, c->is_numeric, t);
 }
 /* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */
 enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row, struct chunk *to,

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/spelling.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { WIDTH = 4 };
@@ -21,6 +21,14 @@ static void read_value(const struct values_cfg *cfg, struct text t)
         FUZZ_CHECK(value_number(&v, &again) && fabs(again - number) <= 1e-15 * fabs(number));
     }
     (void)values_duration(t, &number);
+
+    const struct values_cfg other = {.reading = READ_NORMALIZED, .decimal = DECIMAL_POINT, .dates = DATES_DAY_FIRST};
+    char time[SPELLING_TIME];
+    if (values_number(&other, t, &v) == VALUES_OK && value_number(&v, &number) && memchr(t.s, '.', t.n)) {
+        FUZZ_CHECK(values_number(cfg, spelling_translate_number(&other, cfg, t, first), &v) == VALUES_OK);
+        FUZZ_CHECK(value_number(&v, &again) && fabs(again - number) <= 1e-15 * fabs(number));
+    }
+    if (spelling_may_order_date(t)) (void)spelling_translate_time(&other, cfg, t, time);
 
     float x[WIDTH];
     struct values_vector vector = values_vector(cfg, t, WIDTH, x);

@@ -13,7 +13,6 @@
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
-#include "worker/session/marker_warnings.h"
 #include "worker/session/label_decisions.h"
 #include "worker/session/session.h"
 #include "worker/state/part_functions.h"
@@ -83,8 +82,7 @@ enum status load_statistics(struct run_parts *state, struct ckpt *from, struct e
 static enum status check_new_model(const struct session *s, struct error *err)
 {
     TRY(own_label_check_columns(s->schema, s->tables->graph, err));
-    TRY(counter_check_sampling(s->schema, err));
-    return check_markers(s->fit, s->schema, err);
+    return counter_check_sampling(s->schema, err);
 }
 
 enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
@@ -97,7 +95,6 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
     if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.untaught);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
-    if (!team_self(s->team)) warn_markers(s->schema);
     if (!from) TRY(check_new_model(s, err));
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
     if (!team_self(s->team)) label_decisions_record(settings, s->fit);

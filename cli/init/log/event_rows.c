@@ -72,7 +72,7 @@ static bool read_id(const struct reading *r, const struct event_column *c, const
 {
     const struct raw_field *f = &row->fields[c - r->t->columns];
     *text = raw_field_first(f);
-    if (!f->n || !values_screen_present(&r->screen, text)) return false;
+    if (!f->n || !values_screen_present(&r->screen, false, text)) return false;
     *key = event_table_key(r->t, *text);
     return true;
 }
@@ -164,7 +164,7 @@ static bool add_column(struct reading *r, size_t column, const struct row_block 
         if (!is_kept(r, b, row)) continue;
         cells.rows[cells.n] = n;
         c->codes[n++] = NO_VALUE;
-        if (!has_text || !values_screen_present(&r->screen, text)) continue;
+        if (!has_text || !values_screen_present(&r->screen, false, text)) continue;
         cells.keys[cells.n++] = key_of(g, *text, &c->has_spellings);
         if (cells.n == BATCH && !add_cells(r->t, c, &cells)) return false;
     }

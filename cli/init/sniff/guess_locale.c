@@ -7,58 +7,21 @@
 
 enum { ENOUGH = 5 };
 
-static const struct values_cfg point = {
-    .reading = READ_NORMALIZED, .decimal = DECIMAL_POINT, .dates = DATES_MONTH_FIRST};
-static const struct values_cfg comma = {.reading = READ_NORMALIZED, .decimal = DECIMAL_COMMA, .dates = DATES_DAY_FIRST};
 static const struct values_cfg unspecified = {.reading = READ_NORMALIZED, .decimal = DECIMAL_OPEN, .dates = DATES_OPEN};
-
-/* Classifies a number with one comma or point, which may be a decimal sign or a thousands
- * separator. */
-static enum number_form form_of_one(struct text t, size_t at)
-{
-    bool is_comma = t.s[at] == ',';
-    bool group = t.n - at == 4 && at >= 1 && at <= 3 && t.s[0] != '0';
-    if (group) return is_comma ? FORM_COMMA_OPEN : FORM_POINT_OPEN;
-    return is_comma ? FORM_COMMA : FORM_POINT;
-}
-
-/* Classifies digits with commas and points by the decimal sign that they imply. */
-static enum number_form form_of(struct text t)
-{
-    size_t n[2] = {0}, last[2] = {0}, groups = 0, start = 0;
-    if (t.n && (t.s[0] == '-' || t.s[0] == '+')) t.s++, t.n--;
-    for (size_t i = 0; i < t.n; i++) {
-        bool sign = t.s[i] == ',' || t.s[i] == '.';
-        if (!sign && (t.s[i] < '0' || t.s[i] > '9')) return FORM_OTHER;
-        if (!sign) continue;
-        groups += i - start == 3; /* The first group may be shorter. */
-        start = i + 1;
-        n[t.s[i] == '.']++;
-        last[t.s[i] == '.'] = i;
-    }
-    if (!t.n || start == t.n) return FORM_OTHER;
-    if (!n[0] && !n[1]) return t.n > 3 ? FORM_LARGE : FORM_SMALL;
-    if (n[0] && n[1]) return last[0] > last[1] ? FORM_COMMA : FORM_POINT;
-    if (n[0] + n[1] == 1) return form_of_one(t, n[0] ? last[0] : last[1]);
-    if (t.n - start != 3 || groups + 1 < n[0] + n[1]) return FORM_OTHER; /* a list or a version number */
-    /* The repeated sign separates thousands, so the other one is the decimal sign. */
-    return n[0] ? FORM_POINT : FORM_COMMA;
-}
 
 void guess_locale_add(struct guess_profile *p, struct text t, bool plain, bool is_new)
 {
     double seconds;
-    if (is_new && !plain) commas_add(&p->commas, t, t.n <= 26 && form_of(t) != FORM_OTHER);
+    if (is_new && !plain) commas_add(&p->commas, t, t.n <= 26 && spelling_of_number(t) != FORM_OTHER);
     if (t.n > 40 || values_missing(t)) return;
-    p->forms[form_of(t)]++;
+    p->forms[spelling_of_number(t)]++;
     if (plain) return;
     if (values_time(&unspecified, t, &seconds) == VALUES_AMBIGUOUS)
         p->dates_unclear++;
     else if (memchr(t.s, '/', t.n) || memchr(t.s, '-', t.n)) {
-        bool month = values_time(&point, t, &seconds) == VALUES_OK;
-        bool day = values_time(&comma, t, &seconds) == VALUES_OK;
-        p->day_first += day && !month;
-        p->month_first += month && !day;
+        const enum date_order order = spelling_of_date(t);
+        p->day_first += order == DATES_DAY_FIRST;
+        p->month_first += order == DATES_MONTH_FIRST;
     }
 }
 

@@ -154,7 +154,8 @@ static bool follows(const struct flat *from, const struct flat *other, const cha
     bool typed = !strncmp(key, "model.", 6) || !strncmp(key, "tasks.", 6);
     if (typed && strcmp(type, other_type) != 0) return true;
     /* The other side has values: as_written. */
-    if (!strcmp(key, "data.hex_ids") || !strcmp(key, "data.typed_values")) return true;
+    if (!strcmp(key, "data.hex_ids") || !strcmp(key, "data.typed_values") || !strcmp(key, "data.match_spelling"))
+        return true;
     char part[512];
     for (const char *dot = strchr(key, '.'); dot; dot = strchr(dot + 1, '.')) {
         snprintf(part, sizeof part, "%.*s", (int)(dot - key), key);

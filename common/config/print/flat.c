@@ -317,7 +317,8 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
     if (!strcmp(prefix, "model") && (!strcmp(o->key, "towers") || !strcmp(o->key, "output")))
         return true;
     if (!strcmp(prefix, "model.experts") && !strcmp(o->key, "own")) return true;
-    if (!strcmp(prefix, "data") && (!strcmp(o->key, "hex_ids") || !strcmp(o->key, "typed_values")))
+    if (!strcmp(prefix, "data") &&
+        (!strcmp(o->key, "hex_ids") || !strcmp(o->key, "typed_values") || !strcmp(o->key, "match_spelling")))
         return f->s->data.values.reading == READ_AS_WRITTEN;
     /* How files are read is a matter of each source. */
     return !strcmp(prefix, "data") && i < option_count(group->shared);

@@ -27,8 +27,9 @@ struct values_cfg {
     enum value_reading reading;
     enum decimal_sign decimal; /* the rest: normalized alone */
     enum date_order dates;
-    bool hex_ids; /* 12e4 is an id of its own, not 120000 */
-    bool typed;   /* typed numbers and timestamps are ids by value, not by spelling */
+    bool hex_ids;          /* 12e4 is an id of its own, not 120000 */
+    bool typed;            /* typed numbers and timestamps are ids by value, not by spelling */
+    bool matches_spelling; /* the marker -1 is not -1.0, and the id 17,0 is not 17 */
 };
 
 /* An expression or other text that is parsed later: errors point into it. */

@@ -352,11 +352,18 @@ static const struct option data_rows[] = {
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals, AT(data_cfg, values.decimal),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
      .help = "Decimal separator for ambiguous numbers, with values: normalized. point: 1,234 "
-             "is read as 1234. comma: it is read as 1.234. open (undecided): it is rejected."},
+             "is read as 1234. comma: it is read as 1.234. open (undecided): it is rejected. "
+             "A file that proves the other separator is read by that (docs/reference/values.md)."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders, AT(data_cfg, values.dates),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
      .help = "Order of day and month in ambiguous dates such as 05/01/2026, with values: "
-             "normalized. open (undecided): such dates are rejected."},
+             "normalized. open (undecided): such dates are rejected. "
+             "A file that proves the other order is read by that (docs/reference/values.md)."},
+    {"match_spelling", OPTION_BOOL, .def = "false", AT(data_cfg, values.matches_spelling),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
+     .help = "Compares the markers in `missing` by their spelling, so that -1 does not match -1.0 or [-1], and "
+             "keeps the decimal comma in ids such as 17,0. A row can then have different scores in a file and in "
+             "a request. Stored models that were trained in this way have it set."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot), .needs = {NEED_SLOT_FILES},
      .help = "Settings of format: slot. An absent slot is an empty list. "
              "Slots that no feature uses are ignored."},

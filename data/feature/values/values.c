@@ -1,17 +1,18 @@
-/* Missing values, ids, truth values and numbers. */
+/* Spaces, ids, truth values and numbers. */
 #include "data/feature/values/values.h"
 
 #include <math.h>
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/spelling.h"
 
 static bool is_digit(char c)
 {
     return c >= '0' && c <= '9';
 }
 
-/* ---- missing values ---- */
+/* ---- spaces ---- */
 
 /* Returns the length of the whitespace character at the start of the text, or 0. */
 static size_t space_at_start(struct text t)
@@ -32,93 +33,13 @@ static size_t space_at_end(struct text t)
     return 0;
 }
 
-/* A quick test: most texts begin and end with an ASCII letter or digit. */
-static bool may_have_spaces(struct text t)
-{
-    unsigned char first = (unsigned char)t.s[0], last = (unsigned char)t.s[t.n - 1];
-    return first <= ' ' || last <= ' ' || first >= 0x80 || last >= 0x80;
-}
-
 struct text values_trim(struct text t)
 {
     size_t n;
-    if (!t.n || !may_have_spaces(t)) return t;
+    if (!t.n || !values_may_have_spaces(t)) return t;
     while ((n = space_at_start(t))) t.s += n, t.n -= n;
     while ((n = space_at_end(t))) t.n -= n;
     return t;
-}
-
-/* A quick test: the first character rules out most texts. The only markers that begin
- * with a digit are like 1.#INF. */
-static bool may_be_missing(struct text t)
-{
-    static const bool begins[256] = {['n'] = true, ['N'] = true, ['i'] = true, ['I'] = true, ['-'] = true, ['+'] = true,
-                                     ['<'] = true, ['('] = true, ['['] = true, ['#'] = true, ['\\'] = true};
-    if (!begins[(unsigned char)t.s[0]]) return t.n > 2 && t.s[2] == '#';
-    if (t.n > 1 && is_digit(t.s[1])) return t.n > 3 && t.s[3] == '#';
-    return t.n < 10;
-}
-
-/* Markers of pandas, numpy, R, SQL, Hive, Excel, LibreOffice, and printf on Linux
- * and Windows. "NA" is not among them: in some columns it is Namibia. */
-static const char *const markers[] = {
-    "NaN",       "nan",    "NAN",      "NaT",       "NULL",     "null",     "Null",    "None",   "N/A",    "n/a",
-    "\\N",       "inf",    "Inf",      "INF",       "infinity", "Infinity", "-inf",    "-Inf",   "-INF",   "-infinity",
-    "-Infinity", "+inf",   "+Inf",     "+Infinity", "-nan",     "-NaN",     "<NA>",    "<null>", "<nil>",  "(null)",
-    "[NULL]",    "#N/A",   "#N/A N/A", "#NA",       "#NV",      "#DIV/0!",  "#VALUE!", "#REF!",  "#NAME?", "#NUM!",
-    "#NULL!",    "1.#INF", "-1.#INF",  "1.#QNAN",   "-1.#IND",  "-nan(ind)"};
-
-bool values_missing(struct text t)
-{
-    if (t.n == 0) return true;
-    if (!may_be_missing(t)) return false;
-    for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
-        if (markers[i][0] == t.s[0] && raw_text_equal(raw_text_of(markers[i]), t)) return true;
-    return false;
-}
-
-bool values_in_list(const struct list_cfg *list, struct text t)
-{
-    for (size_t i = 0; i < list->n; i++) {
-        const char *word = list->v[i];
-        if (word[0] != (t.n ? t.s[0] : '\0')) continue; /* nearly always */
-        if (raw_text_equal(raw_text_of(word), t)) return true;
-    }
-    return false;
-}
-
-bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, struct text *t)
-{
-    if (!values_normalized(cfg)) return !values_in_list(missing, *t);
-    if (t->n && may_have_spaces(*t)) *t = values_trim(*t);
-    if (values_in_list(missing, *t)) return false;
-    return alone || !values_missing(*t);
-}
-
-/* A text needs a closer look if its first and its last byte share one of these. */
-enum { SPACE_FIRST = 1, SPACE_LAST = 2, LISTED = 4, MARKER = 8, DIGIT_MARKER = 16 };
-
-static void screen_word(struct values_screen *s, const char *word, uint8_t flag)
-{
-    size_t n = strlen(word);
-    if (!n) return;
-    s->first[(unsigned char)word[0]] |= flag;
-    s->last[(unsigned char)word[n - 1]] |= flag;
-}
-
-void values_screen_init(struct values_screen *s, const struct values_cfg *cfg, const struct list_cfg *missing)
-{
-    struct text empty = {"", 0};
-    *s = (struct values_screen){.cfg = cfg, .missing = missing, .empty = values_present(cfg, missing, false, &empty)};
-    for (size_t i = 0; i < missing->n; i++) screen_word(s, missing->v[i], LISTED);
-    if (!values_normalized(cfg)) return;
-    for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
-        screen_word(s, markers[i], is_digit(markers[i][0]) ? DIGIT_MARKER : MARKER);
-    for (size_t c = 0; c < sizeof s->first; c++) {
-        bool space = may_have_spaces((struct text){&(char){(char)c}, 1});
-        s->first[c] |= space ? SPACE_FIRST | SPACE_LAST : SPACE_LAST;
-        s->last[c] |= space ? SPACE_FIRST | SPACE_LAST : SPACE_FIRST;
-    }
 }
 
 /* ---- ids ---- */
@@ -206,25 +127,50 @@ bool values_is_hex_number(struct text t)
     return end == t.n;
 }
 
+static bool reads_commas(const struct values_cfg *cfg)
+{
+    return cfg->decimal == DECIMAL_COMMA && !cfg->matches_spelling;
+}
+
+/* The id of a number with a decimal comma, in buf; or else t. */
+static struct text comma_id(struct text t, char *buf)
+{
+    char pointed[VALUES_ID];
+    struct value v;
+    const char *comma = t.n < VALUES_ID ? memchr(t.s, ',', t.n) : NULL;
+    if (!comma) return t;
+    memcpy(pointed, t.s, t.n);
+    pointed[comma - t.s] = '.';
+    if (!text_number((struct text){pointed, t.n}, &v)) return t;
+    const struct text id = values_id((struct text){pointed, t.n}, buf);
+    return (struct text){memmove(buf, id.s, id.n), id.n};
+}
+
 struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf)
 {
+    char room[VALUES_ID];
     if (!values_normalized(cfg)) return t;
+    if (reads_commas(cfg)) {
+        const struct text id = comma_id(t, room);
+        if (id.s == room && !memchr(id.s, '.', id.n)) return (struct text){memcpy(buf, id.s, id.n), id.n};
+        if (spelling_of_number(t) == FORM_POINT_OPEN) return t; /* 1.000 is not 1 */
+    }
     struct text id = values_id(t, buf);
     return id.s == buf && cfg->hex_ids && values_is_hex_number(t) ? t : id;
 }
 
 struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
 {
-    if (values_normalized(cfg) && cfg->typed && t.n >= 16 && t.s[4] == '-' && t.s[7] == '-')
-        return values_timestamp_id(cfg, t, buf);
-    return values_operand(cfg, t, buf);
+    if (!values_normalized(cfg)) return t;
+    if (cfg->typed && t.n >= 16 && t.s[4] == '-' && t.s[7] == '-') return values_timestamp_id(cfg, t, buf);
+    return reads_commas(cfg) && t.n && memchr(t.s, ',', t.n) ? comma_id(t, buf) : values_operand(cfg, t, buf);
 }
 
 bool values_differ(struct text t)
 {
     char buf[VALUES_ID];
     if (!t.n || (!values_is_word(t) && values_is_hex_number(t))) return false;
-    if (may_have_spaces(t) && values_trim(t).n != t.n) return true;
+    if (values_trim(t).n != t.n) return true;
     if (!raw_text_is_ascii(t)) return !raw_text_is_utf8(t);
     return values_missing(t) || !raw_text_equal(values_id(t, buf), t);
 }

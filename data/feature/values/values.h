@@ -18,6 +18,7 @@
  * A text's meaning depends only on the text and the configuration, never on other
  * rows, because a request may have just one row. If a text can mean two things,
  * data.decimal or data.dates decides; without them the result is VALUES_AMBIGUOUS.
+ * The reader of a file that is spelt otherwise translates it first (spelling.h).
  *
  * No function allocates memory, and all are thread-safe. */
 #ifndef MTPS_DATA_FEATURE_VALUES_VALUES_H
@@ -40,16 +41,33 @@ static inline bool values_normalized(const struct values_cfg *cfg)
     return cfg && cfg->reading == READ_NORMALIZED;
 }
 
+/* A quick test of whether values_trim() might change a text, which is not empty. */
+static inline bool values_may_have_spaces(struct text t)
+{
+    unsigned char first = (unsigned char)t.s[0], last = (unsigned char)t.s[t.n - 1];
+    return first <= ' ' || last <= ' ' || first >= 0x80 || last >= 0x80;
+}
 /* Trims spaces, tabs, line ends, and no-break and full-width spaces from both ends. */
 struct text values_trim(struct text t);
 /* Whether t is a common marker of a missing value. */
 bool values_missing(struct text t);
-/* Trims *t and returns whether it is a value. The texts in `missing` are not, and
- * unless `alone` is set, neither are the common markers. With as_written nothing is
- * trimmed and only the list counts. */
-bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, struct text *t);
+/* Whether markers and ids match by their values, and not by their spelling. */
+static inline bool values_match_by_value(const struct values_cfg *cfg)
+{
+    return values_normalized(cfg) && !cfg->matches_spelling;
+}
+/* Trims *t and returns whether it is a value. The markers in `missing` are not, and unless `alone` is set, neither
+ * are the common ones. A marker matches as an id, and also as a number if `is_numeric`. A list of one item matches
+ * if its item does. With as_written nothing is trimmed, and only the bytes of the listed markers count. */
+bool values_present_as(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, bool is_numeric,
+                       struct text *t);
+static inline bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone,
+                                  struct text *t)
+{
+    return values_present_as(cfg, missing, alone, false, t);
+}
 
-/* values_present() for many texts with one list, and `alone` false. Two table look-ups
+/* values_present_as() for many texts with one list, and `alone` false. Two table look-ups
  * decide nearly all of them. */
 struct values_screen {
     const struct values_cfg *cfg;
@@ -63,10 +81,10 @@ static inline bool values_screen_doubts(const struct values_screen *s, struct te
 {
     return s->first[(unsigned char)t.s[0]] & s->last[(unsigned char)t.s[t.n - 1]];
 }
-static inline bool values_screen_present(const struct values_screen *s, struct text *t)
+static inline bool values_screen_present(const struct values_screen *s, bool is_numeric, struct text *t)
 {
     if (!t->n) return s->empty;
-    return !values_screen_doubts(s, *t) || values_present(s->cfg, s->missing, false, t);
+    return !values_screen_doubts(s, *t) || values_present_as(s->cfg, s->missing, false, is_numeric, t);
 }
 
 /* Composes letters with their combining accents (macOS writes them apart) and turns
@@ -102,10 +120,10 @@ static inline bool values_is_word(struct text t)
 }
 /* The id of a text under a configuration: t itself with as_written, else values_id(),
  * except that data.hex_ids keeps texts such as 12e4, and that data.typed_values applies
- * values_timestamp_id(). */
+ * values_timestamp_id(). With a decimal comma, 17,0 is 17 and 0,5 is 0.5. */
 struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf);
 /* The same for the input of an expression, where a timestamp keeps its characters so that
- * substr() finds them. */
+ * substr() finds them, and a fraction its comma so that it stays the same number. */
 struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf);
 /* An ISO timestamp in UTC, as 2026-01-05 21:10:07.25, or as its date at midnight. Any other
  * text is returned unchanged. */
@@ -120,6 +138,13 @@ struct text values_typed_number(const struct values_cfg *cfg, struct text t, cha
 /* The same for an id, whose fraction is also rounded to a double: 0.10000000000000001 is 0.1.
  * This is slower, and changes nothing for a value that is read as a number. */
 struct text values_typed_id(const struct values_cfg *cfg, struct text t, char *buf);
+/* Gives a printed number the decimal sign of data.decimal, in place. Returns whether it has changed. */
+static inline bool values_use_decimal(const struct values_cfg *cfg, char *digits, size_t n)
+{
+    char *point = n && values_normalized(cfg) && cfg->decimal == DECIMAL_COMMA ? memchr(digits, '.', n) : NULL;
+    if (point) *point = ',';
+    return point != NULL;
+}
 /* Keeps the point of a printed number from being read as a separator of thousands: with
  * data.decimal: comma, 54.781 becomes 54.7810. The result is t, or is in buf[VALUES_ID], where t may be. */
 struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *buf);

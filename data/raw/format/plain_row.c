@@ -29,8 +29,11 @@ void plain_row_init(struct plain_row *r)
     r->missing_key = feature_missing_key();
     r->reads_digits = !r->screen->empty;
     for (size_t i = 0; i < r->screen->missing->n; i++) {
-        int64_t number;
-        r->reads_digits &= !values_digits(raw_text_of(r->screen->missing->v[i]), &number);
+        struct value v;
+        double x = -1;
+        const struct values_cfg *cfg = values_normalized(r->screen->cfg) ? r->screen->cfg : &normalized;
+        if (values_number(cfg, raw_text_of(r->screen->missing->v[i]), &v) == VALUES_OK) value_number(&v, &x);
+        r->reads_digits &= x < 0;
     }
 }
 
@@ -59,6 +62,8 @@ VECTOR_CLONES static size_t find_starts(struct text line, char delimiter, size_t
 bool plain_row_split(struct plain_row *r, struct text line, char delimiter, size_t n_cells)
 {
     r->line = line.s;
+    r->length = line.n;
+    r->delimiter = delimiter;
     size_t n = HAS_AVX512() ? plain_row_find_starts_avx512(line, delimiter, n_cells, r->starts)
                             : find_starts(line, delimiter, n_cells, r->starts);
     r->starts[0] = 0;
@@ -77,8 +82,8 @@ void plain_row_set_field(const struct plain_row *r, size_t column)
     struct text *t = &r->texts[column];
     *t = text_of(r, column);
     r->fields[column].n = r->missing[column] == r->screen->missing
-                              ? values_screen_present(r->screen, t)
-                              : values_present(r->screen->cfg, r->missing[column], true, t);
+                              ? values_screen_present(r->screen, r->is_numeric[column], t)
+                              : values_present_as(r->screen->cfg, r->missing[column], true, r->is_numeric[column], t);
 }
 
 /* ---- values ---- */

@@ -17,10 +17,13 @@ enum {
 
 struct plain_row {
     const char *line; /* SOURCE_LINE_PADDING bytes after it can be read */
+    size_t length;
+    char delimiter;
     uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
-    /* These four have an entry for each wanted column. */
+    /* These five have an entry for each wanted column. */
     const uint32_t *cell;
     const struct list_cfg *const *missing;
+    const bool *is_numeric; /* as in values_present_as() */
     struct text *texts;
     struct raw_field *fields;
     const struct values_screen *screen; /* of the source */
@@ -29,11 +32,17 @@ struct plain_row {
     bool reads_digits; /* an empty cell is missing, and no digits are */
 };
 
-/* Completes a row whose other members, but for `line` and `starts`, are set. */
+/* Completes a row whose other members, but for those of a line, are set. */
 void plain_row_init(struct plain_row *r);
 
 /* Finds the cells of a line. False unless it has n_cells of them. */
 bool plain_row_split(struct plain_row *r, struct text line, char delimiter, size_t n_cells);
+
+/* Whether some cell of the line has this byte. */
+static inline bool plain_row_has(const struct plain_row *r, char byte)
+{
+    return byte != r->delimiter && memchr(r->line, byte, r->length);
+}
 
 /* Sets r->fields[column]. */
 void plain_row_set_field(const struct plain_row *r, size_t column);

@@ -53,9 +53,8 @@ void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t 
     if (values_normalized(source->values) && values_may_compose(value))
         value.n = values_compose((char *)value.s, value.n);
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i]) {
-        const struct list_cfg *missing = c->want.missing ? c->want.missing[i] : NULL;
         c->texts[i] = value;
-        bool present = values_present(source->values, missing ? missing : &source->missing, missing, &c->texts[i]);
+        bool present = raw_wanted_present(&c->want, i, &c->texts[i]);
         c->fields[i] = (struct raw_field){.v = &c->texts[i], .n = present};
         c->offset[i] = offset;
     }

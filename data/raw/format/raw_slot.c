@@ -69,11 +69,8 @@ static enum status add_value(struct raw_slot *s, size_t place, struct text value
     if (values_normalized(s->cells.want.source->values) && values_may_compose(value))
         value.n = values_compose((char *)value.s, value.n);
     for (uint32_t i = s->cells.first[place]; i != RAW_NO_COLUMN; i = s->cells.next[i]) {
-        const struct list_cfg *missing =
-            s->cells.want.missing ? s->cells.want.missing[i] : NULL;
-        const struct source_cfg *source = s->cells.want.source;
         struct text t = value;
-        if (!values_present(source->values, missing ? missing : &source->missing, missing, &t)) continue;
+        if (!raw_wanted_present(&s->cells.want, i, &t)) continue;
         TRY(ARRAY_NEED(s->items, s->max_items, s->n_items + 1, "slot items", err));
         s->items[s->n_items++] = (struct slot_item){i, (uint32_t)offset, t};
     }

@@ -37,6 +37,7 @@ struct source_hash stored_stats_recipe(const struct join_cfg *join)
     bool normalized = s->values && s->values->reading == READ_NORMALIZED;
     if (normalized && s->values->hex_ids) source_hash_text(&h, "hex_ids");
     if (normalized && s->values->typed) source_hash_text(&h, "typed_values");
+    if (normalized && !s->values->matches_spelling) source_hash_text(&h, "by value");
     for (size_t i = 0; i < s->files.n; i++) source_hash_text(&h, s->files.v[i]);
     for (size_t i = 0; i < s->command.n; i++) source_hash_text(&h, s->command.v[i]);
     for (size_t i = 0; i < width_of(join); i++) source_hash_text(&h, name_of(join, i));

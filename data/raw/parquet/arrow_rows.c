@@ -17,6 +17,7 @@
 struct cell {
     const struct arrow_column *column; /* NULL if it is absent, or the key of a map */
     enum column_use use;
+    bool is_numeric; /* as in values_present_as() */
     struct raw_typed typed;
     const char *split, *pair, *gap; /* of the features that read it as a list */
     struct buffer text;
@@ -86,9 +87,8 @@ static bool may_be_listed(const struct list_cfg *missing)
     for (size_t i = 0; i < missing->n; i++) {
         struct value number;
         struct text t = raw_text_of(missing->v[i]);
-        if (text_number(t, &number) || t.s[0] == '[' || strchr(t.s, ',') || !strcmp(t.s, "true") ||
-            !strcmp(t.s, "false"))
-            return true;
+        char id[VALUES_ID];
+        if (text_number(values_id(t, id), &number) || t.s[0] == '[' || strchr(t.s, ',')) return true;
     }
     return false;
 }
@@ -125,6 +125,7 @@ static enum status plan(struct arrow_rows *r, struct error *err)
         const char *name = names->v[i];
         const struct feature_cfg *f = list_feature(r->cells.want.source, name);
         r->v[i].use = use_of(&r->cells, i);
+        r->v[i].is_numeric = raw_wanted_is_numeric(&r->cells.want, r->cells.first[i]);
         r->v[i].split = f ? f->split : NULL;
         r->v[i].pair = f ? f->weight_split : NULL;
         r->v[i].gap = f ? raw_cells_gap(r->cells.want.source, name) : NULL;
@@ -337,7 +338,7 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     if (is_known_dictionary(&cell->dictionary, entries)) return true;
     for (size_t i = 0; i < entries->n; i++) {
         struct text t = arrow_bytes((struct arrow_value){entries, i});
-        bool plain = (entries->ascii || raw_text_is_ascii(t)) && values_screen_present(&r->screen, &t);
+        bool plain = (entries->ascii || raw_text_is_ascii(t)) && values_screen_present(&r->screen, false, &t);
         cell->keys[i] = plain ? feature_uses_key(r->values, t) : 0;
     }
     return true;
@@ -465,10 +466,7 @@ static struct text text_of(struct arrow_rows *r, struct cell *cell, struct arrow
         struct text t = arrow_text(&r->writer, v);
         if (!t.s) return t;
         buffer_add(&cell->text, t.s, t.n);
-        if (!cell->text.failed && arrow_text_needs_comma(&r->writer, v)) {
-            char *point = memchr(cell->text.text, '.', t.n);
-            if (point) *point = ',';
-        }
+        if (!cell->text.failed && arrow_text_may_have_fraction(c)) values_use_decimal(r->values, cell->text.text, t.n);
     }
     normalize(r, cell, 0);
     return cell_text(r, cell);
@@ -566,7 +564,11 @@ static bool take_typed(struct arrow_rows *r, struct cell *cell, struct arrow_val
     if (cell->use == COLUMN_FLOAT || cell->use == COLUMN_NUMBER)
         return take_number(r, cell->use, v, &cell->typed.number);
     if (cell->use == COLUMN_KEY || !arrow_is_list(v.column)) return false;
-    return cell->use == COLUMN_VECTOR ? take_vector(r, cell, arrow_items(v)) : take_items(r, cell, arrow_items(v));
+    const struct arrow_span items = arrow_items(v);
+    if (cell->use == COLUMN_VECTOR) return take_vector(r, cell, items);
+    /* A list whose only item is a marker may be missing as a whole. */
+    return take_items(r, cell, items) &&
+           (cell->typed.n != 1 || !values_in_list(&r->cells.want.source->missing, cell->items[0]));
 }
 
 /* ---- rows ---- */
@@ -594,10 +596,10 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
                 (struct raw_field){cell->column || typed ? &empty : NULL, typed, typed ? &cell->typed : NULL};
             continue;
         }
-        const struct list_cfg *own = own_missing(&cells->want, i);
         cells->texts[i] = t;
-        bool present = own ? values_present(r->values, own, true, &cells->texts[i])
-                           : values_screen_present(&r->screen, &cells->texts[i]);
+        bool present = own_missing(&cells->want, i)
+                           ? raw_wanted_present(&cells->want, i, &cells->texts[i])
+                           : values_screen_present(&r->screen, cell->is_numeric, &cells->texts[i]);
         cells->fields[i] = (struct raw_field){.v = &cells->texts[i], .n = present};
     }
 }
@@ -634,7 +636,7 @@ static void put_strings(struct arrow_rows *r, size_t row)
         *p->text = (struct text){p->data + (begin - p->base), arrow_load(offsets + 4, 4) - begin};
         __builtin_prefetch(own + PREFETCH_BYTES);
         __builtin_prefetch(p->text->s + PREFETCH_BYTES);
-        p->field->n = values_screen_present(&r->screen, p->text);
+        p->field->n = values_screen_present(&r->screen, p->cell->is_numeric, p->text);
     }
 }
 

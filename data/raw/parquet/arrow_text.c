@@ -260,15 +260,9 @@ struct text arrow_text(struct arrow_writer *w, struct arrow_value v)
     return out ? printed(w, v, out) : no_text;
 }
 
-static bool may_have_fraction(enum arrow_type type)
+bool arrow_text_may_have_fraction(const struct arrow_column *c)
 {
-    return type == ARROW_FLOAT || type == ARROW_DECIMAL || type == ARROW_DURATION || type == ARROW_INTERVAL;
-}
-
-bool arrow_text_needs_comma(const struct arrow_writer *w, struct arrow_value v)
-{
-    return values_normalized(w->values) && w->values->decimal == DECIMAL_COMMA && v.column &&
-           may_have_fraction(v.column->type);
+    return c->type == ARROW_FLOAT || c->type == ARROW_DECIMAL || c->type == ARROW_DURATION || c->type == ARROW_INTERVAL;
 }
 
 /* ---- nested values ---- */
@@ -295,10 +289,9 @@ static void add_scalar(struct arrow_writer *w, struct arrow_value v, bool is_wei
         buffer_puts(out, "null");
         return;
     }
-    enum arrow_type type = v.column->type;
-    char *point = is_weight && arrow_text_needs_comma(w, v) ? memchr(t.s, '.', t.n) : NULL;
-    if (point) *point = ',';
-    if (!point && (type <= ARROW_UINT || may_have_fraction(type)))
+    const bool is_real = arrow_text_may_have_fraction(v.column);
+    const bool has_comma = is_real && is_weight && values_use_decimal(w->values, w->scalar.text, t.n);
+    if (!has_comma && (is_real || v.column->type <= ARROW_UINT))
         buffer_add(out, t.s, t.n);
     else
         add_quoted(out, t);

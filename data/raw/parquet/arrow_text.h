@@ -21,8 +21,8 @@ struct arrow_writer {
 /* The text of a value that is not nested, valid until the writer's next use. Its `s` is
  * NULL for null, NaN and infinity, and if w->scalar has failed. */
 struct text arrow_text(struct arrow_writer *w, struct arrow_value v);
-/* Whether a number's point must become a comma to be read as a fraction. */
-bool arrow_text_needs_comma(const struct arrow_writer *w, struct arrow_value v);
+/* Whether a point in the text of such a value is a decimal sign. */
+bool arrow_text_may_have_fraction(const struct arrow_column *c);
 
 /* Appends any value as JSON. With `weighted` the value is a list of ids with weights, so
  * a struct of two members in a list is a pair, and a struct's null members are absent. */

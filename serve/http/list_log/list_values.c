@@ -130,8 +130,8 @@ static void spell_number(struct buffer *out, const struct logged_form *form, str
     char digits[VALUES_ID];
     if (x.kind == VALUE_MISSING) return;
     const struct text t = value_id_text(&x, digits);
-    const bool has_comma = values_normalized(form->values) && form->values->decimal == DECIMAL_COMMA;
-    for (size_t i = 0; i < t.n; i++) buffer_add(out, has_comma && t.s[i] == '.' ? "," : t.s + i, 1);
+    values_use_decimal(form->values, digits, t.n);
+    buffer_add(out, digits, t.n);
 }
 
 /* Appends the text that a CSV file would have for a single value. */

@@ -164,6 +164,7 @@ CHANGES = [
     change("data.missing", {"data.missing": ["", "9999"]}, "restarted feature/size"),
     change("data.values", {"data.values": "as_written"}, "kept data"),
     change("data.hex_ids", {"data.hex_ids": True}, "kept data"),
+    change("data.match_spelling", {"data.match_spelling": True}, "kept data"),
     change("data.typed_values", {"data.typed_values": True}, "kept data"),
     change(
         "data.decimal",

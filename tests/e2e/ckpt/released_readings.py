@@ -94,7 +94,7 @@ def a_request_may_send_a_marker_for_a_counter():
 
 
 def only_a_stored_bundle_reads_requests_for_json_lines_as_csv():
-    for bundle, rows, keys in (("arrays", ({"tags": ["-1"]}, {"tags": None}), {}),
+    for bundle, rows, keys in (("arrays", ({"tags": ["-1"]}, {"tags": None}), {"data__match_spelling": True}),
                                ("spaces", ({"city": " Bonn "}, {"city": "Bonn"}), {"data__values": "as_written"})):
         assert len(set(score(bundle, *rows))) == 1, bundle
         new = new_bundle(f"new-{bundle}", "lines.yaml", **keys)

@@ -56,7 +56,7 @@ class Job:
     """`config` is what training gets, and `sets` what the commands that score add to it."""
 
     def __init__(self, seed, with_parquet=False):
-        self.dice = random.Random(seed)
+        self.dice, self.seed = random.Random(seed), seed
         self.with_parquet, self.sets, self.sources = with_parquet, {}, {}
         self.is_sparse = self.chance(0.3)  # some files may be sparse, so no value has a space
         self.has_vectors = self.chance(0.25)
@@ -100,11 +100,15 @@ class Job:
             self.data |= self.some(0.25, hex_ids=[False, True], typed_values=[False, True, "unwrapped"])
             self.data |= self.some(0.7, decimal=["open", "point", "comma", "comma", "comma"],
                                    dates=["open", "day_first", "month_first"])
+        own_dice = random.Random(f"spelling {self.seed}")
+        if self.is_normalized and own_dice.random() < 0.15:
+            self.data["match_spelling"] = True
+        floats = [name for name in ("age", "item", "size") if own_dice.random() < 0.5]
         split = " " if self.is_sparse else self.one(" ", "|", ",", "; ")
         self.splits = {"tags": split, "genres": split, "likes": " ", "pauses": " " if self.is_sparse else self.one(" ", "|"),
                        "shape": " ", "shown": " ", "clicked": " "}
         self.slot = self.some(0.5, order=["name_first", "value_first"], separator=["\t", ";"], fixed=[["click"]])
-        self.spelling = Spelling(self.data, self.is_normalized, self.splits, self.slot)
+        self.spelling = Spelling(self.data, self.is_normalized, self.splits, self.slot, floats)
 
     def layout(self, may_be_sparse):
         """The keys that depend on the format. `columns` gets its names when the file's columns are known."""
@@ -332,13 +336,14 @@ class Job:
         # A bundle's states do not move from request to request, so with them no scored row is earlier than another.
         self.rows = {"train": self.log("train", N_TRAINED, START), "eval": self.log("eval", N_SCORED, later, self.has_states)}
         self.rows["eval"][0] |= {"user": "new", "price": 1.5}  # every filter keeps this row
-        self.cells = {}
+        self.cells, self.dice_states = {}, {}
         if "valid" in self.sources:
             self.rows["valid"] = self.log("valid", 20, START + 1000 * N_TRAINED)
         for name, (keys, columns) in self.sources.items():
             if name not in self.rows:
                 self.rows[name] = self.side_rows(name, self.rows["train"] + self.rows["eval"])
             path = folder / (f"{name}.parquet" if "parquet" in keys else f"{name}.txt")
+            self.dice_states[name] = self.dice.getstate()
             self.cells[name] = Writer(keys, self.spelling, self.dice).write(path, columns, self.rows[name])
         (folder / "job.yaml").write_text(json.dumps(self.config))
 

@@ -5,6 +5,7 @@ which are the texts that a reader should find in the file, or None where the fil
 """
 
 import json
+import re
 
 TABLES = ("csv", "tsv")
 SPARSE = ("slot", "libsvm", "libffm", "vw", "aliccp")
@@ -15,11 +16,19 @@ DEFAULTS = {"format": "csv", "skip_lines": 0, "trim": False, "encoding": "utf-8"
 
 
 class Spelling:
-    """How all sources of a job spell a value. `splits` has the separators of the columns of lists."""
+    """How all sources of a job spell a value. `splits` has the separators of the columns of lists, and
+    `floats` the columns whose whole numbers are written as 17.0."""
 
-    def __init__(self, data, is_normalized, splits, slot):
+    def __init__(self, data, is_normalized, splits, slot, floats=()):
+        self.by_value = is_normalized and not data.get("match_spelling")
+        self.floats = floats if self.by_value else ()
         self.has_comma, self.unwraps = data.get("decimal") == "comma", data.get("typed_values") == "unwrapped"
         self.is_normalized, self.splits, self.slot = is_normalized, splits, slot
+
+    def is_marker(self, text, markers):
+        if self.by_value:
+            text = re.sub(r"^(-?\d+)[.,]0$", r"\1", re.sub(r'^\["([^"]*)"]$', r"\1", text))
+        return text in markers
 
     def wrapped(self, column, value):
         """A price is a list of one value, if the job reads that as the value."""
@@ -33,8 +42,8 @@ class Spelling:
             return self.splits[column].join(self.items(value))
         if isinstance(value, tuple):
             return f"{value[0]}:{self.text(None, value[1])}"
-        if isinstance(value, float):
-            return repr(value).replace(".", "," if self.has_comma else ".")
+        if isinstance(value, float) or (isinstance(value, int) and column in self.floats):
+            return repr(float(value)).replace(".", "," if self.has_comma else ".")
         return str(value)
 
     def typed(self, value):

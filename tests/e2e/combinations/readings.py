@@ -79,14 +79,16 @@ def sent_cell(job, source, column, index):
         same_rule = all(of_file[key] == of_request[key] for key in ("trim", "format"))
         if not same_rule or "parquet" in of_file or "parquet" in of_request:
             raise Inexpressible
-    is_missing, has_own = text in of_file["missing"], job.has_own_missing(column)
-    if is_missing != (text in of_request["missing"]):
+    is_missing, has_own = job.spelling.is_marker(text, of_file["missing"]), job.has_own_missing(column)
+    if is_missing != job.spelling.is_marker(text, of_request["missing"]):
         if has_own or not is_missing:
             raise Inexpressible
         return None, None
     if value is None:
         return text, text if has_own else None
-    # An array of one item is never a marker of a missing value, but the text of that item may be one.
+    if job.spelling.by_value:
+        return text, job.spelling.typed(value)
+    # By spelling, an array of one item is never a marker of a missing value, but the text of that item may be one.
     takes_arrays = of_request["format"] == "jsonl" and job.is_normalized
     if column in ("tags", "genres") and len(value) == 1 and text.startswith("[") != takes_arrays:
         return text, text

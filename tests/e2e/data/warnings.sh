@@ -125,17 +125,6 @@ warns '--data: feature user: only 0 of [0-9]+ values have an embedding row' "and
 awk -F, -v OFS=, 'NR == 70 { $9 = 999999999 } { print }' train.csv >sentinel.csv
 expect_exit 0 "one huge value among small ones" "$MTPS" train "${length[@]}" --run-dir runs/sentinel --set data.train=sentinel.csv
 warns 'feature length: a few values such as 1e\+09 dominate its standard deviation' "is named"
-awk -F, -v OFS=, 'NR % 5 == 0 { $9 = "-999.0" } { print }' train.csv >marked.csv
-train_marked() { # MARKERS
-    "$MTPS" train "${length[@]}" --run-dir runs/marked --fresh --set data.train=marked.csv --set data.eval=null \
-        --set "data.missing=['', $1]"
-}
-expect_exit 0 "a marker that only the file spells so" train_marked "'-999.0'"
-warns '`missing` lists "-999.0", .* add "-999" to the list' "lacks the spelling of requests"
-expect_exit 0 "a marker that only requests spell so" train_marked "'-999'"
-warns 'column length: `missing` lists "-999", but the files .* such as "-999.0"' "lacks the spelling of the file"
-expect_exit 0 "both spellings" train_marked "'-999', '-999.0'"
-check "need no warning" bash -c "! grep -q 'missing. lists' '$err'"
 expect_error 65 'has a label and a `row_weight` above 0' "weights of 0 are named" \
     "$MTPS" train -c small.yaml --run-dir runs/weightless --set 'tasks.click.row_weight=0 * length'
 expect_exit 0 "also for a regression, on validation rows" "$MTPS" train "${length[@]}" --run-dir runs/cents-valid \

@@ -118,6 +118,7 @@ refused 64 'data.negatives.sampled' "counters of sampled files" "${counted[@]}" 
 train "but not a count of their positive rows" positive "${counted[@]}" data.negatives.sampled=0.5 \
     'data.counters=[{name: seen, of: user, where: click > 0}, {name: rate, of: item, sum: click}]'
 priced='features=[{name: price, kind: dense, transform: [standardize]}]'
-refused 65 'spell that number in another way' "a marker that the files spell otherwise" "$priced" 'data.missing=["-999"]'
-train "  unless both are listed" marked "$priced" 'data.missing=["-999", "-999.0"]'
+train "a marker that the files spell otherwise" marked "$priced" 'data.missing=["-999"]'
+train "  and the files' own spelling" spelt "$priced" 'data.missing=["-999.0"]'
+same "  give one model" "$(digest marked)" "$(digest spelt)"
 finish

@@ -114,8 +114,8 @@ static void check_line(const char *table, char cells[CELLS][CELL], size_t n)
     } else {
         show_fn *show = strstr(table, "`decimal`") ? show_number : show_time;
         for (size_t i = 1; i < n; i++) {
-            struct values_cfg cfg = {READ_NORMALIZED, (enum decimal_sign)(i - 1), (enum date_order)(i - 1), false,
-                                     false};
+            struct values_cfg cfg = {
+                READ_NORMALIZED, (enum decimal_sign)(i - 1), (enum date_order)(i - 1), false, false, false};
             check(table, cells[0], show(&cfg, t), cells[i]);
         }
     }
@@ -410,8 +410,8 @@ static void test_random_texts(void **state)
         for (size_t i = 0; i < n; i++) text[i] = signs[(h = hash_mix(h + i)) % (sizeof signs - 1)];
         text = realloc(text, n ? n : 1); /* so that a sanitizer sees the end */
         struct text t = {text, n}, item;
-        struct values_cfg cfg = {READ_NORMALIZED, (enum decimal_sign)(round % 3), (enum date_order)(round % 3), false,
-                                 false};
+        struct values_cfg cfg = {
+            READ_NORMALIZED, (enum decimal_sign)(round % 3), (enum date_order)(round % 3), false, false, false};
         struct value v;
         double seconds;
         struct text one = values_id(t, id);
@@ -447,10 +447,53 @@ static void test_missing_lists(void **state)
     assert_int_equal(one.n, 4);
 }
 
+static const struct {
+    const char *marker, *text;
+    bool is_missing_id, is_missing_number;
+} marked[] = {
+    {"-1", "-1.0", true, true},
+    {"-1.0", "-1", true, true},
+    {"-1", "-1e0", true, true},
+    {"-1", "[-1]", true, true},
+    {"NA", "[\"NA\"]", true, true},
+    {"-1", "[-1, -1]", false, false},
+    {"0", "00", false, true},
+    {"00", "0", false, true},
+    {"0", "-0.0", true, true},
+    {"3.1", "3.10", false, true},
+    {"0.5", "5e-1", false, true},
+    {"1", "True", true, true},
+    {"0", "[0,0]", false, false},
+    {"9999", "+9999", false, true},
+    {"-1", "-10", false, false},
+    {"1970-01-01", "1969-12-31T23:00:00-01:00", true, true},
+    {"9007199254740993", "9007199254740992", false, false},
+};
+
+/* A marker matches an id as an id, and a number as a number. The screen lets no such spelling through. */
+static void test_markers_by_value(void **state)
+{
+    (void)state;
+    struct values_cfg by_spelling = version_2;
+    by_spelling.matches_spelling = true;
+    for (size_t i = 0; i < sizeof marked / sizeof *marked; i++) {
+        const char *marker = marked[i].marker;
+        const struct list_cfg list = {.v = &marker, .n = 1};
+        struct text t = raw_text_of(marked[i].text);
+        struct values_screen screen;
+        values_screen_init(&screen, &version_2, &list);
+        if (values_screen_present(&screen, false, &t) == marked[i].is_missing_id ||
+            values_screen_present(&screen, true, &t) == marked[i].is_missing_number)
+            fail_msg("%s against the marker %s", marked[i].text, marker);
+        assert_true(values_present_as(&by_spelling, &list, false, true, &t));
+    }
+}
+
 static void expect_screened(const struct values_screen *screen, struct text t)
 {
     struct text quick = t, slow = t;
-    assert_int_equal(values_screen_present(screen, &quick), values_present(screen->cfg, screen->missing, false, &slow));
+    assert_int_equal(values_screen_present(screen, false, &quick),
+                     values_present(screen->cfg, screen->missing, false, &slow));
     assert_true(quick.s == slow.s && quick.n == slow.n);
 }
 
@@ -488,10 +531,18 @@ static void test_words(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_page_holds),    cmocka_unit_test(test_ids),       cmocka_unit_test(test_truths),
-        cmocka_unit_test(test_numbers),       cmocka_unit_test(test_times),     cmocka_unit_test(test_items),
-        cmocka_unit_test(test_pairs),         cmocka_unit_test(test_composing), cmocka_unit_test(test_random_texts),
-        cmocka_unit_test(test_missing_lists), cmocka_unit_test(test_screen),    cmocka_unit_test(test_words)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_page_holds),
+                                       cmocka_unit_test(test_ids),
+                                       cmocka_unit_test(test_truths),
+                                       cmocka_unit_test(test_numbers),
+                                       cmocka_unit_test(test_times),
+                                       cmocka_unit_test(test_items),
+                                       cmocka_unit_test(test_pairs),
+                                       cmocka_unit_test(test_composing),
+                                       cmocka_unit_test(test_random_texts),
+                                       cmocka_unit_test(test_missing_lists),
+                                       cmocka_unit_test(test_markers_by_value),
+                                       cmocka_unit_test(test_screen),
+                                       cmocka_unit_test(test_words)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,39 @@
+/* A *spelling* is a decimal sign with an order of day and month. These functions tell what a text shows of its
+ * spelling, and translate it into another one. They are thread-safe. */
+#ifndef MTPS_DATA_FEATURE_VALUES_SPELLING_H
+#define MTPS_DATA_FEATURE_VALUES_SPELLING_H
+
+#include "data/feature/values/values.h"
+
+/* What a text with digits says of the decimal sign. */
+enum number_form {
+    FORM_OTHER,      /* no number */
+    FORM_SMALL,      /* 999 */
+    FORM_LARGE,      /* 1234 */
+    FORM_COMMA,      /* 1,5 or 1.234,5 or 1.234.567 */
+    FORM_POINT,      /* 1.5 or 1,234.5 or 1,234,567 */
+    FORM_COMMA_OPEN, /* 1,234 */
+    FORM_POINT_OPEN, /* 1.234 */
+    N_FORMS
+};
+enum number_form spelling_of_number(struct text t);
+
+/* Whether the text begins as 5/1/2026 and 05-01-26 do. */
+static inline bool spelling_may_order_date(struct text t)
+{
+    const size_t n = t.n > 2 && t.s[1] >= '0' && t.s[1] <= '9' ? 2 : 1;
+    return t.n > 2 && t.s[0] >= '0' && t.s[0] <= '9' && (t.s[n] == '/' || t.s[n] == '-');
+}
+/* The only order in which the text is a time, or DATES_OPEN. */
+enum date_order spelling_of_date(struct text t);
+
+/* Gives a text that `to` reads as the number which `from` reads in t. It is t itself if they agree, or if t is no
+ * number, and is otherwise in buf[VALUES_ID]. */
+struct text spelling_translate_number(const struct values_cfg *from, const struct values_cfg *to, struct text t,
+                                      char *buf);
+/* Translates a time, as spelling_translate_number() does a number. Its date becomes 2026-01-05. */
+enum { SPELLING_TIME = 96 };
+struct text spelling_translate_time(const struct values_cfg *from, const struct values_cfg *to, struct text t,
+                                    char buf[SPELLING_TIME]);
+
+#endif
