@@ -28,7 +28,7 @@ add_dependencies(mtps_job mtps_build_id)
 # Scoring rows with a stored model, and comparing two models.
 mtps_library(eval
   SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
-    job/edited_inputs.c job/input_format.c job/scoring.c job/stored/run_home.c job/stored/stored_keys.c
+    job/edited_inputs.c job/input_format.c job/named_files.c job/scoring.c job/stored/run_home.c job/stored/stored_keys.c
     predict/from_bundle.c predict/like_its_run.c predict/score_file.c
   PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
 

@@ -9,6 +9,7 @@
 #include "cli/job/edited_inputs.h"
 #include "cli/job/holdout.h"
 #include "cli/job/input_format.h"
+#include "cli/job/named_files.h"
 #include "cli/job/stored/run_home.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -96,6 +97,7 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
     if (st == ST_OK) st = assemble_check(now, err);
     /* The first training of data.holdout stores its blocks without their defaults. */
     if (st == ST_OK && then->model.n_blocks) st = assemble_check(then, err);
+    if (st == ST_OK) named_files_take_keys(then, now);
     if (st == ST_OK) st = check_model(then, now, what, err);
     if (st == ST_OK && !a->calibrates) st = check_calibration_kept(c, then, now, what, err);
     if (st == ST_OK) st = lists_attach(then, lists, now, err);
@@ -171,8 +173,7 @@ enum status scoring_use_first_training(struct scoring_args *a, char **path, stru
     return st;
 }
 
-struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n,
-                                const char *option)
+struct source_cfg scoring_test_files(const struct settings *s, const char **files, size_t n, const char *option)
 {
     struct source_cfg source = s->data.eval.files.n ? s->data.eval : s->data.train;
     source.at = (struct origin){option, 0, 0};
@@ -181,6 +182,14 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
     if (!source_command_takes_file(&source)) source.command = (struct list_cfg){0};
     input_format_adapt(&source);
     private_logs_note_source(&source);
+    named_files_describe(s, &source);
+    return source;
+}
+
+struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n, const char *option)
+{
+    struct source_cfg source = scoring_test_files(s, files, n, option);
+    named_files_choose_markers(s, &source);
     return source;
 }
 

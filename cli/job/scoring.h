@@ -52,9 +52,12 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
                                   struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
 
 /* Other files than data.eval's (or data.train's where that is not given), read like them
- * (input_format.h): every row. option: what gave them, for messages. */
+ * (input_format.h, named_files.h): every row. option: what gave them, for messages. */
 struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n,
                                 const char *option);
+
+/* As scoring_files(), for files that take the place of data.eval's, and so have its `missing`. */
+struct source_cfg scoring_test_files(const struct settings *s, const char **files, size_t n, const char *option);
 
 /* Before any work: the output can be written, and is nothing that is read. model: its path. */
 enum status scoring_check_output(const char *output, const struct common_args *c,

@@ -299,7 +299,7 @@ static enum status compare_in(const struct work *w, const struct folders *f, str
     const char *file = w->test_file;
     TRY(team_agree(team, open_candidate(w, f, c, err), err));
     c->settings->cluster.threads = threads_size(w->run->spec->threads);
-    c->settings->data.eval = scoring_files(c->settings, &file, 1, "--test");
+    c->settings->data.eval = scoring_test_files(c->settings, &file, 1, "--test");
     const struct against_spec spec = {.facts = &w->facts,
                                       .candidate = {c->model, c->settings, &c->settings->data.eval, .what = file},
                                       .served = f->served,
@@ -442,7 +442,7 @@ static enum status run_promotion(void *promotion, struct train_run *r, uint64_t 
                      .settings = p->job->settings,
                      .trained = p->job->settings->data,
                      .test_file = p->options->test};
-    w.test = scoring_files(w.settings, &w.test_file, 1, "--test");
+    w.test = scoring_test_files(w.settings, &w.test_file, 1, "--test");
     memory_use_listen(p->memory_listener);
     p->status = promote(&w, &p->err);
     publisher_close(w.publisher);

@@ -106,7 +106,7 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     if (!files.n) return ST_OK;
     struct source_cfg *test = arena_take(s->arena, 1, sizeof *test);
     if (!test) return mem_error(err, "--test", sizeof *test);
-    *test = scoring_files(s, files.v, files.n, "--test");
+    *test = scoring_test_files(s, files.v, files.n, "--test");
     test->as_listed = true;
     spec->later_rows = test;
     spec->later_joins = s->data.joins;

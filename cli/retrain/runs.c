@@ -494,7 +494,7 @@ static void measure_files(struct run_series *r, const struct source_cfg *source)
 static void name_test(struct run_series *r, struct settings *s)
 {
     const char *pattern = r->options->test, **files = NULL;
-    const struct source_cfg test = scoring_files(s, &pattern, 1, "--test");
+    const struct source_cfg test = scoring_test_files(s, &pattern, 1, "--test");
     uint64_t hash = 0, heads[LOG_FILE_HEADS];
     size_t n, n_heads;
     if (raw_expand(&test, &files, &n, NULL) != ST_OK) n = 0;

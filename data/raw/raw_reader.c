@@ -7,6 +7,7 @@
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/format/raw_text_rows.h"
 #include "data/raw/raw_path.h"
+#include "data/raw/raw_spelling.h"
 
 enum { FILES_AHEAD = 8, EXPECTED_BYTES = 1 << 20 }; /* that a store fetches before they are read */
 
@@ -22,15 +23,23 @@ struct raw_reader {
     const struct raw_kind *kind;
     void *rows;                     /* the kind's instance */
     struct raw_path_columns *paths; /* NULL: the files have all columns */
+    struct raw_spelling *spelling;  /* NULL: all files are read as configured */
     size_t next_file;
     struct raw_range range;
     struct raw_row row;
 };
 
+static enum status refuse_mixed_markers(struct error *err)
+{
+    error_set(err, ST_USAGE, "only some of the files are those of data.eval, which has its own `missing`");
+    return error_hint(err, ST_USAGE, "score them apart, or give the list of all with --set data.eval.missing=...");
+}
+
 static enum status open_files(struct raw_reader *r, const struct raw_wanted *want,
                               struct error *err)
 {
     size_t n;
+    if (want->source->named.mixes_markers) return refuse_mixed_markers(err);
     TRY(raw_expand(want->source, &r->files, &n, err));
     for (size_t i = 0; want->last_file_first && i < n / 2; i++) {
         const char *earlier = r->files[i];
@@ -48,7 +57,7 @@ static enum status open_files(struct raw_reader *r, const struct raw_wanted *wan
     r->spec.form = &r->form;
     r->spec.files = r->files;
     r->spec.n_files = n;
-    return ST_OK;
+    return raw_spelling_open(&r->spec, NULL, &r->spelling, err);
 }
 
 /* Completes a reader, or closes it if `st` is a failure. */
@@ -104,6 +113,7 @@ enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad
     r->spec.origin = from->spec.origin ? from->spec.origin : from->rows;
     r->next_file = r->spec.n_files;
     enum status st = raw_path_share(from->paths, &r->paths, err);
+    if (st == ST_OK) st = raw_spelling_open(&r->spec, from->spelling, &r->spelling, err);
     return create_rows(r, st, bad, out, err);
 }
 
@@ -111,6 +121,7 @@ void raw_reader_close(struct raw_reader *r)
 {
     if (!r) return;
     if (r->rows) r->kind->destroy(r->rows);
+    raw_spelling_close(r->spelling);
     raw_path_close(r->paths);
     mem_free(r->kinds);
     mem_free(r->files);
@@ -124,6 +135,7 @@ enum status raw_reader_take(struct raw_reader *r, const char *path,
     r->range = *range;
     r->row.file = path;
     if (r->paths) raw_path_begin(r->paths, path);
+    if (r->spelling) raw_spelling_begin(r->spelling);
     return r->kind->take(r->rows, path, &r->range, err);
 }
 
@@ -151,6 +163,7 @@ enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
             r->kind->expect(r->files[whole.file + i], &whole, EXPECTED_BYTES);
         TRY(raw_reader_take(r, r->files[whole.file], &whole, err));
     }
+    if (r->spelling) TRY(raw_spelling_translate(r->spelling, &r->row, err));
     if (r->paths) {
         raw_path_row(r->paths, r->row.fields);
         r->row.fields = raw_path_fields(r->paths);

@@ -1,7 +1,7 @@
 /* Rows of the files of one source, one after another, as wanted columns; joins
  * are not its business (raw.h puts both together). Bad rows go to the ledger.
  *
- *   raw_reader       files, partition columns
+ *   raw_reader       files, partition columns, the spelling of each file (raw_spelling.h)
  *     raw_text_rows    a range of a text file (raw_kind.h): lines, ledger
  *       raw_csv          a record of csv or tsv -> fields
  *       raw_slot         a line of slot text    -> fields

@@ -55,6 +55,15 @@ struct items_cfg {
     const struct source_cfg *rows; /* while the new rows are read: the source with the lists */
 };
 
+/* What is known of the files that a command names for a trained model. Its keys were set for other files. */
+struct named_files {
+    bool given;
+    enum decimal_sign decimal; /* as the command states them; open: the files' values decide */
+    enum date_order dates;
+    bool doubts_decimal; /* their delimiter suggests another sign than the model's */
+    bool mixes_markers;  /* only some of them are files of data.eval, which has its own `missing` */
+};
+
 /* One of train, eval, valid, or a join. Keys not written are inherited from
  * `data`, already filled in here. */
 struct source_cfg {
@@ -76,6 +85,7 @@ struct source_cfg {
     bool skip_empty_rows;    /* ... of only separators count as blank lines */
     struct list_cfg missing; /* texts that mean missing; default [""] */
     struct items_cfg items;
+    struct named_files named;
     const struct values_cfg *values;    /* filled in */
     const char *cache;                  /* filled in: data.cache; NULL = none */
     const struct feature_cfg *features; /* [n_features] filled in: whose `split` a list gets */

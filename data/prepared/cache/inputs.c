@@ -408,11 +408,13 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* With counters and a decimal comma, older segments may have 54781 for 54.781, so they are not
- * reused. */
-static bool has_counters_beside_commas(const struct data_cfg *data)
+/* What decides how a file of another spelling is read (data/raw/raw_spelling.h). The digest leaves it out. */
+static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 {
-    return data->n_counters && data->values.decimal == DECIMAL_COMMA;
+    const struct named_files *named = &s->named;
+    const uint64_t rule[] = {named->given, named->decimal, named->dates, named->doubts_decimal};
+    const bool is_open = !s->values || (s->values->decimal == DECIMAL_OPEN && s->values->dates == DATES_OPEN);
+    if (named->given || !is_open || s->encoding != ENCODING_UTF8) source_hash_add(h, rule, sizeof rule);
 }
 
 /* The digest leaves this out too, so that the runs of earlier releases resume. */
@@ -491,8 +493,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     in->rules = (struct source_hash){SEGMENT_VERSION, sizeof(struct bad_rows)};
     source_hash_add(&in->rules, &(uint64_t){SEGMENT_EXPRESSIONS}, sizeof(uint64_t));
     if (shared_vectors_apply(&in->layout)) source_hash_text(&in->rules, "vectors shared by hash");
-    if (has_counters_beside_commas(&in->spec->schema->settings->data))
-        source_hash_text(&in->rules, "typed fractions of counters");
+    hash_spelling(&in->rules, in->spec->source);
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     const struct file_hashes *meaning = unpack(&u, 1, sizeof *meaning);
     in->meaning = meaning->with_paths;

@@ -236,7 +236,7 @@ static enum status write_all(struct items_writer *w, const char *file, struct er
     struct bad_rows none = {.max = 0};
     bool got = true;
     TRY(list_columns(w, file, err));
-    const struct raw_wanted want = {.source = &w->rows, .names = w->names, .n = w->n};
+    const struct raw_wanted want = {.source = &w->rows, .names = w->names, .n = w->n, .keeps_spelling = true};
     enum status st = raw_reader_open(&want, &none, &w->reader, err);
     put_header(w);
     while (st == ST_OK && !w->origin) {

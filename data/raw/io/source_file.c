@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
 #include "data/raw/io/source_archive.h"
 #include "data/raw/io/source_decode.h"
 #include "data/raw/io/source_foreign.h"
@@ -17,6 +18,8 @@ struct source_file {
     struct source_archive *archive; /* NULL: plain */
     uint64_t bytes_in;              /* plain */
     bool at_start;
+    enum encoding encoding; /* as configured */
+    bool is_unproven;       /* no byte has told that encoding from UTF-8 yet */
     char *latin1; /* [LATIN1_BLOCK] bytes before conversion, NULL: none needed */
     struct source_decode *decode; /* of other encodings, NULL: none needed */
     bool ended;
@@ -42,10 +45,10 @@ enum status source_file_open(const char *path, enum encoding encoding, struct so
 {
     struct source_file *f = mem_zeroed(1, sizeof *f);
     if (!f) return mem_error(err, "input file", sizeof *f);
-    *f = (struct source_file){.path = path, .at_start = true};
+    *f = (struct source_file){.path = path, .at_start = true, .encoding = encoding};
+    f->is_unproven = encoding != ENCODING_UTF8;
     enum status st = source_input_open(path, &f->input, err);
     if (st == ST_OK) st = look_at_head(f, err);
-    if (st == ST_OK && encoding > ENCODING_LATIN1) st = source_decode_open(encoding, &f->decode, err);
     if (st == ST_OK && encoding == ENCODING_LATIN1) {
         f->latin1 = mem_alloc(LATIN1_BLOCK);
         if (!f->latin1) st = mem_error(err, path, LATIN1_BLOCK);
@@ -144,21 +147,52 @@ static enum status read_decoded(struct source_file *f, char *to, size_t capacity
     return ST_OK;
 }
 
-/* The first block says that the file is UTF-16: it is read as such from here on. */
-static enum status turn_to_utf16(struct source_file *f, const char *block, size_t n, struct error *err)
+/* Decodes this block and the rest of the file. */
+static enum status begin_decoding(struct source_file *f, enum encoding encoding, const char *block, size_t n,
+                                  struct error *err)
 {
     size_t room;
-    mem_free(f->latin1);
-    f->latin1 = NULL;
-    TRY(source_decode_open(ENCODING_UTF16, &f->decode, err));
+    TRY(source_decode_open(encoding, &f->decode, err));
     memcpy(source_decode_buffer(f->decode, &room), block, n);
     source_decode_add(f->decode, n, false);
+    mem_free(f->latin1);
+    f->latin1 = NULL;
     return ST_OK;
 }
 
 static bool is_utf16(const char *s, size_t n)
 {
     return n >= 2 && (!memcmp(s, "\xff\xfe", 2) || !memcmp(s, "\xfe\xff", 2));
+}
+
+static bool is_continuation(char c)
+{
+    return (c & 0xc0) == 0x80;
+}
+
+/* Whether a block is valid UTF-8 with a letter that can hardly be one by chance. Two bytes may well be a letter of
+ * an East Asian encoding. The block may begin and end inside a character. */
+static bool proves_utf8(struct text t, enum encoding configured)
+{
+    const size_t least = configured >= ENCODING_GBK ? 3 : 2;
+    size_t longest = 0;
+    for (size_t i = 0; i < 3 && t.n && is_continuation(*t.s); i++) t.s++, t.n--;
+    for (size_t n; t.n && (n = raw_text_character(t)); t.s += n, t.n -= n)
+        if (n > longest) longest = n;
+    return t.n < 4 && longest >= least;
+}
+
+/* The encoding of this block and of the rest. It is UTF-8 while the file has only ASCII. Whatever is configured, a byte
+ * order mark decides, and so does the first block that has other letters. */
+static enum encoding encoding_from_here(struct source_file *f, struct text block)
+{
+    if (f->at_start && is_utf16(block.s, block.n)) return ENCODING_UTF16;
+    if (!f->is_unproven) return f->latin1 ? ENCODING_LATIN1 : ENCODING_UTF8;
+    const bool is_wide = f->encoding == ENCODING_UTF16;
+    if (!is_wide && raw_text_is_ascii(block)) return ENCODING_UTF8;
+    f->is_unproven = false;
+    if (is_wide ? memchr(block.s, '\0', block.n) != NULL : !proves_utf8(block, f->encoding)) return f->encoding;
+    return f->encoding = ENCODING_UTF8;
 }
 
 /* The first block tells how lines end. */
@@ -187,22 +221,26 @@ static enum status read_text(struct source_file *f, char *to, size_t capacity, s
     char *block = f->latin1 ? f->latin1 : to;
     size_t room = capacity;
     if (f->latin1) room = capacity / 2 < LATIN1_BLOCK ? capacity / 2 : LATIN1_BLOCK;
-    if (f->at_start && room > DECODE_BLOCK) room = DECODE_BLOCK;
+    if ((f->at_start || f->is_unproven) && room > DECODE_BLOCK) room = DECODE_BLOCK;
     *n = 0;
     TRY(read_bytes(f, block, room, n, damage, err));
-    if (f->at_start && is_utf16(block, *n)) {
-        char *first = mem_alloc(*n); /* `to` is written over */
-        if (!first) return mem_error(err, f->path, *n);
-        memcpy(first, block, *n);
-        enum status st = turn_to_utf16(f, first, *n, err);
-        mem_free(first);
-        return st == ST_OK ? read_decoded(f, to, capacity, n, damage, err) : st;
+    const enum encoding encoding = encoding_from_here(f, (struct text){block, *n});
+    if (encoding > ENCODING_LATIN1) {
+        TRY(begin_decoding(f, encoding, block, *n, err));
+        return read_decoded(f, to, capacity, n, damage, err);
     }
     if (f->at_start && *n) {
         f->at_start = false;
         *n = cut_mark(block, *n); /* 0 when the file is nothing but the mark */
     }
-    if (f->latin1) *n = latin1_to_utf8(block, *n, to);
+    if (encoding == ENCODING_LATIN1)
+        *n = latin1_to_utf8(block, *n, to);
+    else if (block != to)
+        memcpy(to, block, *n);
+    if (f->encoding == ENCODING_UTF8) {
+        mem_free(f->latin1);
+        f->latin1 = NULL;
+    }
     return ST_OK;
 }
 
@@ -246,18 +284,13 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
 
 bool source_file_can_seek(const struct source_file *f)
 {
-    return !f->archive && !f->decode && !f->cr;
+    return !f->archive && !f->decode && f->encoding <= ENCODING_LATIN1 && !f->cr;
 }
 
 void source_file_seek(struct source_file *f, uint64_t offset, uint64_t end)
 {
     f->bytes_in = offset;
     source_input_limit(&f->input, end);
-}
-
-static bool is_continuation(char c)
-{
-    return (c & 0xc0) == 0x80;
 }
 
 uint64_t source_file_length_on_disk(const struct source_file *f, const char *end, size_t n)

@@ -1,6 +1,6 @@
 /* The bytes of one input file, decompressed when its content says so, whatever
- * its name, and as UTF-8. A byte order mark at the start is left out; that of UTF-16 decides
- * the encoding. A read fails with ST_NOINPUT if the file has changed since it was opened
+ * its name, and as UTF-8. A byte order mark at the start is left out, and decides the encoding.
+ * A file whose first letters beyond ASCII are UTF-8 is read as that, whatever is configured. A read fails with ST_NOINPUT if the file has changed since it was opened
  * (source_guard.h), and with ST_DATA if it is an archive or a known binary format.
  * Not thread-safe. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_FILE_H

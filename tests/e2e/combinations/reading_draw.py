@@ -347,6 +347,23 @@ class Job:
             self.cells[name] = Writer(keys, self.spelling, self.dice).write(path, columns, self.rows[name])
         (folder / "job.yaml").write_text(json.dumps(self.config))
 
+    def write_foreign(self, path):
+        """Writes the scored rows with the other decimal sign and order of dates. Returns the keys that they need."""
+        (keys, columns), data = self.sources["eval"], self.data
+        sets = {"data.eval.missing": self.keys_of("eval")["missing"]}
+        other = {"decimal": "point" if self.spelling.has_comma else "comma"}
+        # The first price is 1.5, which proves the sign if the model reads it as a number.
+        if not any(feature.get("name", "").startswith("price") for feature in self.features):
+            sets["data.decimal"] = other["decimal"]
+        rows = self.rows["eval"]
+        if data.get("dates", "open") != "open":
+            sets["data.dates"] = "day_first" if data["dates"] == "month_first" else "month_first"
+            rows = [row | {"day": row["day"] and row["day"][3:6] + row["day"][:3] + row["day"][6:]} for row in rows]
+        dice = random.Random()
+        dice.setstate(self.dice_states["eval"])  # so that its gaps get the same markers
+        Writer(keys, Spelling(other, True, self.splits, self.slot, self.spelling.floats), dice).write(path, columns, rows)
+        return sets
+
     def keys_of(self, source):
         return {**DEFAULTS, **self.sources[source][0]}
 

@@ -25,6 +25,7 @@ import mtps_infer
 import reading_draw
 import seeds
 from reading_draw import LISTS_OF_COUNTERS
+from reading_files import TABLES
 from seeds import Broken, Refused, verdict
 from trial import MTPS, PATIENCE, sets
 
@@ -309,6 +310,12 @@ class Trial:
                   "--with-counters" if job.has_states else "--without-counters")
         for model, name in (("bundle", "the bundle"), ("published", "the published version")):
             self.route(name, lambda model=model: self.predict(model, self.file), want)
+        is_table = job.keys_of("eval")["format"] in TABLES and "parquet" not in job.keys_of("eval")
+        if job.spelling.by_value and is_table and job.data.get("decimal", "open") != "open":
+            foreign = job.write_foreign(self.folder / "foreign.txt")
+            for model in ("run", "bundle"):
+                self.route(f"the {model} with another spelling",
+                           lambda model=model: self.predict(model, "foreign.txt", more=foreign), want)
         prices = [number(row["price"] or 0) for row in job.rows["eval"]]
         values = {None: [0] * len(want), "price": prices, "idle": [number(row.get("idle") or 0) for row in kept]}[job.filtered]
         selected = [row for row, value in zip(want, values, strict=True) if value < 15]

@@ -1,0 +1,68 @@
+#include "cli/job/named_files.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/config/config.h"
+#include "data/raw/raw.h"
+
+static bool is_set_by_command(const struct settings *s, const char *key)
+{
+    const struct node *value = s->tree ? config_node(s, key) : NULL;
+    return value && value->at.file && !strcmp(value->at.file, "--set");
+}
+
+void named_files_take_keys(const struct settings *trained, struct settings *now)
+{
+    const struct values_cfg *then = &trained->data.values;
+    struct values_cfg *values = &now->data.values;
+    struct named_files *named = &now->data.eval.named;
+    if (values->reading != READ_NORMALIZED) return;
+    if (values->decimal != then->decimal || is_set_by_command(now, "data.decimal")) named->decimal = values->decimal;
+    if (values->dates != then->dates || is_set_by_command(now, "data.dates")) named->dates = values->dates;
+    named->given = named->decimal != DECIMAL_OPEN || named->dates != DATES_OPEN;
+    values->decimal = then->decimal;
+    values->dates = then->dates;
+}
+
+/* The number of the source's files that are also those of `other`. Reading reports a file that is not there. */
+static size_t count_common(const struct source_cfg *source, const struct source_cfg *other)
+{
+    size_t n = 0;
+    return other->files.n && raw_common_files(other, source, &n, NULL) == ST_OK ? n : 0;
+}
+
+/* Where the comma is the decimal sign, cells are separated by semicolons. */
+static bool suggests_other_decimal(const struct data_cfg *d, const char *delimiter)
+{
+    if (!delimiter || !d->train.delimiter) return false;
+    const bool is_new = strcmp(delimiter, d->train.delimiter) != 0, has_semicolons = !strcmp(delimiter, ";");
+    if (d->values.decimal == DECIMAL_POINT) return is_new && has_semicolons;
+    return d->values.decimal == DECIMAL_COMMA && !has_semicolons && (is_new || !strcmp(delimiter, ","));
+}
+
+void named_files_describe(const struct settings *s, struct source_cfg *source)
+{
+    const struct data_cfg *d = &s->data;
+    source->named = (struct named_files){.given = true, .decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
+    source->named.doubts_decimal = suggests_other_decimal(d, source->delimiter) && !count_common(source, &d->train) &&
+                                   !count_common(source, &d->eval);
+}
+
+static bool are_same(const struct list_cfg *a, const struct list_cfg *b)
+{
+    bool same = a->n == b->n;
+    for (size_t i = 0; same && i < a->n; i++) same = !strcmp(a->v[i], b->v[i]);
+    return same;
+}
+
+void named_files_choose_markers(const struct settings *s, struct source_cfg *source)
+{
+    const struct data_cfg *d = &s->data;
+    if (are_same(&source->missing, &d->train.missing) || is_set_by_command(s, "data.eval.missing")) return;
+    const size_t n_tested = count_common(source, &d->eval);
+    if (n_tested)
+        source->named.mixes_markers = n_tested < count_common(source, source);
+    else
+        source->missing = d->train.missing;
+}

@@ -1,0 +1,331 @@
+#include "data/raw/raw_spelling.h"
+
+#include <math.h>
+#include <pthread.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/hash.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/item_weights.h"
+#include "data/feature/values/spelling.h"
+#include "data/raw/format/plain_row.h"
+
+enum {
+    LEAST_ROWS = 256,  /* of a probe, so that one odd value does not decide */
+    MOST_ROWS = 20000, /* of a probe of a configured file, for which the keys were set */
+    KNOWN_PROBES = 16
+};
+
+/* Each half of a spelling is found on its own. */
+enum aspect { DECIMALS, DATES, N_ASPECTS };
+enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
+
+/* The spellings of the values that a probe has met. */
+struct evidence {
+    bool forms[N_FORMS];
+    bool orders[DATES_MONTH_FIRST + 1];
+};
+
+struct raw_spelling {
+    const struct raw_kind_spec *spec;
+    const struct raw_wanted *want;
+    const struct values_cfg *configured;
+    struct values_cfg of_file;
+    enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
+    size_t *times, n_times; /* the columns of times */
+    /* A translated row; each is [want->n]. */
+    struct raw_field *fields;
+    struct text *texts;
+    struct buffer *rooms;
+    struct arena arena;
+    /* The origin keeps the latest probes for all ranges of a file. */
+    struct raw_spelling *origin;
+    pthread_mutex_t lock;
+    struct known_probe {
+        uint64_t key;
+        struct evidence evidence;
+    } known[KNOWN_PROBES];
+    size_t n_known;
+};
+
+/* ---- the values of a row ---- */
+
+/* The only text of a column, or an empty one. */
+static struct text cell_of(const struct raw_row *row, size_t column)
+{
+    if (row->plain) plain_row_set_field(row->plain, column);
+    const struct raw_field *f = &row->fields[column];
+    return f->n == 1 && !f->typed ? f->v[0] : (struct text){"", 0};
+}
+
+static bool has_any(struct text t, const char *bytes)
+{
+    for (; *bytes; bytes++)
+        if (memchr(t.s, *bytes, t.n)) return true;
+    return false;
+}
+
+/* The separator of a list's items. It is NULL if data.decimal has no say in the cell, as in brackets. */
+static const char *separator_of(const struct feature_cfg *f, struct text cell)
+{
+    if (has_any(cell, "[({")) return NULL;
+    if (f->split) return f->weight_split || !strchr(f->split, ',') ? f->split : NULL;
+    if (f->weight_split) return " ";
+    return has_any(cell, ";") ? ";" : has_any(cell, "|") ? "|" : has_any(cell, " ") ? " " : NULL;
+}
+
+/* An iterator over the numbers of a cell that data.decimal applies to. */
+struct cell_numbers {
+    struct text rest;
+    const char *split, *pair; /* NULL: the cell is one number; it has no weights */
+};
+
+static struct cell_numbers numbers_of(const struct column_kind *kind, struct text cell)
+{
+    if (!kind->numbers) return (struct cell_numbers){.rest = {cell.s, kind->number ? cell.n : 0}};
+    const char *split = separator_of(kind->numbers, cell);
+    return (struct cell_numbers){{cell.s, split ? cell.n : 0}, split, kind->numbers->weight_split};
+}
+
+static bool next_number(struct cell_numbers *i, struct text *out)
+{
+    if (!i->rest.n) return false;
+    const char *end = i->split ? memmem(i->rest.s, i->rest.n, i->split, strlen(i->split)) : NULL;
+    const size_t n = end ? (size_t)(end - i->rest.s) : i->rest.n, used = end ? n + strlen(i->split) : n;
+    size_t skipped = i->pair ? item_weight_id(i->pair, (struct text){i->rest.s, n}).n : 0;
+    if (i->pair && skipped < n) skipped += strlen(i->pair);
+    *out = values_trim((struct text){i->rest.s + skipped, n - skipped});
+    i->rest = (struct text){i->rest.s + used, i->rest.n - used};
+    return true;
+}
+
+/* Whether the row has a value that this aspect could change. */
+static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row)
+{
+    if (aspect == DATES) {
+        for (size_t k = 0; k < s->n_times; k++)
+            if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
+        return false;
+    }
+    if (row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',')) return false;
+    for (size_t i = 0; i < s->want->n; i++) {
+        const struct column_kind *kind = &s->want->kinds[i];
+        const struct text cell = cell_of(row, i);
+        if ((kind->number || kind->numbers) && has_any(cell, ".,")) return true;
+        if (kind->id && has_any(cell, ",") && spelling_of_number(cell) != FORM_OTHER) return true;
+    }
+    return false;
+}
+
+/* ---- probes ---- */
+
+/* Returns whether the evidence now has a proof. */
+static bool add_evidence(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
+                         struct evidence *e)
+{
+    if (aspect == DATES) {
+        for (size_t k = 0; k < s->n_times; k++) e->orders[spelling_of_date(cell_of(row, s->times[k]))] = true;
+        return e->orders[DATES_DAY_FIRST] || e->orders[DATES_MONTH_FIRST];
+    }
+    for (size_t i = 0; i < s->want->n; i++) {
+        struct cell_numbers numbers = numbers_of(&s->want->kinds[i], cell_of(row, i));
+        for (struct text t; next_number(&numbers, &t);) e->forms[spelling_of_number(t)] = true;
+    }
+    return e->forms[FORM_COMMA] || e->forms[FORM_POINT];
+}
+
+/* Reads the file from its start with a reader of its own, until it has a proof. */
+static enum status probe(const struct raw_spelling *s, enum aspect aspect, const char *path, struct evidence *out,
+                         struct error *err)
+{
+    struct bad_rows ignored = {.max = INFINITY};
+    const struct raw_kind_spec spec = {
+        .want = s->want, .form = s->spec->form, .files = &path, .n_files = 1, .bad = &ignored};
+    const struct raw_kind *kind = raw_kind_of(spec.form);
+    const struct raw_range whole = {.end = UINT64_MAX};
+    const uint64_t most = s->want->source->named.given ? UINT64_MAX : MOST_ROWS;
+    struct raw_row row = {0};
+    void *rows = NULL;
+    *out = (struct evidence){0};
+    enum status st = kind->create(&spec, &rows, err);
+    if (st == ST_OK) st = kind->take(rows, path, &whole, err);
+    for (uint64_t n = 1; st == ST_OK && n <= most; n++) {
+        st = kind->next(rows, &row, err);
+        if (st != ST_OK || !row.fields || (add_evidence(s, aspect, &row, out) && n >= LEAST_ROWS)) break;
+    }
+    if (rows) kind->destroy(rows);
+    return st;
+}
+
+/* The ranges of a file share one probe. */
+static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
+                                 struct evidence *out, struct error *err)
+{
+    if (row->range->end == UINT64_MAX) return probe(s, aspect, row->file, out, err);
+    struct raw_spelling *o = s->origin;
+    const uint64_t key = hash_pair(hash_id(row->file, strlen(row->file)), aspect);
+    enum status st = ST_OK;
+    pthread_mutex_lock(&o->lock);
+    size_t i = 0;
+    while (i < KNOWN_PROBES && o->known[i].key != key) i++;
+    if (i < KNOWN_PROBES)
+        *out = o->known[i].evidence;
+    else if ((st = probe(s, aspect, row->file, out, err)) == ST_OK)
+        o->known[o->n_known++ % KNOWN_PROBES] = (struct known_probe){key, *out};
+    pthread_mutex_unlock(&o->lock);
+    return st;
+}
+
+static enum status settle_decimal(struct raw_spelling *s, const char *path, const bool *forms, struct error *err)
+{
+    if (forms[FORM_COMMA] != forms[FORM_POINT]) s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
+    const bool has_comma = s->configured->decimal == DECIMAL_COMMA;
+    const bool only_other_sign = forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma;
+    if (forms[FORM_COMMA] || forms[FORM_POINT] || !only_other_sign || !s->want->source->named.doubts_decimal)
+        return ST_OK;
+    error_set(err, ST_DATA,
+              "%s: a number such as 2%c375 may have decimals or thousands; "
+              "the model's files have a decimal %s, but this file's delimiter suggests the other sign",
+              path, has_comma ? '.' : ',', has_comma ? "comma" : "point");
+    return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
+}
+
+static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
+{
+    struct evidence e;
+    TRY(find_evidence(s, aspect, row, &e, err));
+    if (aspect == DECIMALS) TRY(settle_decimal(s, row->file, e.forms, err));
+    if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
+        s->of_file.dates = e.orders[DATES_DAY_FIRST] ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
+    /* An open key reads points as they are, unless commas separate thousands. */
+    const bool is_usual = s->configured->decimal == DECIMAL_OPEN && s->of_file.decimal == DECIMAL_POINT;
+    const bool differs =
+        aspect == DATES ? s->of_file.dates != s->configured->dates : s->of_file.decimal != s->configured->decimal;
+    s->stage[aspect] =
+        differs && !(aspect == DECIMALS && is_usual && !e.forms[FORM_COMMA_OPEN]) ? TRANSLATED : AS_CONFIGURED;
+    return ST_OK;
+}
+
+/* ---- translating ---- */
+
+/* An id such as 17,0 gets a point. If the key is open, the model may have learnt a fraction with its comma. */
+static struct text translate_id(const struct raw_spelling *s, struct text t, struct buffer *room)
+{
+    char buf[VALUES_ID];
+    if (s->of_file.decimal != DECIMAL_COMMA || !has_any(t, ",")) return t;
+    struct values_cfg by_value = s->of_file;
+    by_value.matches_spelling = false;
+    const struct text id = values_id_by(&by_value, t, buf);
+    if (id.s != buf || (s->configured->decimal == DECIMAL_OPEN && has_any(id, "."))) return t;
+    buffer_add(room, id.s, id.n);
+    return (struct text){room->text, room->n};
+}
+
+static struct text translate_numbers(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
+                                     struct buffer *room)
+{
+    char buf[VALUES_ID];
+    const char *copied = cell.s;
+    struct cell_numbers numbers = numbers_of(kind, cell);
+    for (struct text t; next_number(&numbers, &t);) {
+        const struct text own = spelling_translate_number(&s->of_file, s->configured, t, buf);
+        if (own.s == t.s) continue;
+        buffer_add(room, copied, (size_t)(t.s - copied));
+        buffer_add(room, own.s, own.n);
+        copied = t.s + t.n;
+    }
+    if (copied == cell.s) return kind->id && !kind->numbers ? translate_id(s, cell, room) : cell;
+    buffer_add(room, copied, (size_t)(cell.s + cell.n - copied));
+    return (struct text){room->text, room->n};
+}
+
+/* Returns `cell` itself if nothing changes. */
+static struct text translate_cell(const struct raw_spelling *s, size_t column, struct text cell)
+{
+    const struct column_kind *kind = &s->want->kinds[column];
+    struct buffer *room = &s->rooms[column];
+    buffer_clear(room);
+    if (kind->time && s->stage[DATES] == TRANSLATED && spelling_may_order_date(cell)) {
+        char *buf = buffer_extend(room, SPELLING_TIME);
+        return buf ? spelling_translate_time(&s->of_file, s->configured, cell, buf) : cell;
+    }
+    return s->stage[DECIMALS] == TRANSLATED ? translate_numbers(s, kind, cell, room) : cell;
+}
+
+enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err)
+{
+    for (enum aspect a = DECIMALS; a < N_ASPECTS; a++)
+        if (s->stage[a] == UNSEEN && depends_on(s, a, row)) TRY(settle(s, a, row, err));
+    if (s->stage[DECIMALS] != TRANSLATED && s->stage[DATES] != TRANSLATED) return ST_OK;
+    for (size_t i = 0; i < s->want->n; i++) {
+        const struct text cell = cell_of(row, i);
+        s->fields[i] = row->fields[i];
+        s->texts[i] = translate_cell(s, i, cell);
+        if (s->rooms[i].failed) return mem_error(err, "the values of a row", cell.n);
+        if (s->texts[i].s != cell.s)
+            s->fields[i] = (struct raw_field){.v = &s->texts[i], .n = raw_wanted_present(s->want, i, &s->texts[i])};
+    }
+    row->fields = s->fields;
+    row->plain = NULL;
+    return ST_OK;
+}
+
+/* ---- instances ---- */
+
+void raw_spelling_begin(struct raw_spelling *s)
+{
+    const struct named_files *named = &s->want->source->named;
+    s->of_file = *s->configured;
+    if (named->decimal != DECIMAL_OPEN) s->of_file.decimal = named->decimal;
+    if (named->dates != DATES_OPEN) s->of_file.dates = named->dates;
+    memcpy(s->stage, s->first_stage, sizeof s->stage);
+}
+
+/* `stated` and `configured` are both decimal signs, or both orders of dates; 0 is open. */
+static enum stage first_stage(const struct named_files *named, int stated, int configured)
+{
+    if (stated) return stated == configured ? AS_CONFIGURED : TRANSLATED;
+    return configured || named->given ? UNSEEN : AS_CONFIGURED;
+}
+
+static enum status plan(struct raw_spelling *s, struct error *err)
+{
+    const struct named_files *named = &s->want->source->named;
+    const struct raw_form *form = s->spec->form;
+    const size_t n = s->want->n;
+    ARENA_ARRAY(&s->arena, s->times, n);
+    ARENA_ARRAY(&s->arena, s->fields, n);
+    ARENA_ARRAY(&s->arena, s->texts, n);
+    ARENA_ARRAY(&s->arena, s->rooms, n);
+    TRY(arena_status(&s->arena, "columns", err));
+    for (size_t i = 0; i < n; i++)
+        if (s->want->kinds[i].time) s->times[s->n_times++] = i;
+    const bool is_table = !form->parquet && !source_names_values(form->rows->format);
+    s->first_stage[DECIMALS] = is_table ? first_stage(named, named->decimal, s->configured->decimal) : AS_CONFIGURED;
+    s->first_stage[DATES] = s->n_times ? first_stage(named, named->dates, s->configured->dates) : AS_CONFIGURED;
+    return ST_OK;
+}
+
+enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spelling *origin, struct raw_spelling **out,
+                              struct error *err)
+{
+    const struct source_cfg *source = spec->want->source;
+    const struct values_cfg *values = source->values;
+    if (!spec->want->n || spec->want->keeps_spelling || !values_normalized(values)) return ST_OK;
+    if (!source->named.given && values->decimal == DECIMAL_OPEN && values->dates == DATES_OPEN) return ST_OK;
+    struct raw_spelling *s = *out = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, "raw reader", sizeof *s);
+    *s = (struct raw_spelling){.spec = spec, .want = spec->want, .configured = values};
+    s->origin = origin ? origin->origin : s;
+    pthread_mutex_init(&s->lock, NULL);
+    return plan(s, err);
+}
+
+void raw_spelling_close(struct raw_spelling *s)
+{
+    if (!s) return;
+    for (size_t i = 0; s->rooms && i < s->want->n; i++) buffer_close(&s->rooms[i]);
+    pthread_mutex_destroy(&s->lock);
+    arena_close(&s->arena);
+    mem_free(s);
+}

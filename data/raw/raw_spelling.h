@@ -1,0 +1,28 @@
+/* Reads each file by its own decimal sign and order of dates (data/feature/values/spelling.h).
+ *
+ * Features read all texts by data.decimal and data.dates. So if a file proves another spelling, and nowhere the
+ * configured one, its numbers and times are translated into the configured one. A key that is open stays so, except
+ * in files that a command names (struct named_files). Decimal signs are looked for in CSV and TSV only.
+ *
+ * Nothing is read twice until a row has a value that a spelling could change. The file is then probed from its start,
+ * so the result depends neither on ranges nor on threads. */
+#ifndef MTPS_DATA_RAW_RAW_SPELLING_H
+#define MTPS_DATA_RAW_RAW_SPELLING_H
+
+#include "data/raw/raw_kind.h"
+
+struct raw_spelling;
+
+/* *out stays NULL if no file can need a translation. `spec` must outlive it. `origin` is that of the reader which
+ * this one shares with other threads, or NULL. */
+enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spelling *origin, struct raw_spelling **out,
+                              struct error *err) MUST_USE;
+void raw_spelling_close(struct raw_spelling *s);
+
+/* Starts a range of a file. */
+void raw_spelling_begin(struct raw_spelling *s);
+/* Translates the row that was just read. Its fields stay valid until the next call. ST_DATA if the file may have
+ * another decimal sign, but does not prove it. */
+enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err) MUST_USE;
+
+#endif

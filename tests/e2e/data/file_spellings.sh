@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# A decimal sign, an order of dates, an encoding and the markers of data.eval describe the files for which they were set.
+# Another file gives the scores of the clean one, or is refused with a key that a trained model accepts.
+. "${TOP:?}/tests/e2e/lib.sh"
+: "${out:?}" "${err:?}"
+
+# The first 300 rows have no weight that proves its sign, and no day after the 12th.
+log() { # SEED DATE-FORMAT
+    LC_ALL=C awk -v seed="$1" -v form="$2" 'BEGIN { srand(seed); split("Köln Zürich Málaga", city, " ")
+        print "item,city,weight,at,click"
+        for (n = 0; n < 600; n++) { w = 1 + int(rand() * 8000) / 1000; day = 1 + int(n / 25)
+            date = form == "iso" ? sprintf("2026-03-%02d", day) : form == "day" ? day "/3/2026" : "3/" day "/2026"
+            printf "%d,%s,%s,%s 9:30,%d\n", rand() * 9, city[1 + n % 3], sprintf(n < 300 ? "%.3f" : "%g", w), date,
+                rand() < w / 10 } }'
+}
+german() { tr ',.' ';,'; }
+windows() { iconv -f UTF-8 -t "${1:-CP1252}"; }
+printf 'item;size\n1;1.250\n2;2.500\n3;900\n' >items.csv
+cat >job.yaml <<'YAML'
+data: {train: train.csv}
+features:
+  - {name: item}
+  - {name: city}
+  - {name: weight, kind: dense, transform: [standardize], default: mean}
+  - {name: weekday, expr: weekday(at)}
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [4]}}
+tables: {default: {init: {normal: 0.5}}}
+train: {batch_size: 100, lanes: 1}
+cluster: {threads: 1}
+YAML
+train() { # NAME OPTION...
+    expect_exit 0 "$1: trains" "$MTPS" train -q job.yaml --run-dir "$1" "${@:2}"
+    expect_exit 0 "  and exports" "$MTPS" export -q "$1" -o "$1.bundle"
+}
+scores() { # SENTENCE RUN CLEAN-FILE FILE OPTION...
+    local model
+    "$MTPS" predict -q "$2" "$3" -o want.csv
+    for model in "$2" "$2.bundle"; do
+        expect_exit 0 "$model scores $1" "$MTPS" predict -q "$model" "${@:4}" -o got.csv
+        same_bytes "  like the clean file" want.csv got.csv
+    done
+}
+
+log 1 day | german | windows >train.csv
+log 2 day | german | windows >clean.csv
+log 2 month >foreign.csv
+sed '/^  - {name: city}/a\  - {name: size, kind: dense, transform: [log1p]}' job.yaml >joined.yaml
+expect_exit 0 "a German log trains" "$MTPS" train -q joined.yaml --run-dir german --set data.decimal=comma \
+    --set data.dates=day_first --set data.encoding=cp1252 --set 'data.joins=[{files: items.csv, key: item}]'
+expect_exit 0 "  and exports" "$MTPS" export -q german -o german.bundle
+scores "points, month first and UTF-8" german clean.csv foreign.csv
+head -20 clean.csv >clean-head.csv
+head -20 foreign.csv >head.csv
+expect_error 65 'decimals or thousands' "a file that proves no sign is refused" "$MTPS" predict german head.csv -o got.csv
+check "  with the key" grep -q 'set data.decimal=point' "$err"
+scores "it with the keys, which leave the side table alone," german clean-head.csv head.csv \
+    --set data.decimal=point --set data.dates=month_first
+windows UTF-16 <foreign.csv >wide.csv
+scores "UTF-16" german clean.csv wide.csv
+
+keys=(--set data.decimal=comma --set data.dates=day_first --set data.encoding=latin1)
+train alike "${keys[@]}" --set 'data.train=[clean.csv, train.csv]'
+tr , ';' <foreign.csv >day-2.csv
+train mixed "${keys[@]}" --set 'data.train=[day-2.csv, train.csv]'
+same "a training file of another spelling gives the same model" "$(digest alike)" "$(digest mixed)"
+
+log 1 iso >train.csv
+log 2 iso | sed '2s/^\([^,]*,[^,]*\),[^,]*/\1,-1/' >clean.csv
+sed '2s/-1/-1.00/' clean.csv >test.csv
+sed '2s/-1//' clean.csv >gap.csv
+train plain --set 'data.eval={files: test.csv, missing: ["", "-1"]}'
+log 2 month | sed -e '2s/^\([^,]*,[^,]*\),[^,]*/\1,-1/' -e '2,$s/,/.0,/' | german >sheet.csv
+scores "commas, ids such as 7,0 and month first" plain clean.csv sheet.csv
+windows <clean.csv >windows.csv
+scores "cp1252 with its key" plain clean.csv windows.csv --set data.encoding=cp1252
+scores "its test file by the test's markers" plain gap.csv test.csv
+cp want.csv of-gap.csv
+"$MTPS" predict -q plain.bundle clean.csv -o got.csv
+different "another file keeps its -1" "$(checksum <of-gap.csv)" "$(checksum <got.csv)"
+expect_error 64 'its own .missing.' "both at once are refused" "$MTPS" predict plain clean.csv test.csv -o got.csv
+finish
