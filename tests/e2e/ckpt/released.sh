@@ -48,7 +48,8 @@ checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
 
 # A hot start without steps loads everything, also when version 2 reads some values differently.
 hot_start() { # NAME CONFIG RUN ROWS SCORES
-    local hot=(train -c "$2" --set "hot_start={from: $3, mode: all}" --set train.max_steps=0 --set data.eval=null)
+    local hot=(train -c "$2" --set "hot_start={from: $3, mode: all}" --set train.max_steps=0 --set data.eval=null
+        --set data.eval_counters=separate) # as the stored scores were counted
     expect_exit 0 "$1: a hot start from it" "$MTPS" "${hot[@]}" --run-dir hot
     scores "$1: gives the same scores" "$5" --ckpt hot --input "$4"
     expect_exit 0 "$1: a hot start with other rules for values" "$MTPS" "${hot[@]}" --run-dir hot2 \

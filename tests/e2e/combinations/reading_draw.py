@@ -280,7 +280,7 @@ class Job:
         if not names:
             return
         self.data |= {"time": "ts", "counters": list(self.counters.values()), **self.some(0.2, user=["user"])}
-        self.data |= {"eval_counters": "continued"} if self.has_states else self.some(0.3, eval_counters=["separate", "continued"])
+        self.data |= {"eval_counters": "continued"} if self.has_states else self.some(0.3, eval_counters=["separate", "continued", "auto"])
         for name in names:
             if name in ("visit", *LISTS_OF_COUNTERS):
                 self.add(1, None, {"name": name})

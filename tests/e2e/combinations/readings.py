@@ -304,7 +304,7 @@ class Trial:
             self.route("the run with --keep", lambda: kept, want)
             self.route("named scores of counters", lambda: want,
                        [{f"own_{name}": number(row[name]) for name in names if f"own_{name}" in job.named} for row in kept])
-        if "idle" in names and job.data.get("eval_counters") != "continued":
+        if "idle" in names and job.data.get("eval_counters") == "separate":
             self.route("the pauses of the run", lambda: kept, list(pauses(job.rows["eval"])))
         self.mtps("export", "run", "-o", "bundle", "--with-joins" if self.with_joins else "--without-joins",
                   "--with-counters" if job.has_states else "--without-counters")

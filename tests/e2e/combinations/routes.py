@@ -137,7 +137,7 @@ def same_scores(t):
         print(f"      seed {t.seed} has diverged", flush=True)
         t.reordered = REORDERED_DIVERGED
     of_bundle = t.predict("--bundle", t.export("bundle", "--with-joins"))[0]
-    # With states, the counters that have times go on from training. The checkpoint's start at zero.
+    # With states, the bundle scores each row as a request. In the checkpoint's counters, a row also sees the earlier ones.
     counts_on = t.states and t.counters
     if counts_on:
         want = of_bundle
