@@ -11,6 +11,7 @@
 #include "cli/job/input_format.h"
 #include "cli/job/named_files.h"
 #include "cli/job/stored/run_home.h"
+#include "cli/job/stored_config.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
@@ -87,7 +88,7 @@ static enum status settings_from(const struct scoring_args *a, const char *text,
     if (st == ST_OK && c->config && a->stands_in)
         st = settings_load_to_measure(c->config, c->sets, c->n_sets, &now, err);
     else if (st == ST_OK)
-        st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
+        st = c->config ? stored_config_load(c, &now, err)
                        : present_paths_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
     if (st == ST_OK && a->stands_in && now->holdout) now = now->holdout; /* both have one arena */

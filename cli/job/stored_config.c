@@ -9,6 +9,8 @@
 #include "cli/hints/shell_command.h"
 #include "cli/job/stored/key_changes.h"
 #include "cli/job/stored/next_run.h"
+#include "cli/job/stored/run_home.h"
+#include "cli/job/stored/stored_keys.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
@@ -20,6 +22,7 @@
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
 #include "common/upgrade/stored_counters.h"
+#include "serve/versions/model_name.h"
 
 static bool has_state(const char *folder)
 {
@@ -47,22 +50,29 @@ bool stored_config_has_old_counters(const char *run)
     return has;
 }
 
-static bool has_old_default(const struct settings *s, const char *config)
+/* Adds the keys that make the run's file mean here and today what it meant to the run. */
+static enum status add_keys_of_run(const char *config, const char *run, struct key_changes *keys, struct error *err)
 {
-    char run[PATH_MAX];
-    return !s->publish.with_counters && find_own_run(config, run) && stored_config_has_old_counters(run);
+    char home[PATH_MAX];
+    struct settings *stored;
+    TRY(run_home_of_checkpoint(run, home, err));
+    if (settings_load(config, NULL, 0, &stored, &(struct error){0}) != ST_OK) return ST_OK; /* --set may mend it */
+    if (!file_is_same(home, ".")) stored_keys_anchor_sources(stored, home, keys);
+    if (!stored->publish.with_counters && stored_config_has_old_counters(run))
+        key_changes_put_text(keys, "publish.with_counters", "always");
+    settings_destroy(stored);
+    return ST_OK;
 }
 
 enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err)
 {
-    TRY(settings_load(args->config, args->sets, args->n_sets, out, err));
-    if (!has_old_default(*out, args->config)) return ST_OK;
-    settings_destroy(*out);
+    char run[PATH_MAX];
+    if (!find_own_run(args->config, run)) return settings_load(args->config, args->sets, args->n_sets, out, err);
     struct arena arena = {0};
     struct key_changes keys = {.arena = &arena};
-    key_changes_put_text(&keys, "publish.with_counters", "always");
+    enum status st = add_keys_of_run(args->config, run, &keys, err);
     key_changes_add(&keys, args->sets, args->n_sets);
-    const enum status st = key_changes_load(&keys, args->config, out, err);
+    if (st == ST_OK) st = key_changes_load(&keys, args->config, out, err);
     arena_close(&arena);
     return st;
 }
@@ -95,10 +105,44 @@ static bool has_other_settings(const struct settings *s, const char *own_run)
     return has;
 }
 
+/* A run's file has every key, under whatever name it has been copied. Nobody writes all of these by hand. */
+static bool is_written_by_run(const struct settings *s)
+{
+    static const char *const keys[] = {"run_dir", "seed", "data.skip_lines", "checkpoint.keep", "log.level"};
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (!config_given(s, keys[i])) return false;
+    return true;
+}
+
+/* Whether the run in s->run_dir publishes to the same place, or has made the version that is served there. A place
+ * without a version that can be read is anybody's. */
+static bool is_publisher(const struct settings *s)
+{
+    struct settings *stored = load_stored(s->run_dir);
+    const bool has_same_place = stored && same_place(stored->follow.publish, s->follow.publish);
+    settings_destroy(stored);
+    if (has_same_place) return true;
+    const struct named_version served = model_name_at(s->follow.publish);
+    return !*served.run_dir || same_place(served.run_dir, s->run_dir);
+}
+
+/* A trial and a successor look alike once the run_dir of such a copy has been edited. */
+static enum status check_edited_copy(const struct common_args *args, const struct settings *s, struct error *err)
+{
+    if (!s->follow.publish || key_changes_typed(args, "follow.publish") || key_changes_typed(args, "follow") ||
+        key_changes_typed(args, "run_dir") || !is_written_by_run(s) || is_publisher(s))
+        return ST_OK;
+    error_set(err, ST_USAGE, "%s is a copy of a run's file, and would publish a new run over the model in %s",
+              args->config, s->follow.publish);
+    return error_hint(err, ST_USAGE, "add --set follow.publish=null for a trial, or --publish %s to replace that model",
+                      shell_word(s->follow.publish).text);
+}
+
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err)
 {
     char own_run[PATH_MAX], *advice;
+    if (!options->dry_run && !find_own_run(args->config, own_run)) return check_edited_copy(args, s, err);
     if (key_changes_typed(args, "run_dir") || key_changes_typed(args, "name") || !find_own_run(args->config, own_run) ||
         same_place(own_run, s->run_dir))
         return ST_OK;
@@ -123,15 +167,6 @@ enum status stored_config_check(const struct common_args *args, const struct tra
     }
     mem_free(advice);
     return st;
-}
-
-/* A run's file has every key, under whatever name it has been copied. Nobody writes all of these by hand. */
-static bool is_written_by_run(const struct settings *s)
-{
-    static const char *const keys[] = {"run_dir", "seed", "data.skip_lines", "checkpoint.keep", "log.level"};
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (!config_given(s, keys[i])) return false;
-    return true;
 }
 
 enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells, struct error *err)

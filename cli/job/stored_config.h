@@ -7,7 +7,8 @@
 #include "common/base/mem.h"
 
 /* For the first rank. ST_MISMATCH if such a file would continue another run that has other settings. If it would train
- * another folder in any other way, this warns. A command that sets run_dir or name gets neither. */
+ * another folder in any other way, this warns. A command that sets run_dir or name gets neither.
+ * ST_USAGE if a copy of a run's file, with an edited run_dir, would publish over the model of another run. */
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err) MUST_USE;
 
@@ -19,8 +20,8 @@ enum status stored_config_unpublish(struct common_args *args, struct arena *aren
 /* Whether the run's file has the former defaults of counters (common/upgrade/stored_counters.h). */
 bool stored_config_has_old_counters(const char *run);
 
-/* Loads the command's configuration. If that is the file of an older run, a stored default that has changed since
- * becomes today's. */
+/* Loads the command's configuration. If that is a run's own file, the paths of its sources start at the run's home
+ * (stored/run_home.h), and a stored default that has changed since becomes today's. */
 enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err) MUST_USE;
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/os/address.h"
 #include "common/config/tree/flow.h"
 #include "serve/infer/bundle_layout.h"
 #include "serve/versions/version_folder.h"
@@ -23,6 +24,19 @@ struct shell_word model_name_argument(const char *name, const char *place)
     return shell_word(word);
 }
 
+static void read_run_dir(const struct node *header, char out[PATH_MAX])
+{
+    struct arena arena = {0};
+    struct node *settings;
+    const struct node *text = node_get(header, "settings");
+    const bool is_parsed =
+        text && text->kind == NODE_SCALAR &&
+        flow_parse(&arena, text->text, strlen(text->text), "", &settings, &(struct error){0}) == ST_OK;
+    const struct node *run_dir = is_parsed ? node_get(settings, "run_dir") : NULL;
+    if (run_dir && run_dir->kind == NODE_SCALAR) snprintf(out, PATH_MAX, "%s", run_dir->text);
+    arena_close(&arena);
+}
+
 static struct named_version name_in_header(const struct node *header, uint64_t number)
 {
     struct named_version v = {0};
@@ -32,6 +46,7 @@ static struct named_version name_in_header(const struct node *header, uint64_t n
     snprintf(v.name, sizeof v.name, "%s", name->text);
     const struct node *manifest = node_get(header, "manifest");
     if (manifest && manifest->kind == NODE_SCALAR) snprintf(v.manifest, sizeof v.manifest, "%s", manifest->text);
+    read_run_dir(header, v.run_dir);
     return v;
 }
 
@@ -83,5 +98,15 @@ struct named_version model_name_in_store(const struct bucket_index *index)
     const struct node *header = download_header(&index->versions[i], &arena);
     if (header) found = name_in_header(header, index->versions[i].number);
     arena_close(&arena);
+    return found;
+}
+
+struct named_version model_name_at(const char *place)
+{
+    struct named_version found = {0};
+    struct bucket_index index;
+    if (!address_is(place)) return model_name_in_folder(place, &found);
+    if (bucket_index_read(place, &index, &(struct error){0}) == ST_OK) found = model_name_in_store(&index);
+    bucket_index_close(&index);
     return found;
 }

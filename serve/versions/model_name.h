@@ -14,7 +14,8 @@ enum { MODEL_NAME_SIZE = 256 };
 struct named_version {
     uint64_t number; /* 0: there is none */
     char name[MODEL_NAME_SIZE];
-    char manifest[72]; /* the SHA-256 that names the checkpoint of an export, or "" */
+    char manifest[72];      /* the SHA-256 that names the checkpoint of an export, or "" */
+    char run_dir[PATH_MAX]; /* of the run that has trained it, as that has spelt it; or "" */
 };
 
 /* Whether the name can be part of a URL: [A-Za-z0-9._-]{1,255}, but not "." or "..". */
@@ -27,5 +28,7 @@ struct shell_word model_name_argument(const char *name, const char *place);
 struct named_version model_name_in_folder(const char *dir, const struct named_version *known);
 /* Finds the newest bundle at an address, and downloads only its header. */
 struct named_version model_name_in_store(const struct bucket_index *index);
+/* Finds the newest version in a folder or at an address. */
+struct named_version model_name_at(const char *place);
 
 #endif

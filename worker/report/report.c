@@ -113,7 +113,8 @@ static void write_environment(struct report *r)
     json_t *doc = json_pack("{s:s, s:s, s:i, s:i}", "host", host, "cpu", cpu, "cores",
                             (int)sysconf(_SC_NPROCESSORS_ONLN), "pid", (int)getpid());
     char folder[4096];
-    if (doc && getcwd(folder, sizeof folder)) json_object_set_new(doc, "directory", json_string(folder));
+    const char *home = r->settings->home ? r->settings->home : getcwd(folder, sizeof folder);
+    if (doc && home) json_object_set_new(doc, "directory", json_string(home));
     if (doc) write_json(r, FILE_ENVIRONMENT, doc, false);
     json_decref(doc);
 }

@@ -101,10 +101,10 @@ static bool open_checkpoint(struct search *x)
 }
 
 /* `out` is empty if the run has not recorded its folder. */
-static void read_recorded(const struct search *x, char out[PATH_MAX])
+static void read_recorded(const char *run, char out[PATH_MAX])
 {
     char path[PATH_MAX];
-    run_dir_path(path, x->run, RUN_ENVIRONMENT);
+    run_dir_path(path, run, RUN_ENVIRONMENT);
     json_t *doc = json_load_file(path, 0, NULL);
     const char *folder = json_string_value(json_object_get(doc, "directory"));
     snprintf(out, PATH_MAX, "%s", folder ? folder : "");
@@ -116,7 +116,7 @@ static bool find(struct search *x)
     char recorded[PATH_MAX], by_run[PATH_MAX] = "";
     if (run_home_of_journal(x->run, recorded, &(struct error){0}) == ST_OK && try_folder(x, recorded, exists))
         return true;
-    read_recorded(x, recorded);
+    read_recorded(x->run, recorded);
     if (try_near_run(x, has_run)) memcpy(by_run, x->found, sizeof by_run);
     const bool agree = file_is_same(recorded, *by_run ? by_run : x->likely);
     /* A run that has been copied together with its files takes the copies. */
@@ -156,18 +156,41 @@ static bool find_run(const char *path, char run[PATH_MAX], char config[PATH_MAX]
     return file_exists(run_dir_path(config, run, RUN_CONFIG));
 }
 
+/* A merged checkpoint has no configuration file, but may have the home of its source. */
+static enum status find_for_checkpoint(const char *path, struct run_home *out, struct error *err)
+{
+    char run[PATH_MAX] = "", config[PATH_MAX], recorded[PATH_MAX] = "";
+    struct settings *stored;
+    if (find_run(path, run, config) && settings_load(config, NULL, 0, &stored, &(struct error){0}) == ST_OK) {
+        const enum status st = run_home_find(&(struct run_home_spec){run, config, stored, NULL}, out, err);
+        settings_destroy(stored);
+        return st;
+    }
+    if (file_is_dir(path)) read_recorded(run, recorded);
+    out->is_guess = !file_is_dir(recorded);
+    memcpy(out->path, recorded, PATH_MAX);
+    if (!out->is_guess || getcwd(out->path, PATH_MAX)) return ST_OK;
+    return error_set(err, ST_NOINPUT, "the current folder: %s", strerror(errno));
+}
+
 enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err)
 {
-    char run[PATH_MAX], config[PATH_MAX];
-    struct settings *stored;
     struct run_home home = {0};
-    if (!getcwd(out, PATH_MAX)) return error_set(err, ST_NOINPUT, "the current folder: %s", strerror(errno));
-    if (!find_run(path, run, config) || settings_load(config, NULL, 0, &stored, &(struct error){0}) != ST_OK)
-        return ST_OK;
-    const enum status st = run_home_find(&(struct run_home_spec){run, config, stored, NULL}, &home, err);
-    if (st == ST_OK) memcpy(out, home.path, PATH_MAX);
-    settings_destroy(stored);
-    return st;
+    TRY(find_for_checkpoint(path, &home, err));
+    memcpy(out, home.path, PATH_MAX);
+    return ST_OK;
+}
+
+enum status run_home_pass_on(const char *checkpoint, const char *copy, struct error *err)
+{
+    char path[PATH_MAX];
+    struct run_home home = {0};
+    TRY(find_for_checkpoint(checkpoint, &home, err));
+    json_t *doc = home.is_guess ? NULL : json_pack("{s:s}", "directory", home.path);
+    if (!doc) return ST_OK;
+    const bool is_written = json_dump_file(doc, run_dir_path(path, copy, RUN_ENVIRONMENT), 0) == 0;
+    json_decref(doc);
+    return is_written ? ST_OK : file_error(ST_IO, err, "cannot write it", path);
 }
 
 enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err)

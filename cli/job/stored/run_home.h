@@ -23,6 +23,8 @@ enum status run_home_find(const struct run_home_spec *spec, struct run_home *out
 
 /* The home of a run, or of the run that has this checkpoint. For any other path it is the current folder. */
 enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err) MUST_USE;
+/* Gives that home, if it is known, to the folder of a merged copy. */
+enum status run_home_pass_on(const char *checkpoint, const char *copy, struct error *err) MUST_USE;
 /* Makes the paths of that checkpoint's settings start there. */
 enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err) MUST_USE;
 

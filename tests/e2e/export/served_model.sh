@@ -43,4 +43,11 @@ expect_exit 0 "a run's file trains in another folder" "$MTPS" train copy.yaml --
 same "  and publishes nothing" "1 2 3 4 5 6" "$(versions)"
 expect_exit 0 "  unless it is asked to" "$MTPS" train copy.yaml --run-dir copy --publish served
 check "  (it has)" test -d served/7
+sed 's/^run_dir: .*/run_dir: edited/' copy.yaml >edited.yaml
+expect_error 64 "edited.yaml is a copy of a run's file" "a copy with an edited run_dir is refused" "$MTPS" train edited.yaml
+expect_exit 0 "  unless the command names the place" "$MTPS" train edited.yaml --publish served
+expect_exit 0 "a run's own file still publishes" "$MTPS" train fifth/config.yaml --fresh
+rm -r fifth
+expect_exit 0 "  and so does a copy, once the served run is lost" "$MTPS" train copy.yaml
+same "each of these is a version too" "8 9 10" "$(versions | grep -o '8.*')"
 finish
