@@ -8,6 +8,7 @@
 
 #include "cli/ckpt/ckpt_diff.h"
 #include "cli/ckpt/ckpt_table.h"
+#include "cli/job/stored/run_home.h"
 #include "common/base/mem.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/privacy.h"
@@ -16,6 +17,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "common/store/ckpt/ckpt_shapes.h"
 #include "common/store/mirror/fetch.h"
+#include "common/store/unfinished_run.h"
 
 struct args {
     struct common_args common;
@@ -443,6 +445,8 @@ static enum status merge(void *arg, struct ckpt *c, struct error *err)
     }
     enum status st = ckpt_merge(c, dir, &path, err);
     if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
+    if (st == ST_OK) st = unfinished_run_pass_on(a->path, a->table.output, err);
+    if (st == ST_OK) st = run_home_pass_on(a->path, a->table.output, err);
     if (st == ST_OK && a->common.json)
         st = print_json(json_pack("{s:s, s:o}", "checkpoint", path, "rows", number(ckpt_count_rows(c).rows)), err);
     else if (st == ST_OK)

@@ -15,6 +15,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "common/store/ckpt/state_parts.h"
 #include "common/store/run_dir.h"
+#include "common/store/unfinished_run.h"
 #include "data/raw/convert/foreign_command.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
@@ -325,6 +326,7 @@ int cmd_calibrate(int argc, char **argv)
     struct model_copy own = {.run_dir = a.output}, first = {.stands_for = &own};
     if (st == ST_OK) st = job_refuse_copies(&err);
     if (st == ST_OK) st = checkpoints_dir(a.output, dir, &err);
+    if (st == ST_OK) st = unfinished_run_refuse(a.scoring.ckpt, &err);
     if (st == ST_OK) st = load_settings(&a.scoring, &own.from, &own.settings, &err);
     if (st == ST_OK) st = choose_data(&a, &own, &err);
     if (st == ST_OK) st = foreign_command_adopt(own.settings, &err);

@@ -416,7 +416,7 @@ static enum status start_digest(const struct settings *s, char hex[33], struct e
     if (!h->given || !h->from || h->mode == HOT_COLD) return ST_OK;
     enum status st = ckpt_resolve(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
-    if (st == ST_OK) unfinished_run_warn(h->from, c, warn_of_source, NULL);
+    if (st == ST_OK) unfinished_run_warn(h->from, h->from, c, warn_of_source, NULL);
     if (st == ST_OK) st = ckpt_digest(c, &d, &ignored);
     if (st == ST_OK) digest_hex(&d, hex);
     ckpt_close(c);

@@ -299,14 +299,27 @@ enum status runs_announce_reissue(const char *run, uint64_t version, struct erro
     return st;
 }
 
-/* Whether the run's version is gone from a local folder that still has its parts, or has given its number to another. */
+static bool is_gone_from_address(const char *address, uint64_t number)
+{
+    struct bucket_index index;
+    bool has_parts = false;
+    const bool is_listed = bucket_index_read(address, &index, &(struct error){0}) == ST_OK;
+    for (size_t i = 0; is_listed && i < index.objects.n; i++)
+        has_parts |= bucket_name_parse(index.objects.v[i].name).part != NULL;
+    const bool is_gone = has_parts && !bucket_index_version(&index, number);
+    bucket_index_close(&index);
+    return is_gone;
+}
+
+/* Whether the run's version is gone from a place that still has parts, or has given its number to another. */
 static bool has_lost_version(const struct run_series *r, const char *run)
 {
     char parts[PATH_MAX];
     struct served_version there;
     const uint64_t number = version_of_run(r, run);
-    if (!number || address_is(r->options->publish) || !file_is_dir(runs_path(parts, r->options->publish, PARTS_FOLDER)))
-        return false;
+    if (!number) return false;
+    if (address_is(r->options->publish)) return is_gone_from_address(r->options->publish, number);
+    if (!file_is_dir(runs_path(parts, r->options->publish, PARTS_FOLDER))) return false;
     snprintf(parts, sizeof parts, "%s/%" PRIu64, r->options->publish, number);
     served_read(r->options->publish, number, &there);
     return *there.id ? !has_published(r, run, &there) : !presence_may_exist(parts);

@@ -7,9 +7,12 @@
 #include <string.h>
 
 #include "common/base/log_once.h"
+#include "common/base/os/address.h"
 #include "common/base/os/presence.h"
+#include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/journal.h"
+#include "common/store/mirror/fetch.h"
 #include "common/store/run_dir.h"
 
 #define ADVICE "let the run finish, by repeating its command if it has ended, or name %s to accept this model"
@@ -71,6 +74,7 @@ static const char *cause_in(const json_t *status)
 {
     if (has_state(status, "failed")) return "it has failed";
     if (has_state(status, "stopped")) return "it was stopped by a signal";
+    if (has_state(status, "unfinished")) return "it was killed or stopped, or is still running";
     return "it was killed, or is still running";
 }
 
@@ -118,31 +122,59 @@ static uint64_t newest_step(const char *checkpoints)
 }
 
 /* Gives the cause only if `path` is the directory of a run that does not follow a log, or its folder of checkpoints. */
-static const char *cause_at(const char *path, char checkpoints[PATH_MAX])
+static const char *cause_at(const char *path)
 {
-    char run[PATH_MAX];
+    char run[PATH_MAX], checkpoints[PATH_MAX];
     if (!find_run(path, run, checkpoints) || journal_exists(run)) return NULL;
     return unfinished_run_cause(run, newest_step(checkpoints));
 }
 
+/* Gives the words by which the user names this checkpoint of the run `given`. For an address, they are no local path. */
+static const char *name_checkpoint(const char *given, const char *checkpoint, char out[PATH_MAX])
+{
+    if (!address_is(given)) return checkpoint;
+    size_t n = strlen(given);
+    while (given[n - 1] == '/') n--;
+    snprintf(out, PATH_MAX, "%.*s", (int)n, given);
+    const bool is_inner = raw_text_ends_with(out, "/" RUN_CHECKPOINTS);
+    snprintf(out, PATH_MAX, "%.*s%s%s", (int)n, given, is_inner ? "" : "/" RUN_CHECKPOINTS, strrchr(checkpoint, '/'));
+    return out;
+}
+
 enum status unfinished_run_refuse(const char *path, struct error *err)
 {
-    char checkpoints[PATH_MAX], *chosen;
-    const char *cause = cause_at(path, checkpoints);
+    char folder[PATH_MAX], name[PATH_MAX], *chosen;
+    TRY(fetch_for_reading(path, FETCH_CHOSEN, folder, err));
+    const char *cause = cause_at(folder);
     if (!cause) return ST_OK;
-    TRY(ckpt_resolve_to_load(path, NULL, NULL, &chosen, err));
+    TRY(ckpt_resolve_to_load(folder, NULL, NULL, &chosen, err));
     error_set(err, ST_NOINPUT, "%s: the run has not finished (%s)", path, cause);
-    error_hint(err, ST_NOINPUT, ADVICE, chosen);
+    error_hint(err, ST_NOINPUT, ADVICE, name_checkpoint(path, chosen, name));
     mem_free(chosen);
     return ST_NOINPUT;
 }
 
-void unfinished_run_warn(const char *path, const struct ckpt *c, void (*warn)(void *, const char *), void *arg)
+void unfinished_run_warn(const char *given, const char *folder, const struct ckpt *c,
+                         void (*warn)(void *, const char *), void *arg)
 {
-    char checkpoints[PATH_MAX], text[2 * PATH_MAX];
-    const char *cause = cause_at(path, checkpoints);
+    char name[PATH_MAX], text[2 * PATH_MAX];
+    const char *cause = cause_at(folder);
     if (!cause || !log_once_is_due(ckpt_meta(c)->run_uuid)) return;
-    snprintf(text, sizeof text, "%s: the run has not finished (%s), so its model of step %llu is used; " ADVICE, path,
-             cause, (unsigned long long)ckpt_meta(c)->step, ckpt_path(c));
+    snprintf(text, sizeof text, "%s: the run has not finished (%s), so its model of step %llu is used; " ADVICE, given,
+             cause, (unsigned long long)ckpt_meta(c)->step, name_checkpoint(given, ckpt_path(c), name));
     warn(arg, text);
+}
+
+enum status unfinished_run_mark(const char *run_dir, struct error *err)
+{
+    static const char status[] = "{\"state\": \"unfinished\"}\n";
+    char path[PATH_MAX];
+    return file_write_atomic(run_dir_path(path, run_dir, RUN_STATUS), status, sizeof status - 1, err);
+}
+
+enum status unfinished_run_pass_on(const char *path, const char *copy, struct error *err)
+{
+    char folder[PATH_MAX];
+    TRY(fetch_for_reading(path, FETCH_CHOSEN, folder, err));
+    return cause_at(folder) ? unfinished_run_mark(copy, err) : ST_OK;
 }

@@ -1,5 +1,6 @@
 /* Tells from status.json and result.json whether a run has trained as far as it was asked to.
- * An export of a run that has not is refused, and whoever else takes its model gets a warning. */
+ * An export or a calibration of a run that has not is refused, and whoever else takes its model gets a
+ * warning. */
 #ifndef MTPS_STORE_UNFINISHED_RUN_H
 #define MTPS_STORE_UNFINISHED_RUN_H
 
@@ -15,11 +16,17 @@
  * newest checkpoint. */
 const char *unfinished_run_cause(const char *run_dir, uint64_t newest);
 
-/* ST_NOINPUT for such a run, unless the path names a checkpoint or a job that follows a log. */
+/* ST_NOINPUT for such a run, unless the path names a checkpoint or a job that follows a log. It may be an address. */
 enum status unfinished_run_refuse(const char *path, struct error *err) MUST_USE;
 
-/* Warns of such a run, once in a process. `c` is the checkpoint that ckpt_resolve() has chosen for
- * `path`. It says nothing if the path names a checkpoint, or a job that follows a log. */
-void unfinished_run_warn(const char *path, const struct ckpt *c, void (*warn)(void *, const char *), void *arg);
+/* Warns of such a run, once in a process. `folder` is the path `given`, or the copy of that address, and `c` is the
+ * checkpoint that ckpt_resolve() has chosen there. It says nothing of a checkpoint, or of a job that follows a log. */
+void unfinished_run_warn(const char *given, const char *folder, const struct ckpt *c,
+                         void (*warn)(void *, const char *), void *arg);
+
+/* Makes a folder with a copy of checkpoints count as an unfinished run. */
+enum status unfinished_run_mark(const char *run_dir, struct error *err) MUST_USE;
+/* Marks `copy` if the run at this path or address is unfinished. */
+enum status unfinished_run_pass_on(const char *path, const char *copy, struct error *err) MUST_USE;
 
 #endif

@@ -343,7 +343,6 @@ static enum status find_in_run(const char *path, struct search how, struct ckpt 
     how.history = &h;
     enum status st = find_in(path, is_run ? inner : path, &how, newest, err);
     history_close(&h);
-    if (st == ST_OK && how.warn) unfinished_run_warn(path, *newest, how.warn, how.arg);
     return st;
 }
 
@@ -367,7 +366,9 @@ static enum status find(const char *given, const struct search *how, char **name
         *named = mem_strdup(path);
         return *named ? ST_OK : mem_error(err, path, strlen(path));
     }
-    return find_in_run(path, *how, newest, err);
+    TRY(find_in_run(path, *how, newest, err));
+    if (how->warn) unfinished_run_warn(given, path, *newest, how->warn, how->arg);
+    return ST_OK;
 }
 
 static enum status resolve(const char *path, const struct search *how, char **out,

@@ -162,7 +162,9 @@ static enum status commit_listed(struct copier *c, const struct mirror_files *li
                                  struct error *err)
 {
     const struct mirror_tenure *t = c->tenure;
-    TRY(index_print((struct mirror_index){.run = t->run, .config = t->config, .files = *listed}, text, err));
+    const struct mirror_index index = {
+        .run = t->run, .config = t->config, .files = *listed, .unfinished = c->is_unfinished};
+    TRY(index_print(index, text, err));
     uint64_t hash = hash_bytes(text->text, text->n, 0) | 1;
     if (hash == c->index.hash) return generation_check(t->address, t->generation, err);
     const struct index_name name = index_name(t->generation, ++c->next_index);
@@ -265,10 +267,14 @@ enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, 
 {
     const struct mirror_tenure *t = c->tenure;
     enum status st = ST_NOINPUT;
+    /* It is read before the scan, so that the scan has the last checkpoint of a training that has ended. */
+    const enum mirror_training training = atomic_load(c->training);
     end_haul(c);
     for (int i = 0; st == ST_NOINPUT && i < SCAN_ATTEMPTS; i++) st = store_small_files(c, err);
     if (st != ST_OK) return st == ST_NOINPUT ? ST_IO : st;
     const struct frontier at = find_frontier(&c->known);
+    c->is_unfinished =
+        training == MIRROR_UNTRAINED ? t->was_unfinished : training == MIRROR_TRAINING || *at.lacked.text;
     bool waits = *at.lacked.text && !*at.stored.text;
     TRY(waits ? generation_check(t->address, t->generation, err) : commit(c, at, err));
     TRY(begin_haul(c, at.lacked, !waits && is_sweep_due(c, tidies), err));

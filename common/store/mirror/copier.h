@@ -10,12 +10,14 @@ struct copier {
     const struct mirror_tenure *tenure;
     const struct lock *lock;
     const atomic_bool *stop;
+    const _Atomic enum mirror_training *training;
     /* Both are called with `arg`: when a haul is over, and when the pins have changed. */
     void (*wake)(void *arg);
     void (*pin)(void *arg, struct mirror_pins pins);
     void *arg;
 
     struct mirror_files known; /* as of the last scan, with the objects that are stored */
+    bool is_unfinished;        /* for the next index */
     uint64_t next_object, next_index;
     struct {
         struct index_name name; /* of the last that was written and checked */

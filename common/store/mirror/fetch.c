@@ -16,8 +16,9 @@
 #include "common/store/mirror/index.h"
 #include "common/store/mirror/transfer.h"
 #include "common/store/run_dir.h"
+#include "common/store/unfinished_run.h"
 
-enum { FETCH_ATTEMPTS = 4, MOST_BEST_BYTES = 1 << 16 };
+enum { FETCH_ATTEMPTS = 4, MOST_BEST_BYTES = 1 << 16, MOST_STATUS_BYTES = 64 << 20 };
 
 /* The name that a checkpoint gets whose folder is not named by its step. */
 static const struct checkpoint_name UNNAMED = {"single"};
@@ -28,6 +29,7 @@ struct fetch {
     bool is_inner;                /* it went on with /checkpoints, ... */
     struct checkpoint_name named; /* ... and with this */
     struct index_name index;      /* of a mirror; "" if the files were uploaded as they are */
+    bool is_unfinished;           /* as that index says */
     struct mirror_files files;
 };
 
@@ -100,6 +102,7 @@ static enum status list_files(struct fetch *f, struct error *err)
     enum status st = index ? ST_OK : list_uploaded(f, err);
     for (size_t i = 0; index && st == ST_OK && i < index->files.n; i++)
         st = mirror_files_add(&f->files, index->files.v[i], err);
+    f->is_unfinished = index && index->unfinished;
     mem_free(index);
     mirror_files_sort(&f->files);
     return st;
@@ -204,6 +207,29 @@ static enum status fetch_without_weights(const struct fetch *f, enum fetch_scope
     return scope == FETCH_STATE ? fetch_under(f, path, false, err) : ST_OK;
 }
 
+/* Copies a small file of an uploaded run, if it has that file. */
+static enum status fetch_if_uploaded(const struct fetch *f, const char *name, struct error *err)
+{
+    char address[2 * PATH_MAX], path[PATH_MAX], *text;
+    size_t n;
+    snprintf(address, sizeof address, "%s/%s", f->root, name);
+    enum status st = remote_get(address, &text, &n, MOST_STATUS_BYTES, err);
+    if (st != ST_OK) return st == ST_NOINPUT ? ST_OK : st;
+    st = file_write_atomic(run_dir_path(path, f->folder, name), text, n, err);
+    mem_free(text);
+    return st;
+}
+
+/* Gives the folder the files that tell whether the run has finished. */
+static enum status fetch_status(const struct fetch *f, struct error *err)
+{
+    char path[PATH_MAX];
+    TRY(file_remove_tree(run_dir_path(path, f->folder, RUN_STATUS), err));
+    if (*f->index.text) return f->is_unfinished ? unfinished_run_mark(f->folder, err) : ST_OK;
+    TRY(fetch_if_uploaded(f, RUN_RESULT, err));
+    return fetch_if_uploaded(f, RUN_STATUS, err);
+}
+
 static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope, struct error *err)
 {
     const struct mirror_files none = {0};
@@ -220,7 +246,8 @@ static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope, s
     if (*f->named.text) return fetch_chain(f, f->named, err);
     if (scope == FETCH_ALL) return fetch_under(f, MIRROR_CHECKPOINTS, true, err);
     TRY(fetch_under(f, RUN_BEST, false, err));
-    return fetch_chosen(f, err);
+    TRY(fetch_chosen(f, err));
+    return fetch_status(f, err);
 }
 
 /* A running job may delete the objects of an index once it has written the next. */

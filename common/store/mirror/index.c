@@ -33,6 +33,7 @@ static const struct codec INDEX_CODEC = CODEC(struct mirror_index,
     FIELD(struct mirror_index, checksum, OPTIONAL),
     FIELD(struct mirror_index, run, REQUIRED),
     FIELD(struct mirror_index, config, REQUIRED),
+    FIELD(struct mirror_index, unfinished, OPTIONAL),
     FIELD_LIST(struct mirror_index, files, FILE_CODEC, OPTIONAL));
 static const struct codec MARKER_CODEC = CODEC(struct mirror_marker,
     FIELD(struct mirror_marker, address, REQUIRED),

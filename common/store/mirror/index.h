@@ -22,6 +22,7 @@ struct mirror_index {
     const char *run;           /* a random id, which all generations of a run share */
     const char *config;        /* of the start that wrote it */
     struct mirror_files files; /* sorted, and all stored */
+    bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
 };
 
 /* Whether the run has left (retire.h), so that any job may begin here. */

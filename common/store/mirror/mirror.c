@@ -29,6 +29,7 @@ struct mirror {
     struct copier copier; /* belongs to the thread */
     struct background thread;
     atomic_bool stop;
+    _Atomic enum mirror_training training;
     atomic_bool is_lost; /* for good, and `journal` says why */
 
     pthread_mutex_t mutex; /* guards the rest */
@@ -148,6 +149,7 @@ static enum status start(struct mirror *m, const struct mirror_spec *spec, struc
     m->copier = (struct copier){.tenure = &m->tenure,
                                 .lock = spec->lock,
                                 .stop = &m->stop,
+                                .training = &m->training,
                                 .wake = note_haul,
                                 .pin = set_pins,
                                 .arg = m,
@@ -196,6 +198,11 @@ enum status mirror_set_config(struct mirror *m, const char *config, struct error
     if (copy) m->tenure.config = copy;
     pthread_mutex_unlock(&m->mutex);
     return copy ? ST_OK : mem_error(err, "the mirror", strlen(config) + 1);
+}
+
+void mirror_set_training(struct mirror *m, enum mirror_training training)
+{
+    if (m) atomic_store(&m->training, training);
 }
 
 /* The caller holds the mutex. */

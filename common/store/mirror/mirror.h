@@ -42,6 +42,14 @@ enum status mirror_address_of(const char *run_dir, char **out, struct error *err
 /* Replaces mirror_spec.config. It must come before the first mirror_update(). */
 enum status mirror_set_config(struct mirror *m, const char *config, struct error *err) MUST_USE;
 
+/* Says how far this start has come, so that readers of the copy can tell an unfinished run (unfinished_run.h). */
+enum mirror_training {
+    MIRROR_UNTRAINED, /* the copy keeps what an earlier start has said */
+    MIRROR_TRAINING,
+    MIRROR_TRAINED /* the step at which the run was asked to stop is saved */
+};
+void mirror_set_training(struct mirror *m, enum mirror_training training);
+
 /* Says that the run directory has changed. It does not wait. */
 void mirror_update(struct mirror *m);
 

@@ -162,6 +162,7 @@ static enum status take_over(struct start *s, struct error *err)
     TRY(claim(s, err));
     TRY(read_copy(s, err));
     log_line(LOG_INFO, "mirror", "this start is generation %s of %s", t->generation.name, t->address);
+    t->was_unfinished = s->index && s->index->unfinished;
     for (size_t i = 0; s->index && i < s->index->files.n; i++)
         TRY(mirror_files_add(&t->inherited, s->index->files.v[i], err));
     if (strcmp(s->marked.text, s->newest.text) >= 0) return ST_OK;

@@ -12,6 +12,7 @@ struct mirror_tenure {
     const char *address, *run_dir, *run, *config;
     struct generation generation;
     struct mirror_files inherited; /* what the address has stored, sorted */
+    bool was_unfinished;           /* what its index says of the run */
 };
 
 /* Close the tenure also after a failure. */

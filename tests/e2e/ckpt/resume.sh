@@ -44,6 +44,9 @@ for signal in USR2 TERM; do
     expect_error 66 'has not finished .*signal' "whose export is refused" "$MTPS" export "runs/$signal" -o "bundles/$signal"
     warns 0 '' "unless the checkpoint is named, as it advises" \
         "$MTPS" export "$(sed -n 's/.* or name \(.*\) to accept.*/\1/p' "$err")" -o "bundles/$signal"
+    expect_error 66 'has not finished' "its calibration is refused too" "$MTPS" calibrate "runs/$signal" train.csv -o calibrated
+    run "$MTPS" ckpt merge "runs/$signal" -o "merged/$signal"
+    expect_error 66 'has not finished' "and so is the export of a merged copy" "$MTPS" export "merged/$signal" -o "bundles/$signal"
     expect_exit 0 "a run of its own to that step" "$MTPS" train "${slow[@]}" \
         --run-dir "runs/$signal-straight" --set "train.max_steps=$step"
     same "gives the same model" "$(digest "runs/$signal-straight")" "$(digest "runs/$signal")"

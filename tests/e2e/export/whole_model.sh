@@ -46,6 +46,15 @@ same "and its bundle" "$later" "$(scores ../north/whole ../later.csv)"
 expect_exit 0 "an export from there" "$MTPS" export ../north/run -o exported
 same_bytes "is the same bundle" exported/*/model.mtps ../north/whole/*/model.mtps
 expect_exit 0 "and is verified" "$MTPS" verify-export --ckpt ../north/run --bundle exported --set data.eval.files=../later.csv
+run "$MTPS" ckpt merge ../north/run -o merged
+same "a merged copy reads the run's files" "$later" "$(scores merged ../later.csv)"
+log 1700005000 1000 >../valid.csv
+run "$MTPS" calibrate ../north/run ../valid.csv -o calibrated
+run env -C ../north "$MTPS" calibrate run ../valid.csv -o calibrated
+same "so does a calibrated one" "$(scores ../north/calibrated ../later.csv)" "$(scores calibrated ../later.csv)"
+same "and the run's file" "$later" "$(scores ../north/run ../later.csv -c ../north/run/config.yaml)"
+expect_exit 0 "which repeats the run from there" "$MTPS" train ../north/run/config.yaml --run-dir again
+same "with the same bits" "$(digest ../north/run)" "$(digest again)"
 
 cd ../north || exit 1
 items 2 | head -30 >items.csv

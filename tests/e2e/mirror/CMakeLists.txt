@@ -1,6 +1,7 @@
 mtps_e2e(mirror_fresh fresh COST 4 EXTENDED "needs rclone")
 mtps_e2e(mirror_resume resume COST 10 EXTENDED "needs rclone")
 mtps_e2e(mirror_released released EXTENDED "needs rclone")
+mtps_e2e(mirror_served served COST 4 EXTENDED "needs rclone")
 mtps_e2e(mirror_damage damage EXTENDED "needs rclone")
 mtps_e2e(mirror_follow follow COST 20 EXTENDED "needs an S3 server" TIMEOUT 900)
 mtps_e2e(mirror_joins joins COST 15 EXTENDED "needs an S3 server" TIMEOUT 900)
