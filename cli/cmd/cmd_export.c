@@ -17,6 +17,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "serve/export/export.h"
+#include "serve/export/ready_bundle.h"
 
 enum { MAX_SETS = 1024, MAX_FILES = 4096, MAX_SHARED = 4096 };
 
@@ -25,7 +26,7 @@ struct args {
     struct export_spec spec;
     const char *item_files[MAX_FILES], *shared[MAX_SHARED], *sets[MAX_SETS];
     enum { TO_BUNDLE, TO_ONNX, TO_TRITON } to;
-    bool without_joins, without_counters, is_scratch;
+    bool without_joins, without_counters, is_scratch, is_ready;
 };
 
 #define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors"), .address = true
@@ -86,6 +87,7 @@ static const struct cli_option options[] = {
              "hot-started from; or else the number after the highest one in DIR)"},
     {"accept-repeat", AS_FLAG(spec.accepts_repeat)}, /* for Python's Run.export */
     {"scratch", AS_FLAG(is_scratch)},                /* for Python's Run.model: no server reads the folder */
+    {"ready", AS_FLAG(is_ready)},                    /* for Python's Estimator.export: PATH is a bundle's file */
     {"set", 0, "KEY=VALUE", AS_LIST(sets, spec.n_sets, "values for --set"),
      .help = "change a named score, a parameter, retrieve.candidates, retrieve.draw_new or retrieve.keep_seen, "
              "as in ranking.params.a=4 (repeatable)"},
@@ -224,7 +226,8 @@ int cmd_export(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
     if (st == ST_OK) st = run_home_of_checkpoint(a.spec.ckpt, home, &err);
-    if (st == ST_OK) st = export_bundle(&a.spec, &result, &err);
+    if (st == ST_OK)
+        st = a.is_ready ? ready_bundle_add(a.spec.ckpt, a.spec.dir, &result, &err) : export_bundle(&a.spec, &result, &err);
     if (st == ST_OK) print_result(&a, &result);
     mem_free(result.path);
     return cli_finish(st, &err);

@@ -486,7 +486,7 @@ class Estimator(Routing, Shorthands):
         """Writes model_ as a bundle for `mtps serve`, with its side tables and counters, and returns its path.
 
         folder: a folder of versions. The bundle becomes the highest version, unless it is that already.
-            A folder that serves a model of another name is refused."""
+            A folder that serves another name, or has erased ids that the model knows, is refused."""
         self._require_fit()
         return saving.write_bundle(self.model_, os.fspath(folder))
 

@@ -57,31 +57,14 @@ def _require_local(folder: str) -> None:
         raise Error(f"{folder}: an estimator writes only local folders", "write one, and copy it there")
 
 
-def _require_served_name(name: str, folder: str) -> None:
-    """A bundle in memory cannot inherit the served name, and another one would change a server's URLs."""
-    try:
-        with mtps_infer.Model(folder, check_all=False, mmap=True) as served:
-            served_name = served.info["name"]
-    except mtps_infer.Error:
-        return
-    if served_name != name:
-        advice = f"fit it with set={{'name': {served_name!r}}}, or name another folder"
-        raise Error(f"{folder}: serves the model {served_name}, but this one is named {name}", advice, _EXISTS)
-
-
 def write_bundle(model: mtps_infer.Model, folder: str) -> str:
     """Adds the model to a folder of versions, unless it is the newest one there. Returns its version's folder."""
     _require_local(folder)
-    ((name, data),) = model.__getstate__()["files"].items()  # an export has no bases or parts
-    name = os.path.basename(name)
-    newest = max((int(x) for x in os.listdir(folder) if x.isdecimal()), default=0) if os.path.isdir(folder) else 0
-    is_there = _has(os.path.join(folder, str(newest), name), data)
-    if newest and not is_there:
-        _require_served_name(model.info["name"], folder)
-    # The step would not do as the number, because a hot start counts from 0 again, and a server takes the highest.
-    version = os.path.join(folder, str(newest if is_there else newest + 1))
-    _write_folder(version, {name: data})
-    return version
+    (data,) = model.__getstate__()["files"].values()  # an export has no bases or parts
+    with _files.scratch() as scratch:
+        _files.write(scratch, {"model.mtps": data})
+        words = ["export", "--ready", os.path.join(scratch, "model.mtps"), "-o", os.path.abspath(folder), "--json"]
+        return os.path.join(folder, str(json.loads(call(words))["version"]))
 
 
 def write_start(config: Config, changes: Mapping[str, Any], checkpoint: Mapping[str, bytes], folder: str) -> str:

@@ -76,6 +76,9 @@ def test_it_learns_the_next_day_as_the_command_does():
     assert [row["click"] for row in mtps_infer.Model("bundles").score(all_videos)] == list(scores)
     mtps.train("start/config.yaml", set={"name": "shop"}, run_dir="shop").export("shop-bundles")
     refuses(mtps.Error, "serves the model shop", model.export, "shop-bundles")
+    program("forget", "by-hand", f"--id=video={days[1].video.iloc[0]}")
+    mtps.Run("by-hand").export("bundles")
+    refuses(mtps.Error, "ids of video that were erased", model.export, "bundles")
 
 
 def test_todays_side_tables():
