@@ -81,7 +81,11 @@ static void execute(const struct child_spec *spec, pid_t parent, const sigset_t 
 
 static enum status not_started(const struct child_spec *spec, int why, struct error *err)
 {
-    error_set(err, ST_NOINPUT, "the command '%s' cannot be started: %s", spec->argv[0], strerror(why));
+    const char *name = spec->argv[0];
+    const int shown = (int)strcspn(name, "="); /* the value of a variable may be a password */
+    error_set(err, ST_NOINPUT, "the command '%.*s%s' cannot be started: %s", shown, name, name[shown] ? "=..." : "",
+              strerror(why));
+    if (name[shown]) error_hint(err, ST_NOINPUT, "no shell runs the command, so begin it with `env` to set a variable");
     errno = why;
     return ST_NOINPUT;
 }

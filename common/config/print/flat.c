@@ -427,7 +427,9 @@ static enum status make(struct arena *a, const struct settings *s, enum flat_sty
 
 const char *flat_public_value(struct arena *a, const struct flat_line *line, const char *value)
 {
-    const char *arguments = value && line->option && line->option->flags & OPTION_COMMAND ? strstr(value, ", ") : NULL;
+    if (!value || !line->option || !(line->option->flags & OPTION_COMMAND)) return value;
+    const char *arguments = strstr(value, ", "), *equals = strchr(value, '=');
+    if (equals && (!arguments || equals < arguments)) return "..."; /* it begins with a variable, as in a shell */
     if (!arguments) return value;
     const char *shown = arena_printf(a, "%.*s, ...", (int)(arguments - value), value);
     return shown ? shown : "...";

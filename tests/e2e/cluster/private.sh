@@ -52,6 +52,9 @@ expect_exit 0 "  and is exported" "$MTPS" export run -o shipped/exported
 expect_error 78 'data.train.command' "  and refuses another command" train run "${secret[@]}" --set 'data.train.command=[cat, "{file}"]'
 cp "$err" shipped/refusal.txt
 expect_exit 0 "  and is reported" "$MTPS" report run -o shipped/report.html
+expect_error 66 "'KEY=...' cannot be started" "a command that begins with the password fails" \
+    train typo --set 'data.train.command=KEY=made-up-4711 cat {file}'
+expect_exit 0 "  and is reported" "$MTPS" report typo -o shipped/typo.html
 same "  but only the run has the password" "$(grep -rlF made-up-4711 run/config.yaml shipped)" run/config.yaml
 
 # ---- other users
