@@ -28,13 +28,21 @@ void erasures_close(struct erasures *e)
 
 /* ---- the file ---- */
 
-static bool parse(const uint64_t *words, size_t bytes, struct erasures *e)
+static bool is_sorted_set(const uint64_t *ids, size_t n)
+{
+    for (size_t i = 1; i < n; i++)
+        if (ids[i - 1] >= ids[i]) return false;
+    return true;
+}
+
+bool erasures_parse(const uint64_t *words, size_t bytes, struct erasures *e)
 {
     const size_t total = bytes / WORD;
     if (bytes % WORD || total <= HEAD_WORDS || words[total - 1] != hash_bytes(words, bytes - WORD, 0)) return false;
     const uint64_t n = words[0], n_rows = words[1], n_unswept = words[2], *ids = words + HEAD_WORDS;
     if (n > total || n_rows > total || n_unswept > total) return false;
     if (HEAD_WORDS + 2 * n + n_rows + n_unswept + 1 != total) return false;
+    if (!is_sorted_set(ids, n) || !is_sorted_set(ids + 2 * n + n_rows, n_unswept)) return false;
     e->ids = (struct erased_ids){ids, n, (const double *)(const void *)(ids + n), ids + 2 * n, n_rows};
     e->unswept = (struct erased_ids){ids + 2 * n + n_rows, .n = n_unswept};
     return true;
@@ -52,7 +60,7 @@ enum status erasures_read(const char *folder, struct erasures *e, struct error *
     if (st != ST_OK) return error_wrap(err, st, "the erased ids of %s are unknown", folder);
     const uint64_t *words = arena_own(&e->arena, text, bytes + 1, 1);
     TRY(arena_status(&e->arena, WHAT, err));
-    if (parse(words, bytes, e)) return ST_OK;
+    if (erasures_parse(words, bytes, e)) return ST_OK;
     error_set(err, ST_DATA, "%s: this list of erased ids is damaged", path);
     return error_hint(err, ST_DATA, "restore it; or delete it, and repeat each mtps forget");
 }

@@ -16,6 +16,8 @@ struct erasures {
 };
 void erasures_close(struct erasures *e);
 
+/* Makes *e borrow from the contents of a file. False if they are damaged. */
+bool erasures_parse(const uint64_t *words, size_t bytes, struct erasures *e);
 /* Replaces *e, which has no ids if there is no such file. ST_DATA if the file is damaged. */
 enum status erasures_read(const char *folder, struct erasures *e, struct error *err) MUST_USE;
 /* The file is as readable as its folder, whatever the umask. */
