@@ -201,6 +201,18 @@ def check_refusals(model, server):
     assert 'mtps_unknown_users_total{model="m"} 1' in metrics
 
 
+def check_absent_inputs(model, server):
+    """Only the ranking task reads `tab`, and a list of related items needs no user."""
+    for context, absent in ((CONTEXT, []), ({"tab": None}, []), ({}, ["tab"])):
+        assert server.post("recommend", user=7, context=context).get("absent_inputs", []) == absent
+        assert server.post("similar", items="i1", user=7, context=context).get("absent_inputs", []) == absent
+        assert list(model.recommend(7, context=context).absent_inputs) == absent
+    assert server.post("recommend", context=CONTEXT)["absent_inputs"] == ["user"]
+    assert "absent_inputs" not in server.post("similar", items="i1")
+    assert "absent_inputs" not in server.post("user_vector", user=7)
+    assert server.post("user_vector")["absent_inputs"] == ["user"]
+
+
 def check(url):
     model, server = mtps_infer.Model("bundle"), Server(url, "m")
     expected = Expected(model)
@@ -211,6 +223,7 @@ def check(url):
     check_files(model, expected)
     check_vectors(model, server, expected)
     check_refusals(model, server)
+    check_absent_inputs(model, server)
 
     # With --without-joins, a bundle has the side table of the items but not that of the users.
     bare = mtps_infer.Model("bare")
