@@ -8,6 +8,7 @@
 #include "cli/config/plain_columns.h"
 #include "cli/config/repeated_items.h"
 #include "cli/config/varied_columns.h"
+#include "cli/init/columns/nested_cells.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/log_cause.h"
@@ -18,6 +19,7 @@
 #include "common/config/load/open_keys.h"
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/vector_features.h"
+#include "common/config/source_settings.h"
 #include "data/feature/vector_tables.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
@@ -90,6 +92,7 @@ static enum status settle_feature(struct settling *x, const char *name, struct e
         c ? plain_column_feature(x->guess, c) : plain_column_counter(x->guess, counter_named(&x->s->data, name));
     const char *buckets = guess_print(x->guess, "{bucketize: %d}", PLAIN_BUCKETS);
     if (r.kind == PLAIN_ID_AND_NUMBER && !open_keys_may_add_number(x->s, name)) r.kind = PLAIN_DOUBTFUL_ID;
+    if (c) TRY(nested_cells_refuse(c, "remove it from `features`", err));
     TRY(guess_status(x->guess, ST_OK, err));
     if (r.warning && x->tells) log_line(LOG_WARN, "config", "%s", r.warning);
     if (x->n_names[r.kind]++ < NAMES_SHOWN)
@@ -233,15 +236,38 @@ static enum status want_columns(struct settling *x, struct error *err)
     return ST_OK;
 }
 
+/* The readers refuse an array in the column of a feature without `split`. Whether a plain feature has one is still
+ * open, so the sample is read without those features. */
+static enum status allow_lists(struct settling *x, struct error *err)
+{
+    const struct settings *s = x->s;
+    struct data_cfg *data = &x->guess->data;
+    struct feature_cfg *features;
+    size_t n = 0;
+    ARENA_ARRAY(x->guess->arena, features, s->n_features + 1);
+    ARENA_ARRAY(x->guess->arena, data->joins, data->n_joins + 1);
+    TRY(guess_status(x->guess, ST_OK, err));
+    for (size_t i = 0; i < s->n_features; i++)
+        if (!open_keys_has_feature(s, &s->features[i])) features[n++] = s->features[i];
+    for (size_t j = 0; j <= data->n_joins; j++) {
+        if (j < data->n_joins) data->joins[j] = s->data.joins[j];
+        struct source_cfg *source = j < data->n_joins ? &data->joins[j].source : &data->train;
+        source->features = features;
+        source->n_features = n;
+    }
+    return ST_OK;
+}
+
 static enum status read_sample(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
     TRY(raw_columns_read(&s->data, &s->data.train, &x->columns, err));
     TRY(schema_build(s, &x->columns, false, &x->schema, err));
-    if (open_keys_share(s) && !s->data.time.text && !splits_by_group(s))
-        TRY(varied_columns_find(&s->data, &x->columns, &x->varied, err));
     TRY(guess_create(&x->guess, err));
     x->guess->data = s->data;
+    if (!source_values_are_unwrapped(s)) TRY(allow_lists(x, err));
+    if (open_keys_share(s) && !s->data.time.text && !splits_by_group(s))
+        TRY(varied_columns_find(&x->guess->data, &x->columns, &x->varied, err));
     TRY(want_columns(x, err));
     if (!x->guess->n_columns) return ST_OK;
     struct row_sample sample = sample_of(s, LEAST_ROWS + MOST_CELLS / x->guess->n_columns);

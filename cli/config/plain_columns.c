@@ -4,6 +4,7 @@
 
 #include "cli/init/columns/guess_currency.h"
 #include "cli/init/columns/wrapped_columns.h"
+#include "cli/init/write/guess_features.h"
 
 /* ---- features ---- */
 
@@ -17,12 +18,12 @@ static struct plain_reading as_number(struct guess *g, const char *reason)
     return (struct plain_reading){PLAIN_NUMBER, guess_print(g, "{bucketize: %d}", PLAIN_BUCKETS), reason, NULL};
 }
 
-static const char *split_key(struct guess *g, char separator)
+static const char *split_key(struct guess *g, const char *separator)
 {
-    return guess_print(g, separator < ' ' ? "split: \"\\x%02x\"" : "split: \"%c\"", separator);
+    return guess_print(g, "split: %s", guess_split_text(g, separator));
 }
 
-static struct plain_reading read_list(struct guess *g, const struct guess_column *c, char separator)
+static struct plain_reading read_list(struct guess *g, const struct guess_column *c, const char *separator)
 {
     const bool has_weights = c->weighted || c->said == SAID_BAG;
     const char *keys =
@@ -110,8 +111,9 @@ static char possible_separator(const struct guess_column *c)
 }
 
 /* Cells that hardly repeat teach nothing as ids, so they are split. */
-static struct plain_reading read_possible_list(struct guess *g, const struct guess_column *c, char separator)
+static struct plain_reading read_possible_list(struct guess *g, const struct guess_column *c, char mark)
 {
+    const char *separator = guess_print(g, "%c", mark);
     const bool splits = c->capped || 5 * c->distinct > c->profile->present;
     struct plain_reading r = splits ? read_list(g, c, separator) : as_id("its cells repeat as a whole");
     r.warning = guess_print(g,
@@ -141,7 +143,7 @@ static struct plain_reading read_column(struct guess *g, struct guess_column *c)
     guess_kind(g, c, p->most > 1);
     const bool is_clock = c->kind == GUESS_TIME && c->time != TIME_DATE && guess_is_number(p);
     if (c->kind == GUESS_NUMBER || is_clock) return read_number(g, c);
-    if (c->kind == GUESS_LIST) return c->split ? read_list(g, c, *c->split) : as_id("the slot holds several ids");
+    if (c->kind == GUESS_LIST) return c->split ? read_list(g, c, c->split) : as_id("the slot holds several ids");
     if (possible_separator(c)) return read_possible_list(g, c, possible_separator(c));
     struct plain_reading r = as_id(guess_is_number(p) ? "nothing shows that its numbers are quantities"
                                    : p->present       ? "the sampled values are texts"

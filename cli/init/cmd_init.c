@@ -62,7 +62,7 @@ static enum status check_step_options(struct cli_parser *p)
     bool names_roles = a->q.user || a->q.item || a->q.session || a->q.goal || a->labels.n || a->ids.n || a->q.each_class;
     if (names_roles || a->q.group || a->dates || a->eval.n || a->joins.n || a->q.command || a->paddlerec || a->easyrec)
         return cli_refuse(p, "--from-feed takes the tasks, ids and side tables from the feed; "
-                             "only --event, --time, --columns and --rows can describe the events");
+                             "only --event, --time, --columns, --encoding and --rows can describe the events");
     return ST_OK;
 }
 
@@ -123,6 +123,8 @@ static const struct cli_option options[] = {
      .help = "join the side table FILE on the column KEY, which both it and the training data must have"},
     {"columns", 0, "NAME,...", AS_NAMES(columns.v, columns.n, VALUES),
      .help = "column names, for files without a header line"},
+    {"encoding", 0, "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|big5|shift-jis|euc-kr", AS_CHOICE(q.encoding),
+     .help = "the encoding of text files that are not UTF-8 and have no byte order mark"},
     {"ids", 0, "NAME,...", AS_NAMES(ids.v, ids.n, VALUES),
      .help = "treat these columns as categorical ids, even if their values look like numbers or timestamps"},
     {"drop", 0, "COL...", AS_NAMES(drop.v, drop.n, VALUES), .several = true,
@@ -364,6 +366,7 @@ static enum status run_step(const struct args *a, struct error *err)
                                                .columns = list(&a->columns),
                                                .time = a->q.time,
                                                .event = a->q.event,
+                                               .encoding = a->q.encoding,
                                                .rows = a->q.rows}};
     char *text = NULL;
     TRY(check_output(a, err));

@@ -5,6 +5,7 @@
 
 #include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_vectors.h"
+#include "cli/init/columns/nested_cells.h"
 #include "cli/init/columns/wrapped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/impressions/roles.h"
@@ -13,6 +14,8 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/sniff/guess_reader.h"
 #include "cli/init/times/times.h"
+#include "common/base/log.h"
+#include "common/base/text/shell_quote.h"
 
 enum status guess_create(struct guess **out, struct error *err)
 {
@@ -97,6 +100,19 @@ static enum status check_inputs(const struct guess *g, struct error *err)
         "add feature columns to the data, or keep a column as an id with --ids NAME");
 }
 
+/* A feed makes its own lists, and an import has no --drop, so these only warn. */
+static enum status check_nested_cells(struct guess *g, const struct guess_request *q, struct error *err)
+{
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        struct error why = {0};
+        if (c->read || nested_cells_refuse(c, "", &why) == ST_OK) continue;
+        if (q->may_retrieve && !g->retrieval)
+            return nested_cells_refuse(c, guess_print(g, "leave it out with --drop %s", shell_word(c->name).text), err);
+        log_line(LOG_WARN, "init", "%s, so it is dropped", why.text);
+    }
+    return ST_OK;
+}
+
 static enum status mark_ids(struct guess *g, const struct guess_request *q, struct error *err)
 {
     for (size_t k = 0; k < q->ids.n; k++) {
@@ -137,6 +153,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
     TRY(mark_ids(g, q, err));
     if (q->may_retrieve) TRY(times_prepare(g, q, err));
     TRY(guess_roles(g, q, err));
+    if (g->retrieval) TRY(check_nested_cells(g, q, err));
     if (!g->retrieval) {
         TRY(guess_tasks(g, q, err));
         shown_lists_drop_unused(g);
@@ -144,6 +161,7 @@ static enum status read_all(struct guess *g, struct guess_request *q,
         mark_role(g, q->user);
         mark_role(g, q->item);
         TRY(guess_kinds(g, err));
+        TRY(check_nested_cells(g, q, err));
         TRY(impressions_read(g, q, err));
         TRY(guess_drop_constant(g, q->keep_constant, err));
         TRY(check_inputs(g, err));

@@ -30,6 +30,7 @@ struct guess_request {
     const char *user, *item, *session, *time, *event, *goal;
     const char *group;       /* the column with the id of a list of impressions; NULL: not named */
     enum date_order dates;   /* DATES_OPEN: the values decide */
+    enum encoding encoding;  /* of the files that are not UTF-8 */
     bool may_retrieve;       /* roles are looked for, and a log without labels gets a retrieval task */
     uint64_t rows;           /* 0: GUESS_ROWS */
     bool each_class;    /* a label of several texts is a task each */

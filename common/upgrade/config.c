@@ -23,6 +23,7 @@ static const struct former_default former_defaults[] = {
     {"version", "1", .is_of_model = true},
     {"data.eval_counters", "separate", .is_of_model = false},
     {"data.match_spelling", "true", .is_of_model = true},
+    {"data.skip_empty_rows", "false", .is_of_model = true},
 };
 
 static const struct former_default version_1[] = {

@@ -17,6 +17,13 @@ static int count_bits(unsigned __int128 x)
     return __builtin_popcountll((uint64_t)x) + __builtin_popcountll((uint64_t)(x >> 64));
 }
 
+static bool is_triples(struct text cell)
+{
+    for (size_t i = 0; i < cell.n; i++)
+        if ((cell.s[i] == ',') != (i % 4 == 3)) return false;
+    return cell.n % 4 == 3;
+}
+
 void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
 {
     for (size_t i = 0; i < cell.n; i++)
@@ -27,6 +34,7 @@ void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
     p->cells++;
     p->no_numbers += !may_be_number || (cell.s[0] == '0' && cell.s[1] != ',');
     p->widths[width < 4 ? width - 1 : 3]++;
+    p->triples += is_triples(cell);
     p->heads |= bit_of(cell.s);
     p->point_zero += width == 1 && comma[1] == '0';
     if (width == 1) return;
@@ -35,12 +43,26 @@ void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
     p->tails |= bit_of(comma + 1);
 }
 
+/* Numbers of several magnitudes also begin with one or two digits, as in 1,205,330. Among many numbers of one
+ * magnitude, a tenth of the last parts begin with 0. */
+static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints)
+{
+    enum { MANY = 100 };
+    const struct comma_profile *p = &c->profile->commas;
+    const struct list_profile *l = &c->profile->lists[LIST_COMMA];
+    if (!p->triples || !guess_few(p->cells - p->triples, p->cells)) return false;
+    if (hints & HINT_SEVERAL && !(hints & HINT_NUMBER)) return true;
+    if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM | HINT_ROW)) return false;
+    return l->most >= 3 && ((l->fewest < l->most && p->cells > SHOWN_TEXTS) || (p->cells >= MANY && !p->zero_led));
+}
+
 enum comma_meaning commas_meaning(const struct guess_column *c)
 {
     const struct guess_profile *all = c->profile;
     const struct comma_profile *p = &all->commas;
     const unsigned hints = guess_hints(c->name);
     if (!p->cells || 2 * (p->cells + all->numbers) < all->tally.n) return COMMAS_NONE;
+    if (has_ids_of_three_digits(c, hints)) return COMMAS_LIST;
     const bool has_zero_led = !guess_few(p->zero_led, p->cells);
     /* India separates thousands as in 1,23,045. */
     if (has_zero_led && p->widths[2] == p->cells) return COMMAS_NUMBER;

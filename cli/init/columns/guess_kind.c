@@ -2,10 +2,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/init/columns/dropped_columns.h"
 #include "cli/init/columns/guess_currency.h"
-#include "cli/init/columns/guess_vectors.h"
-#include "cli/init/columns/unread_lists.h"
+#include "cli/init/columns/marked_lists.h"
+#include "cli/init/columns/nested_cells.h"
 #include "cli/init/guess_impl.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
@@ -225,9 +224,6 @@ static enum status decide_text(struct guess_column *c, unsigned hints)
         return guess_leave_out(c, "numbers with a currency or percent sign");
     if (unique && p->tally.n_more == 0)
         return guess_leave_out(c, "unique: every row has a different value");
-    if (p->texts[0] && !strncmp(p->texts[0], "[{", 2))
-        return guess_leave_out(c, "lists of JSON objects are not supported; write "
-                                  "weighted ids as [\"id:0.5\"] or {\"id\": 0.5}");
     double length = (double)p->bytes / (double)p->values;
     if (!known && length > 40 && 2 * p->tally.n > p->values)
         return guess_leave_out(c, "free text");
@@ -329,7 +325,8 @@ enum status guess_kind(struct guess *g, struct guess_column *c, bool slot)
         return ST_OK;
     }
     if (c->said != SAID_NOTHING) return decide_typed(g, c);
-    if (take_vector(c) || take_list(g, c)) return ST_OK;
+    const bool has_several = take_vector(c) || take_list(g, c) || marked_lists_take(c);
+    if (nested_cells_take(g, c) || has_several) return ST_OK;
     if (is_quantity(c, hints)) {
         take_number(c);
         return ST_OK;
@@ -369,10 +366,6 @@ const char *guess_words_warning(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     if (c->said || c->time) return NULL;
-    if (p->texts[0] && guess_vector_is_printed(raw_text_of(p->texts[0])))
-        return c->join ? NULL /* guess_vectors_find() says how to save them */
-                       : guess_print(g, "column '%s' is read as ids, but looks like printed vectors; save them "
-                                        "as plain lists of numbers, as with tolist()", c->name);
     for (size_t i = 0; i < LIST_SEPARATORS; i++) {
         const struct list_profile *l = &p->lists[i];
         const char separator = list_separators[i];
@@ -382,8 +375,7 @@ const char *guess_words_warning(struct guess *g, const struct guess_column *c)
             return guess_print(g, "column '%s' is read as ids, but its cells have words in common; write "
                                   "{name: %s, split: \"%c\"} if they are lists", c->name, c->name, separator);
     }
-    const char *unread = unread_lists_warning(g, c);
-    if (unread || !(guess_hints(c->name) & HINT_SEVERAL) || !has_other_separators(p)) return unread;
+    if (!(guess_hints(c->name) & HINT_SEVERAL) || !has_other_separators(p)) return NULL;
     return guess_print(g, "column '%s' is read as ids, but its cells may be lists in a form that mtps does not "
                           "know; if so, save them as a|b|c", c->name);
 }
@@ -395,8 +387,6 @@ static void warn_of_doubts(struct guess *g, const struct guess_column *c)
     const char *warning = c->read ? NULL : guess_currency_warning(g, c);
     if (!warning && !c->read) warning = guess_comma_warning(g, c);
     if (!warning && !c->read && c->kind == GUESS_ID) warning = guess_words_warning(g, c);
-    if (!warning && !c->read && c->kind == GUESS_OUT && !guess_is_dropped(g, c->name))
-        warning = unread_lists_warning(g, c); /* long lists seldom repeat */
     if (warning) log_line(LOG_WARN, "init", "%s", warning);
     if (g->is_partly_read && c->kind == GUESS_OUT && !c->read && c->distinct == (c->profile->numbers > 0))
         log_line(LOG_WARN, "init", "column '%s' does not vary in the sample, so it is dropped; if other rows have "

@@ -68,6 +68,7 @@ static void write_format(const struct step *s, struct buffer *b)
     text_entry(b, ", delimiter: ", own->delimiter, "");
     if (own->quotes == QUOTES_NONE || old->quotes == QUOTES_NONE)
         buffer_printf(b, ", quotes: %s", own->quotes == QUOTES_NONE ? "none" : "double");
+    if (own->backslash || old->backslash) buffer_printf(b, ", backslash: %s", own->backslash ? "true" : "false");
     if (own->trim) buffer_puts(b, ", trim: true");
     if (own->short_rows) buffer_puts(b, ", short_rows: true");
     if (own->columns.n) {

@@ -23,10 +23,10 @@ static bool has_name(const struct list_cfg *names, const char *name)
     return guess_contains(names->v, names->n, name);
 }
 
-static enum status inspect_table(struct guess *g, struct side_table *side, struct join_cfg *join, bool *listed,
-                                 struct error *err)
+static enum status inspect_table(struct guess *g, struct side_table *side, enum encoding other, struct join_cfg *join,
+                                 bool *listed, struct error *err)
 {
-    const struct guess_request plain = {0};
+    const struct guess_request plain = {.encoding = other};
     const char *file = side->files.v[0];
     bool clean;
     join->source = (struct source_cfg){.files = side->files,
@@ -192,7 +192,7 @@ enum status guess_joins(struct guess *g, const struct guess_request *q, struct e
     for (size_t i = 0; i < n; i++) {
         struct join_cfg *join = &g->data.joins[g->data.n_joins];
         if (q->joins.n) sides[i].key = key_in_log(g, sides, i);
-        TRY(inspect_table(g, &sides[i], join, &g->join_listed[g->data.n_joins], err));
+        TRY(inspect_table(g, &sides[i], q->encoding, join, &g->join_listed[g->data.n_joins], err));
         bool has_key = source_is_sparse(g->data.train.format) || !g->data.train.columns.n ||
                        has_name(&g->data.train.columns, join->key.text);
         if (!sides[i].key && !has_key) continue;

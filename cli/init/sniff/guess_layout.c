@@ -41,25 +41,25 @@ static enum status take_parquet(struct guess *g, struct source_cfg *source, cons
     return ST_OK;
 }
 
-static enum status read_lines(const struct raw_form *form, const char *file,
+static enum status read_lines(const struct raw_form *form, const char *file, enum encoding other,
                               struct source_cfg *source, struct first_lines *l,
                               struct error *err)
 {
     const char *text;
     TRY(raw_convert_path(form, file, &text, err));
-    return guess_lines(text, file, source, l, err);
+    return guess_lines(text, file, other, source, l, err);
 }
 
 /* Reads the first file with enough lines to show its format, or else the longest one. Spark and
  * Hive write parts that are empty, or have only a header line. Sets form->first to it. */
 static enum status read_sample(struct raw_form *form, const char *const *files, size_t n_files,
-                               struct source_cfg *source, struct first_lines *l,
+                               enum encoding other, struct source_cfg *source, struct first_lines *l,
                                struct error *err)
 {
     enum { ENOUGH = 8 };
     size_t best = 0, most = 0;
     for (size_t i = 0; i < n_files && most < ENOUGH; i++) {
-        TRY(read_lines(form, files[i], source, l, err));
+        TRY(read_lines(form, files[i], other, source, l, err));
         if (l->n <= most) continue;
         best = i;
         most = l->n;
@@ -68,7 +68,7 @@ static enum status read_sample(struct raw_form *form, const char *const *files, 
     if (!most)
         return error_set(err, ST_NOINPUT, "%s: the file is empty%s", files[0],
                          n_files > 1 ? ", and so are all the others" : "");
-    return most < ENOUGH ? read_lines(form, files[best], source, l, err) : ST_OK;
+    return most < ENOUGH ? read_lines(form, files[best], other, source, l, err) : ST_OK;
 }
 
 static enum status take_text(struct guess *g, struct source_cfg *source, const char *path,
@@ -99,10 +99,11 @@ enum status guess_source(struct guess *g, struct source_cfg *source,
     if (st == ST_OK && form.parquet) {
         st = take_parquet(g, source, files, n_files, l, q, err);
     } else if (st == ST_OK) {
-        st = read_sample(&form, files, n_files, source, l, err);
+        st = read_sample(&form, files, n_files, q->encoding, source, l, err);
         if (st == ST_OK) st = take_text(g, source, form.first, l, q, clean, err);
     }
     if (l) buffer_close(&l->text);
+    if (l) buffer_close(&l->escaped);
     mem_free(l);
     mem_free(files);
     return st;
@@ -152,6 +153,7 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
     if (!train->header) train->columns = eval->columns;
     eval->trim = train->trim;
     eval->quotes = train->quotes;
+    eval->backslash |= train->backslash;
     return ST_OK;
 }
 

@@ -16,6 +16,8 @@ struct first_lines {
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
     size_t skipped; /* the number of the last comment above them that was not kept, or 0 */
+    /* The lines with \" among these and some later ones, each followed by a newline. Closed by the caller. */
+    struct buffer escaped;
 };
 
 static inline size_t guess_count_char(struct text t, char c)
@@ -25,10 +27,10 @@ static inline size_t guess_count_char(struct text t, char c)
     return n;
 }
 
-/* Reads the lines, converted to UTF-8, and sets source->encoding to the file's
- * encoding. `name` is the file whose text is at `path`. There may be no lines. */
-enum status guess_lines(const char *path, const char *name, struct source_cfg *source, struct first_lines *l,
-                        struct error *err) MUST_USE;
+/* Reads the lines, converted to UTF-8, and sets source->encoding to `other` unless the text shows that it is UTF-8.
+ * ST_DATA if it is not, and `other` is UTF-8 too. `name` is the file whose text is at `path`. There may be no lines. */
+enum status guess_lines(const char *path, const char *name, enum encoding other, struct source_cfg *source,
+                        struct first_lines *l, struct error *err) MUST_USE;
 
 /* Gives ST_DATA with a hint when the file is JSON but not JSON Lines. */
 enum status guess_refuse_json(const struct first_lines *l, const char *path, struct error *err) MUST_USE;

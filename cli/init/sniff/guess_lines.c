@@ -3,10 +3,28 @@
 
 #include "cli/init/sniff/guess_layout.h"
 #include "common/base/text/raw_text.h"
-#include "data/raw/io/source_decode.h"
 #include "data/raw/io/source_lines.h"
 
-enum { MAX_BYTES = 4 << 20 };
+enum { MAX_BYTES = 4 << 20, MOST_ESCAPED_BYTES = 64 << 10 };
+
+/* Counts of the lines in the first MAX_BYTES of a file that are not ASCII. */
+struct letters {
+    size_t valid, invalid;
+    uint64_t first_invalid; /* its number */
+};
+
+static void note_line(struct text line, uint64_t number, struct first_lines *l, struct letters *letters)
+{
+    if (l->escaped.n < MOST_ESCAPED_BYTES && memmem(line.s, line.n, "\\\"", 2)) {
+        buffer_add(&l->escaped, line.s, line.n);
+        buffer_puts(&l->escaped, "\n");
+    }
+    if (raw_text_is_ascii(line)) return;
+    if (raw_text_is_utf8(line))
+        letters->valid++;
+    else if (!letters->invalid++)
+        letters->first_invalid = number;
+}
 
 static enum status too_long(const char *path, uint64_t line, struct error *err)
 {
@@ -38,7 +56,8 @@ static void forget_long_comment(struct first_lines *l, struct text line, size_t 
 }
 
 /* A few overlong lines are bad rows, which training reports. */
-static enum status collect(struct source_lines *source, const char *path, struct first_lines *l, struct error *err)
+static enum status collect(struct source_lines *source, const char *path, struct first_lines *l,
+                           struct letters *letters, struct error *err)
 {
     for (size_t n_long = 0, n_comments = 0; l->n < MAX_LINES && l->text.n < MAX_BYTES;) {
         enum source_line kind;
@@ -51,12 +70,13 @@ static enum status collect(struct source_lines *source, const char *path, struct
         if (memchr(line.s, '\0', line.n))
             return error_set(err, ST_DATA,
                              "%s: the file contains binary data; expected a text format "
-                             "such as CSV or JSON Lines, or Parquet",
+                             "such as CSV or JSON Lines, or Parquet; for text in UTF-16, add --encoding utf-16",
                              path);
         /* The beginning of a JSON array is enough to recognise it. */
         if (kind == LINE_TOO_LONG && (l->n || line.s[0] != '[')) {
             if (!l->n || (++n_long > l->n && n_long > 1)) return too_long(path, source_lines_number(source), err);
         } else if (!is_empty_row(line)) {
+            note_line(line, source_lines_number(source), l, letters);
             forget_long_comment(l, line, &n_comments);
             l->number[l->n] = source_lines_number(source);
             l->v[l->n++].n = line.n;
@@ -67,47 +87,53 @@ static enum status collect(struct source_lines *source, const char *path, struct
     return ST_OK;
 }
 
+/* The first lines often have no accent and no quote. Reading the rows reports any damage among the later ones. */
+static enum status scan_on(struct source_lines *source, struct first_lines *l, struct letters *letters,
+                           struct error *err)
+{
+    for (size_t bytes = l->text.n; bytes < MAX_BYTES;) {
+        enum source_line kind;
+        struct text line;
+        TRY(source_lines_next(source, &kind, &line, err));
+        if (kind != LINE_OK) break;
+        note_line(line, source_lines_number(source), l, letters);
+        bytes += line.n + 1;
+    }
+    return ST_OK;
+}
+
 static enum status read_lines(const char *path, const char *name, enum encoding encoding, struct first_lines *l,
-                              struct error *err)
+                              struct letters *letters, struct error *err)
 {
     struct source_lines *source;
     l->n = l->skipped = 0;
     buffer_clear(&l->text);
+    buffer_clear(&l->escaped);
+    *letters = (struct letters){0};
     TRY(source_lines_open(path, encoding, &source, err));
     if (path != name) source_file_unguard(source_lines_file(source)); /* converted text */
-    enum status st = collect(source, name, l, err);
+    enum status st = collect(source, name, l, letters, err);
+    if (st == ST_OK && l->n == MAX_LINES) st = scan_on(source, l, letters, err);
     source_lines_close(source);
-    if (l->text.failed) return mem_error(err, "first lines", l->text.n);
+    if (l->text.failed || l->escaped.failed) return mem_error(err, "first lines", l->text.n);
     const char *at = l->text.text;
     for (size_t i = 0; i < l->n; at += l->v[i++].n + 1) l->v[i].s = at;
     return st;
 }
 
-/* Latin-1 is the fallback because it accepts any bytes. */
-static enum encoding encoding_of(struct text t)
+/* A few invalid lines among valid ones do not change the encoding. They are bad rows, which training reports. */
+enum status guess_lines(const char *path, const char *name, enum encoding other, struct source_cfg *source,
+                        struct first_lines *l, struct error *err)
 {
-    const char *name = source_decode_guess(t);
-    for (size_t i = 0; name && i < sizeof guess_encodings / sizeof *guess_encodings; i++)
-        if (i != ENCODING_UTF8 && !strcmp(name, guess_encodings[i])) return (enum encoding)i;
-    return ENCODING_LATIN1;
-}
-
-/* A few invalid lines among valid UTF-8 do not change the encoding. They are bad rows,
- * which training reports. */
-enum status guess_lines(const char *path, const char *name, struct source_cfg *source, struct first_lines *l,
-                        struct error *err)
-{
-    TRY(read_lines(path, name, ENCODING_UTF8, l, err));
-    size_t good = 0, bad = 0;
-    for (size_t i = 0; i < l->n; i++) {
-        if (raw_text_is_ascii(l->v[i])) continue;
-        if (raw_text_is_utf8(l->v[i]))
-            good++;
-        else
-            bad++;
+    struct letters letters;
+    source->encoding = other == ENCODING_UTF16 ? other : ENCODING_UTF8;
+    TRY(read_lines(path, name, source->encoding, l, &letters, err));
+    if (source->encoding != other && (!letters.valid || letters.invalid > letters.valid)) {
+        source->encoding = other;
+        TRY(read_lines(path, name, other, l, &letters, err));
     }
-    source->encoding = ENCODING_UTF8;
-    if (bad <= good) return ST_OK;
-    source->encoding = encoding_of((struct text){l->text.text, l->text.n});
-    return read_lines(path, name, source->encoding, l, err);
+    if (letters.invalid <= letters.valid) return ST_OK;
+    return error_set(err, ST_DATA,
+                     "%s:%llu: the text is not %s; name its encoding with --encoding, such as cp1252 or gbk", name,
+                     (unsigned long long)letters.first_invalid, other ? guess_encodings[other] : "UTF-8");
 }

@@ -180,6 +180,30 @@ static bool find_cells(const struct first_lines *l, struct cell_grid *grid)
     return found || grid->short_rows;
 }
 
+/* The number of lines with \" that are whole rows. */
+static size_t count_whole_rows(const struct first_lines *l, const struct cell_grid *grid, bool backslash)
+{
+    struct raw_split split = grid->split;
+    size_t n_whole = 0;
+    split.backslash = backslash;
+    for (size_t at = 0, n; at < l->escaped.n; at += n + 1) {
+        n = (size_t)((char *)memchr(l->escaped.text + at, '\n', l->escaped.n - at) - l->escaped.text) - at;
+        n_whole += raw_split(&split, (struct text){l->escaped.text + at, n}) == SPLIT_DONE && split.n == grid->fields;
+    }
+    return n_whole;
+}
+
+/* Spark writes a quote inside a field as \". Backslashes are escapes if that makes more rows whole. */
+static bool find_escaped_cells(const struct first_lines *l, struct cell_grid *grid)
+{
+    struct cell_grid trial = *grid;
+    trial.split.backslash = true;
+    if (!l->escaped.n || !find_cells(l, &trial)) return false;
+    if (count_whole_rows(l, &trial, true) <= count_whole_rows(l, &trial, false)) return false;
+    *grid = trial;
+    return true;
+}
+
 static enum status no_table(const struct first_lines *l, struct cell_grid *grid, const char *path, struct error *err)
 {
     size_t first = find_rows_delimiter(l, grid);
@@ -217,7 +241,7 @@ static enum status fill_grid(struct first_lines *l, struct cell_grid *grid, cons
     grid->split.cells = mem_array(MAX_FIELDS, sizeof *grid->split.cells);
     if (!grid->split.cells) return mem_error(err, "cells", MAX_FIELDS);
     grid->split.capacity = MAX_FIELDS;
-    if (!find_cells(l, grid)) return no_table(l, grid, path, err);
+    if (!find_escaped_cells(l, grid) && !find_cells(l, grid)) return no_table(l, grid, path, err);
     if (grid->fields > MAX_FIELDS) {
         error_set(err, ST_DATA, "%s: the file has %zu columns, but the limit of mtps init is %d", path, grid->fields,
                   MAX_FIELDS);
@@ -225,7 +249,7 @@ static enum status fill_grid(struct first_lines *l, struct cell_grid *grid, cons
                           "write the configuration by hand, with patterns such as "
                           "names: [\"c*\"]");
     }
-    grid->split.plain = quotes_are_literal(l, &grid->split);
+    grid->split.plain = !grid->split.backslash && quotes_are_literal(l, &grid->split);
     grid->cells = mem_array(l->n * grid->fields, sizeof *grid->cells);
     if (!grid->cells) return mem_error(err, "cells", l->n * grid->fields);
     for (size_t i = 0; i < l->n;) {
@@ -501,6 +525,7 @@ enum status guess_table(struct guess *g, struct source_cfg *source, struct first
         source->delimiter = grid.split.delimiter;
         source->trim = needs_trim(&grid);
         source->short_rows = grid.short_rows;
+        source->backslash = grid.split.backslash;
         source->quotes = grid.split.plain ? QUOTES_NONE : QUOTES_DOUBLE;
         st = take_names(g, source, &grid, q, path, clean, err);
     }

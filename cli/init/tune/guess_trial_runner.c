@@ -187,7 +187,6 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold, 
                           cache,
                           "--set=cluster.threads=1",
                           "--set=data.bad_rows.max=100%",
-                          "--set=data.skip_empty_rows=true",
                           validates ? period : "--without-eval",
                           NULL};
     return start_child(r, argv, "/dev/null", &run->pid, err);

@@ -301,6 +301,12 @@ static void write_history(const struct guess_column *c, struct buffer *b)
                   c->name, c->split, c->table, c->attends);
 }
 
+const char *guess_split_text(struct guess *g, const char *separator)
+{
+    if ((unsigned char)*separator < ' ') return guess_print(g, "\"\\x%02x\"", (unsigned)*separator);
+    return guess_print(g, "\"%s%s\"", *separator == '\\' ? "\\" : "", separator);
+}
+
 /* Whether write_lists() gives the column an entry of its own. */
 static bool is_split_list(const struct guess *g, const struct guess_column *c)
 {
@@ -346,11 +352,7 @@ static void write_lists(struct guess *g, struct buffer *b)
                          "add `max_len: %d, keep: last`, or `keep: first` if the lists begin with the newest item.",
                          (unsigned long long)c->most, LONG_LIST);
         write_name(g, c, NULL, b);
-        buffer_puts(b, ", split: ");
-        if ((unsigned char)c->split[0] < ' ')
-            buffer_printf(b, "\"\\x%02x\"", (unsigned)c->split[0]);
-        else
-            buffer_printf(b, "\"%s\"", c->split);
+        buffer_printf(b, ", split: %s", guess_split_text(g, c->split));
         if (has_numbers) buffer_puts(b, ", bucketize: 32");
         if (c->weighted) buffer_puts(b, ", weight_split: \":\"");
         buffer_puts(b, c->weighted && !c->counted ? ", pool: sum" : ", pool: mean");

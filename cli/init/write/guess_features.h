@@ -10,5 +10,7 @@ void guess_warn_of_versions(const struct guess *g);
 void guess_warn_of_long_lists(const struct guess *g);
 /* Names the columns that are not features, with their reasons, for the Python package (log_cause.h). */
 void guess_tell_left_out(const struct guess *g);
+/* A list's separator as YAML, in double quotes. */
+const char *guess_split_text(struct guess *g, const char *separator);
 
 #endif

@@ -76,6 +76,7 @@ static void write_reading(const struct guess *g, struct buffer *b)
     if (s->quotes == QUOTES_NONE)
         buffer_puts(
             b, "  quotes: none                    # quotes are ordinary characters\n");
+    if (s->backslash) buffer_puts(b, "  backslash: true                 # \\\" is a quote inside a value\n");
     if (s->short_rows)
         buffer_puts(
             b,
@@ -96,10 +97,18 @@ static void write_reading(const struct guess *g, struct buffer *b)
     }
 }
 
+static void write_backslash(const struct source_cfg *s, const struct source_cfg *train, struct buffer *b)
+{
+    if (s->backslash != train->backslash && !source_names_values(s->format))
+        buffer_printf(b, ", backslash: %s", s->backslash ? "true" : "false");
+}
+
 /* Evaluation files inherit the form of the training files. */
 static void write_own_form(const struct source_cfg *s, const struct source_cfg *train,
                            struct buffer *b)
 {
+    if (s->encoding != train->encoding) buffer_printf(b, ", encoding: %s", guess_encodings[s->encoding]);
+    write_backslash(s, train, b);
     if (!source_draft(s)) return;
     if (s->format != train->format) buffer_printf(b, ", format: %s", formats[s->format]);
     if (needs_delimiter(train) ? strcmp(s->delimiter, train->delimiter) != 0 : needs_delimiter(s))
@@ -144,6 +153,7 @@ static void write_joins(const struct guess *g, struct buffer *b)
         if (j->source.skip_lines)
             buffer_printf(b, ", skip_lines: %zu", j->source.skip_lines);
         buffer_printf(b, ", encoding: %s", guess_encodings[j->source.encoding]);
+        write_backslash(&j->source, &g->data.train, b);
         if (g->join_listed[i])
             text_list(b, ",\n       columns: ", &j->source.columns, 12, "");
         buffer_puts(b, "}\n");

@@ -79,11 +79,12 @@ struct source_cfg {
     size_t skip_lines;
     bool trim; /* cut blanks around every value */
     enum encoding encoding;
-    enum quote_style quotes; /* csv, tsv */
-    bool backslash;          /* ... has escapes */
-    bool short_rows;         /* ... may end before the last columns, which are missing then */
-    bool skip_empty_rows;    /* ... of only separators count as blank lines */
-    struct list_cfg missing; /* texts that mean missing; default [""] */
+    enum quote_style quotes;  /* csv, tsv */
+    bool backslash;           /* ... has escapes */
+    bool short_rows;          /* ... may end before the last columns, which are missing then */
+    bool skip_empty_rows;     /* ... of only separators count as blank lines */
+    bool predicts_empty_rows; /* ... but not in the input of `mtps predict` */
+    struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
     const struct values_cfg *values;    /* filled in */

@@ -566,6 +566,9 @@ static void describe(const struct raw_csv *c, enum raw_split_end end, struct tex
                      *other == '\t' ? "\\t" : other);
         fault->offset = n > c->n_fields ? c->split.cells[c->n_fields].begin : record.n;
     }
+    if (c->split.backslash || c->split.plain || !memmem(record.s, record.n, "\\\"", 2)) return;
+    const size_t at = strlen(fault->why);
+    snprintf(fault->why + at, sizeof fault->why - at, "; if \\\" is a quote, set data.backslash: true");
 }
 
 static bool is_spaces(struct text t)

@@ -12,7 +12,6 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 #include "data/raw/format/raw_boundary.h"
-#include "data/raw/io/source_decode.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_input.h"
 
@@ -259,8 +258,7 @@ static void describe_encoding(struct text record, struct raw_fault *fault)
 {
     struct text rest = record;
     for (size_t n; (n = raw_text_character(rest)); rest.n -= n) rest.s += n;
-    snprintf(fault->why, sizeof fault->why, "the line is not valid UTF-8: set data.encoding (probably %s)",
-             source_decode_guess(record));
+    snprintf(fault->why, sizeof fault->why, "the line is not valid UTF-8: set data.encoding, such as cp1252 or gbk");
     fault->offset = (size_t)(rest.s - record.s);
     fault->excerpt = record;
 }

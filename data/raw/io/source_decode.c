@@ -1,4 +1,4 @@
-/* Transcodes with iconv, and guesses the encoding of text that is not UTF-8. */
+/* Transcodes with iconv. */
 #include "data/raw/io/source_decode.h"
 
 #include <assert.h>
@@ -90,22 +90,4 @@ size_t source_decode_take(struct source_decode *d, char *to, size_t capacity)
     memmove(d->block, in, in_left);
     d->n = in_left;
     return (size_t)(out - to);
-}
-
-const char *source_decode_guess(struct text t)
-{
-    size_t alone = 0, pairs = 0, kana = 0, korean = 0;
-    for (size_t i = 0; i < t.n; i++) {
-        unsigned char c = (unsigned char)t.s[i], next = i + 1 < t.n ? (unsigned char)t.s[i + 1] : 0;
-        if (c < 0x80) continue;
-        bool pair = next >= 0x80 || (c >= 0x81 && c <= 0x9f && next >= 0x40);
-        kana += pair && (c == 0x82 || c == 0x83);
-        korean += pair && c >= 0xb0 && c <= 0xc8 && next >= 0xa1;
-        pairs += pair;
-        alone += !pair;
-        i += pair;
-    }
-    if (alone > pairs) return "cp1252";
-    if (2 * kana > pairs) return "shift-jis";
-    return 2 * korean > pairs && korean > 2 ? "gbk or euc-kr" : "gbk";
 }

@@ -8,7 +8,6 @@
 
 #include "common/base/status.h"
 #include "common/config/settings.h"
-#include "common/base/text/text.h"
 
 enum { DECODE_BLOCK = 64 * 1024 };
 
@@ -21,8 +20,5 @@ char *source_decode_buffer(struct source_decode *d, size_t *n);
 void source_decode_add(struct source_decode *d, size_t n, bool at_end);
 /* Writes up to `capacity` (at least 4) bytes of UTF-8. Returns 0 if it needs input. */
 size_t source_decode_take(struct source_decode *d, char *to, size_t capacity);
-
-/* Guesses the encoding of a text that is not UTF-8, as a value of data.encoding. */
-const char *source_decode_guess(struct text t);
 
 #endif

@@ -15,7 +15,8 @@ from mtps import notices
 
 _FLAGS = ("quick", "each_class")
 _OF_ESTIMATOR = ("label", "user", "item", "group", "time", "ids", "join", "quick")
-_OF_INIT = (*_OF_ESTIMATOR, "eval", "session", "event", "goal", "columns", "rows", "each_class", "dates", "drop")
+_OF_READING = ("columns", "rows", "dates", "encoding")
+_OF_INIT = (*_OF_ESTIMATOR, *_OF_READING, "eval", "session", "event", "goal", "each_class", "drop")
 # An option, and its value if that is a placeholder, a quoted text or an order of dates.
 _VALUE = r"[A-Z][A-Z=:]+\b|'[^']*'(?:\\''[^']*')*|(?:day|month)_first|(?<=--ids )\S+(?= makes)"
 _OPTION = re.compile(rf"(?<![^ (])--([a-z]+(?:-[a-z]+)*)(?: ({_VALUE}))?(:?)")

@@ -67,6 +67,7 @@ def init(
     quick: bool = False,
     each_class: bool = False,
     dates: Optional[str] = None,
+    encoding: Optional[str] = None,
     progress: Optional[bool] = None,
 ) -> Config:
     """Drafts a configuration for the data with `mtps init`. Its comments explain each choice.
@@ -84,10 +85,11 @@ def init(
     quick: choose layer sizes and learning rates by rule of thumb, without trial runs
     each_class: make one task for each class of a multi-class label
     dates: "day_first" or "month_first", for dates such as 05/03/2026; by default the values decide
+    encoding: that of text files that are not UTF-8, such as "cp1252" or "gbk"
     progress: False shows only warnings"""
     named: dict[str, Any] = dict(user=user, item=item, group=group, time=time, session=session, event=event, goal=goal)
     named.update(rows=rows, dates=dates, ids=ids, columns=columns, join=join, quick=quick, each_class=each_class)
-    return draft(data, label, advice.for_init, progress, eval=eval, drop=drop, **named)
+    return draft(data, label, advice.for_init, progress, eval=eval, drop=drop, encoding=encoding, **named)
 
 
 @notices.once()

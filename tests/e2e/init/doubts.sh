@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A draft warns of lists that it does not split or that are very long, and of dates whose placeholder may reveal the label.
+# A draft splits lists at unusual marks. It warns of very long lists, and of dates whose placeholder may reveal the label.
 . "${TOP:?}/tests/e2e/lib.sh"
 
 # The columns that a warning of this form names, in the order of the file.
@@ -15,9 +15,9 @@ awk 'function r(n) { return int(n * rand()) }
                 (i % 6 ? i % 6 * 10 "~" i % 6 * 10 + 9 : "60+") "," list(" > ", 3 + r(7)) "," list("、", 1 + r(4)) "," \
                 list("\\", 3 + r(7)) "," list(" > ", 2 + r(3), "Home and Garden ") "," r(2) }' >lists.csv
 expect_exit 0 "lists with unusual marks" "$MTPS" init --quick --data lists.csv --label y --ids kept
-same "are named with their split, unlike keys, dates, versions, addresses, ranges and categories" \
+same "are split, unlike keys, dates, versions, addresses, ranges and categories" \
     'seen^ long^ padded~ genres:: steps_ arrows >  chinese、 back\\' \
-    "$(named 'is not split.*split: "(.*)".*' '\2')"
+    "$(sed -nE 's/^  - \{name: ([a-z]+), split: "(.*)".*/\1\2/p' "$out" | paste -sd ' ')"
 
 awk 'function list(n, text) { while (n--) text = text "v" int(80 * rand()) (n ? "|" : ""); return text }
     BEGIN { srand(1); print "short,long,huge,y"

@@ -83,7 +83,7 @@ for cell in '"<" word(9) "><" word(9000) ">"' 'word(9) " / " word(9000)'; do
     same "tags as $cell get a warning" "id 1" "$(short_kind --set 'features=[tags]') $(grep -c 'save them as a|b|c' "$err")"
 done
 table 1500 '"Float32[0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0." r(9000) "]"' >log.csv
-same "printed vectors get no advice to split them" "id 1 0" "$(short_kind) $(grep -c 'printed vectors' "$err") $(grep -c split "$err")"
+same "printed vectors are refused, without advice to split them" "failed 1 0" "$(short_kind) $(grep -c 'printed vectors' "$err") $(grep -c split "$err")"
 both_find id "intervals" 'i % 2 ? "(0,10]" : "(10,50]"'
 both_find number "a decimal comma" 'sprintf("%d,%02d", r(60), r(100) - 1)'
 table 1500 'sprintf("%d,%03d", r(60), r(1000) - 1)' >log.csv

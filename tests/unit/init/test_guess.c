@@ -226,7 +226,7 @@ static void test_given_columns(void **state)
     assert_non_null(strstr(f->err.text, "3 columns"));
 }
 
-/* Blanks behind commas are trimmed; other encodings are told from UTF-8. */
+/* Blanks behind commas are trimmed; another encoding than UTF-8 must be named. */
 static void test_trim_and_encoding(void **state)
 {
     struct guess_sample *f = *state;
@@ -234,6 +234,7 @@ static void test_trim_and_encoding(void **state)
     for (int i = 0; i < 60; i++)
         guess_line(f, "%s, %d, %d", i % 2 ? "K\xf6ln" : "M\xfcnchen", i % 50,
                    guess_click(i));
+    f->q.encoding = ENCODING_CP1252;
     guess_good(f, "click");
     assert_true(f->g->data.train.trim);
     assert_int_equal(f->g->data.train.encoding, ENCODING_CP1252);

@@ -66,8 +66,8 @@ static void test_encodings(void **state)
     s->source->values = &normalized;
     raw_sample_read(s, "a,b");
     assert_int_equal(s->bad.n_bad, 1);
-    assert_non_null(strstr(s->bad.shown[0], "a.in:2:1: the line is not valid UTF-8: set data.encoding "
-                                            "(probably gbk): '\\xb1\\xb1\\xbe\\xa9,1'"));
+    assert_non_null(strstr(s->bad.shown[0], "a.in:2:1: the line is not valid UTF-8: set data.encoding, "
+                                            "such as cp1252 or gbk: '\\xb1\\xb1\\xbe\\xa9,1'"));
 }
 
 /* A header line whose names are those of `columns:` says where they stand; a name that is empty

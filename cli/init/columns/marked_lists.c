@@ -1,4 +1,4 @@
-#include "cli/init/columns/unread_lists.h"
+#include "cli/init/columns/marked_lists.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -71,21 +71,29 @@ static bool separates_items(const struct guess_profile *p, const struct mark *m)
     return most >= 5 || (n_long >= 2 && fewest < most);
 }
 
-/* The mark as YAML takes it between double quotes. */
-static const char *escaped(const char *mark)
+/* The first distinct cells stand for all. c->distinct stays the number of distinct cells. */
+static void set_list(struct guess_column *c, const struct mark *m)
 {
-    return *mark == '\t' ? "\\t" : *mark == '\\' ? "\\\\" : mark;
+    const struct guess_profile *p = c->profile;
+    size_t n_cells = 0, n_items = 0;
+    c->most = 0;
+    for (; n_cells < SHOWN_TEXTS && p->texts[n_cells]; n_cells++) {
+        const size_t n = count_items(p->texts[n_cells], m);
+        n_items += n;
+        if (n > c->most) c->most = n;
+    }
+    c->kind = GUESS_LIST;
+    c->split = m->text;
+    c->per_row = (double)n_items / (double)n_cells;
 }
 
-const char *unread_lists_warning(struct guess *g, const struct guess_column *c)
+bool marked_lists_take(struct guess_column *c)
 {
-    if (c->said || c->time || c->profile->most > 1) return NULL;
+    if (c->profile->most > 1 || guess_hints(c->name) & (HINT_USER | HINT_ITEM | HINT_ROW)) return false;
     for (size_t i = 0; i < sizeof marks / sizeof *marks; i++) {
         if (!separates_items(c->profile, &marks[i])) continue;
-        return guess_print(g,
-                           "column '%s' is not split, but its cells may be lists; "
-                           "write {name: %s, split: \"%s\"} if they are",
-                           c->name, c->name, escaped(marks[i].text));
+        set_list(c, &marks[i]);
+        return true;
     }
-    return NULL;
+    return false;
 }
