@@ -259,7 +259,7 @@ same "has a feature for each shared name" "$(grep -oE 'name: F., dim: 4' short.y
 has "counts may exceed a million" short 'max_steps: 2000000$'
 has "a batch has 32 examples by default" short 'batch_size: 32$'
 has "the rate has its floor, and a burn-in without a rate is no warm-up" short 'step: \{every: 1000, factor: 0.5, floor: 0.01\}\}\}$'
-has "a missing number is 0 before it is scaled" short 'name: years, .*default: -0.25\}'
+has "a missing number is 0 before it is scaled" short 'name: years, .*default: -0.25, transform: \[\]\}'
 has "a vector is a feature" short 'name: vec, kind: dense, width: 2\}'
 has "a sequence of numbers is not read as ids" short '^#   feature prices +numeric sequence'
 has "only the first label is a task" short '^#   data_config.label_fields: buy '
