@@ -22,7 +22,7 @@ data:
   counters: [{name: views, of: user}]
 features: [{names: [user, video]}, {name: views, kind: dense, transform: [log1p]}]
 tables: {default: {dim: 8}}
-tasks: {next: {retrieve: {item: video, catalogue: table, negatives: 16, user_side: {of: [user, views], layers: [8]}}}}
+tasks: {next: {retrieve: {item: video, keep_seen: false, catalogue: table, negatives: 16, user_side: {of: [user, views], layers: [8]}}}}
 metrics: {top_k: [5]}
 train: {batch_size: 32, epochs: 6, optimizer: {adam: {lr: 0.03}}}
 publish: {with_counters: always, keep: 9}

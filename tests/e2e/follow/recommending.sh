@@ -37,7 +37,7 @@ cat >feed.yaml <<'YAML'
 version: 2
 include: ranking.yaml
 hot_start: {mode: all}
-tasks: {next: {retrieve: {item: video, catalogue: table, item_side: {of: genre}, negatives: 16, bias: false}}}
+tasks: {next: {retrieve: {item: video, keep_seen: false, catalogue: table, item_side: {of: genre}, negatives: 16, bias: false}}}
 YAML
 mkdir log
 printf 'user\n1\n' >users.csv

@@ -15,7 +15,7 @@ features:
   - {name: visited, table: item, pool: mean, key: uint64}
 tables: {default: {dim: 16, init: {normal: 0.1}, optimizer: {adam: {lr: 0.03}}}}
 tasks:
-  next: {label: liked, retrieve: {item: item, negatives: 64, temperature: 0.1}}
+  next: {label: liked, retrieve: {item: item, keep_seen: false, negatives: 64, temperature: 0.1}}
 metrics: {top_k: [20, 5]}
 train: {batch_size: 128, lanes: 2}
 cluster: {threads: 1}

@@ -34,7 +34,7 @@ features:
 tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adagrad: {lr: 0.1}}}}
 tasks:
   like: {label: like}
-  next: {retrieve: {item: item, catalogue: table, negatives: 32, user_side: {of: [had, hated]}, item_side: {of: [item, topic]}}}
+  next: {retrieve: {item: item, keep_seen: false, catalogue: table, negatives: 32, user_side: {of: [had, hated]}, item_side: {of: [item, topic]}}}
 model: {type: dnn, bottom: {layers: [8]}}
 ranking: {scores: {feed: "a * (like + 0.001 * price) + b"}, params: {a: 1, b: 0}}
 train: {batch_size: 64, lanes: 1, epochs: 3}
@@ -45,7 +45,7 @@ name: ids
 data: {train: backwards.csv, user: user, time: time, counters: [{name: depth, of: user}]}
 features: [{names: [user, item]}]
 tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adagrad: {lr: 0.3}}}}
-tasks: {next: {label: "depth >= 0", retrieve: {item: item, negatives: 32, temperature: 0.2}}}
+tasks: {next: {label: "depth >= 0", retrieve: {item: item, keep_seen: false, negatives: 32, temperature: 0.2}}}
 train: {batch_size: 64, lanes: 1, epochs: 8}
 """
 TOPICS, LOGGED, LISTED, NEW_CANDIDATES = 6, 120, 1200, 1000

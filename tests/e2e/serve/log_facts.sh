@@ -16,7 +16,7 @@ data:
   counters: [{name: recent, of: user, last: 3, value: item, delay: 5 min}]
 features: [{names: [user, item]}, {name: recent, table: item, pool: mean}]
 tables: {default: {dim: 8, init: {normal: 0.05}}}
-tasks: {next: {retrieve: {item: item, columns: [price], negatives: 16}}}
+tasks: {next: {retrieve: {item: item, keep_seen: false, columns: [price], negatives: 16}}}
 train: {batch_size: 256, lanes: 2}
 publish: {with_counters: true}
 cluster: {threads: 1}
