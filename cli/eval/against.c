@@ -6,9 +6,11 @@
 #include <sys/mman.h>
 
 #include "cli/eval/paired_losses.h"
+#include "cli/predict/like_its_run.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/config/config.h"
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 #include "data/feature/vector_tables.h"
@@ -123,19 +125,23 @@ static enum status compare_scores(struct comparison *c, size_t task, size_t serv
 
 /* ---- the two models ---- */
 
+static bool is_covered(const struct side *s)
+{
+    return (double)s->outcomes.rows.covered > MOST_COVERED * (double)s->outcomes.rows.all;
+}
+
 static enum status check_times(const struct side *s, const char *whose, struct error *err)
 {
     const struct test_counts *rows = &s->outcomes.rows;
     if (!rows->all) return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
-    double most = MOST_COVERED * (double)rows->all;
-    bool is_covered = (double)rows->covered > most;
+    const bool may_know_outcomes = s->spec.as_requests && is_covered(s);
     /* A random split has such rows too, so they are not refused. */
-    if (!is_covered && (double)rows->early > most)
+    if (!may_know_outcomes && (double)rows->early > MOST_COVERED * (double)rows->all)
         log_line(LOG_WARN, "eval",
                  "%s: %zu of %zu rows are no later than the %s model's newest training row, "
                  "so it may have learnt them; `mtps eval RUN FILE` checks that",
                  s->spec.what, rows->early, rows->all, whose);
-    if (!is_covered) return ST_OK;
+    if (!may_know_outcomes) return ST_OK;
     error_set(err, ST_DATA,
               "%s: %zu of %zu rows are no later than the newest row that the %s model has counted, "
               "so it may know their outcomes",
@@ -191,9 +197,36 @@ static enum status plan_sample(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
+/* Makes a default bundle count the files in place of using its states. Returns whether that is a change. */
+static bool count_from_files(struct comparison *c, struct side *s)
+{
+    if (!s->spec.as_requests || !like_its_run_recounts(s->spec.model)) return false;
+    s->spec.as_requests = false;
+    if (s != &c->served) return true;
+    /* Its own files may be gone, and its command must not run. */
+    const struct data_cfg *today = &c->candidate.spec.settings->data;
+    c->served_settings->data.train = today->train;
+    c->served_settings->data.valid.source = today->valid.source;
+    c->served_settings->data.eval_counters = today->eval_counters;
+    return true;
+}
+
+/* Whether its counters take in the test rows one by one. States do not, which is a handicap. */
+static bool has_fresh_counters(const struct side *s)
+{
+    const struct schema_plan *plan = s->spec.model->schema->plan;
+    if (s->spec.model->counters.n) return !s->spec.as_requests;
+    for (size_t i = 0; i < plan->n_columns; i++)
+        if (counter_named(&s->spec.settings->data, plan->columns[i].name)) return true;
+    return false;
+}
+
 static enum status score_side(struct comparison *c, struct side *s, const char *whose, struct error *err)
 {
     enum status st = score_rows_of(c, s, err);
+    /* With `continued`, a copy of a training row would be counted twice, and so see its own label. */
+    const bool counts_copies = c->candidate.spec.settings->data.eval_counters == EVAL_COUNTERS_CONTINUED;
+    if (st == ST_OK && is_covered(s) && !counts_copies && count_from_files(c, s)) st = score_rows_of(c, s, err);
     if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
     return agree(c, team_self(c->team) ? ST_OK : check_times(s, whose, err), err);
 }
@@ -298,10 +331,15 @@ static enum status check_judged(const struct comparison *c, struct error *err)
 static enum status compare_tasks(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
+    if (has_fresh_counters(&c->candidate)) count_from_files(c, &c->served);
     TRY(score_side(c, &c->served, "served", err));
+    const bool follows_served = has_fresh_counters(&c->served) && count_from_files(c, &c->candidate);
+    if (follows_served) TRY(score_side(c, &c->candidate, "new", err));
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
+    /* Later tests use its states, and would fall short of these signals. */
+    for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
     TRY(compare_with_same_tables(c, err));
@@ -429,6 +467,7 @@ enum status against_compare(const struct against_spec *spec, json_t **result, st
                            .team = spec->team,
                            .slices = {spec->team, .n_threads = outcomes_threads(spec->candidate.settings)},
                            .candidate = {spec->candidate, .limits = {facts->log_end, facts->old_until}}};
+    c.candidate.spec.as_requests = c.served.spec.as_requests = true;
     enum status st = compare_with(&c, spec, err);
     *result = NULL;
     if (st == ST_OK && !team_self(c.team)) {

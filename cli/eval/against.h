@@ -6,7 +6,9 @@
  * Each model is first scored as it would be served, which finds a broken
  * side table. But a newer table also flatters a model, since the served one does not know the newest
  * items. So if the tables differ, the models are compared once more with the same ones, and the
- * stricter result counts. */
+ * stricter result counts.
+ *
+ * A default bundle counts the files in place of using its states if the other model does, or if those cover the test. */
 #ifndef MTPS_CLI_EVAL_AGAINST_H
 #define MTPS_CLI_EVAL_AGAINST_H
 

@@ -202,7 +202,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad, struc
     const struct score_rows_spec rows = {.settings = spec->settings,
                                          .source = spec->source,
                                          .labels_optional = spec->labels_optional,
-                                         .as_requests = true,
+                                         .as_requests = spec->as_requests,
                                          .joins_files = spec->joins_files,
                                          .keep = s->columns,
                                          .n_keep = s->n_columns,

@@ -142,6 +142,9 @@ static struct export_spec spec_of_run(const struct reissue *g, const char *dir)
     spec.build = MTPS_BUILD_ID;
     spec.skips_newer_files = true;
     spec.tables = g->tables.v;
+    /* Today's configuration says whether the folder may hold histories. */
+    spec.with_counters = g->runs->config->written->publish.with_counters;
+    spec.recounts_early_rows = g->runs->config->written->publish.recounts;
     return spec;
 }
 

@@ -3,7 +3,6 @@
 #include "common/base/os/privacy.h"
 #include "common/config/seen.h"
 #include "common/upgrade/misread_counters.h"
-#include "common/upgrade/stored_counters.h"
 #include "data/prepared/learnt/record.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/listing/private_logs.h"
@@ -206,8 +205,6 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
     TRY(present_paths_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
                        err));
     TRY(present_paths_anchor(e->settings, spec->home, err));
-    if (spec->skips_newer_files && !spec->with_counters && stored_counters_were_opt_in(ckpt_meta(e->ckpt)->build))
-        spec->with_counters = spec->recounts_early_rows = true;
     if (!spec->onnx) {
         spec->with_joins &= e->settings->data.n_joins > 0;
         spec->with_counters &= e->settings->data.n_counters > 0;
@@ -629,6 +626,7 @@ enum status export_compare_counters(struct ckpt *ckpt, const char *home, const s
                                     struct counters_compared *out, struct error *err)
 {
     struct export_spec spec = {.rows = SECTION_F32, .with_counters = true, .home = home};
+    spec.recounts_early_rows = node_get(m->bundle->header, BUNDLE_RECOUNTS) != NULL;
     if (node_get(m->bundle->header, COUNTERS_BEFORE_MEMBER))
         TRY(bundle_text(m->bundle, COUNTERS_BEFORE_MEMBER, &spec.counters_before, err));
     struct export e = {.spec = &spec, .ckpt = ckpt};

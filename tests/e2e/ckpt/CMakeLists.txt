@@ -61,6 +61,7 @@ mtps_e2e(renamed_tasks renamed_tasks COST 3 ROOMS cli common/config data/prepare
 mtps_e2e(renamed_tasks_all renamed_tasks ARGS all COST 10 THOROUGH ROOMS cli common/config data/prepared worker)
 mtps_e2e(night_changes night_changes COST 3 ROOMS cli data/prepared worker)
 mtps_e2e(night_rollback night_rollback ROOMS cli)
+mtps_e2e(night_defaults night_defaults ROOMS cli serve/export)
 mtps_e2e(night_large night_large COST 8 THOROUGH ROOMS cli common/store)
 mtps_e2e(night_sample night_sample COST 8 THOROUGH ROOMS cli serve/score worker)
 mtps_e2e(night_size night_size ROOMS cli serve/publish)

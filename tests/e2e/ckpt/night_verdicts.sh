@@ -170,10 +170,10 @@ expect_error 1 'is worse' "  stays too" night --set train.epochs=3
 check "  because it was given the new ones" grep -q '^  with the same side tables' "$out"
 
 # ---- and for a catalogue; each user watches one author, and half of the test's videos are new
-views() { # SEED FIRST-VIDEO SPREAD: every fourth user watches SPREAD authors
+views() { # SEED FIRST-VIDEO SPREAD: every third user watches SPREAD authors
     awk -v d="$1" -v first="$2" -v spread="$3" 'BEGIN { srand(d); print "user,video"
         for (n = 0; n < 3000; n++) { u = int(rand() * 300)
-            printf "u%d,v%d\n", u, first + 10 * int(rand() * 10) + (u + (u % 4 ? 0 : int(rand() * spread))) % 10 } }'
+            printf "u%d,v%d\n", u, first + 10 * int(rand() * 10) + (u + (u % 3 ? 0 : int(rand() * spread))) % 10 } }'
 }
 feed() { "$MTPS" retrain -q feed.yaml --test test.csv --runs feed --publish feed/versions; }
 cat >feed.yaml <<'YAML'
