@@ -14,11 +14,6 @@
 
 enum { MOST_GUARDED = 16 }; /* the newest are kept; a command guards a handful */
 
-struct readers {
-    enum { READERS_ALL, READERS_GROUP, READERS_OWNER } who;
-    gid_t group;
-};
-
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct readers readers;
 static char guarded[MOST_GUARDED][PATH_MAX];
@@ -26,25 +21,30 @@ static size_t n_guarded;
 
 /* ---- inputs ---- */
 
-static void note(const struct stat *s)
+static void note(const struct stat *s, struct readers *r)
 {
     const bool is_folder = S_ISDIR(s->st_mode);
     if (s->st_mode & (is_folder ? S_IXOTH : S_IROTH)) return;
     const bool has_group = s->st_mode & (is_folder ? S_IXGRP : S_IRGRP);
     pthread_mutex_lock(&lock);
-    const bool fits = readers.who == READERS_ALL || (readers.who == READERS_GROUP && readers.group == s->st_gid);
-    readers = (struct readers){has_group && fits ? READERS_GROUP : READERS_OWNER, s->st_gid};
+    const bool fits = r->who == READERS_ALL || (r->who == READERS_GROUP && r->group == s->st_gid);
+    *r = (struct readers){has_group && fits ? READERS_GROUP : READERS_OWNER, s->st_gid};
     pthread_mutex_unlock(&lock);
+}
+
+static void note_folder(const char *path, struct readers *r)
+{
+    struct stat s;
+    if (!address_is(path) && stat(path, &s) == 0 && S_ISDIR(s.st_mode)) note(&s, r);
 }
 
 void privacy_note_folder(const char *path)
 {
-    struct stat s;
-    if (!address_is(path) && stat(path, &s) == 0 && S_ISDIR(s.st_mode)) note(&s);
+    note_folder(path, &readers);
 }
 
 /* The folders above the working directory are left out. Otherwise a closed home would make every model private. */
-static void note_folders_above(const char *file)
+static void note_folders_above(const char *file, struct readers *r)
 {
     char path[PATH_MAX], here[PATH_MAX];
     if (!realpath(file, path) || !getcwd(here, sizeof here)) return;
@@ -52,7 +52,7 @@ static void note_folders_above(const char *file)
         const size_t n = (size_t)(slash - path);
         *slash = '\0';
         if (!strncmp(path, here, n) && (here[n] == '/' || !here[n])) return;
-        privacy_note_folder(path);
+        note_folder(path, r);
     }
 }
 
@@ -63,25 +63,26 @@ static bool share_folder(const char *a, const char *b)
     return !strncmp(a, b, n) && !strchr(b + n, '/');
 }
 
-void privacy_note_files(const char *const *paths, size_t n)
+void privacy_note_files(const char *const *paths, size_t n, struct readers *into)
 {
+    struct readers *r = into ? into : &readers;
     const char *previous = NULL;
     for (size_t i = 0; i < n; i++) {
         struct stat s;
         if (address_is(paths[i]) || stat(paths[i], &s) != 0 || !S_ISREG(s.st_mode)) continue;
-        note(&s);
-        if (!previous || !share_folder(previous, paths[i])) note_folders_above(paths[i]);
+        note(&s, r);
+        if (!previous || !share_folder(previous, paths[i])) note_folders_above(paths[i], r);
         previous = paths[i];
     }
 }
 
 /* ---- outputs ---- */
 
-void privacy_limit(int fd)
+void privacy_limit_to(int fd, const struct readers *only)
 {
     struct stat s;
     pthread_mutex_lock(&lock);
-    const struct readers r = readers;
+    const struct readers r = only ? *only : readers;
     pthread_mutex_unlock(&lock);
     if (r.who == READERS_ALL || fstat(fd, &s) != 0) return;
     mode_t mode = s.st_mode & ALLPERMS & ~(mode_t)S_IRWXO;
@@ -90,6 +91,11 @@ void privacy_limit(int fd)
     else if (S_ISDIR(s.st_mode) && s.st_gid != r.group)
         mode |= S_ISGID; /* its files get that group too */
     (void)fchmod(fd, mode);
+}
+
+void privacy_limit(int fd)
+{
+    privacy_limit_to(fd, NULL);
 }
 
 void privacy_limit_folder(const char *path)

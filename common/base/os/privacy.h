@@ -9,10 +9,17 @@
 #define MTPS_BASE_OS_PRIVACY_H
 
 #include <stddef.h>
+#include <sys/types.h>
+
+/* Who may read some inputs. A zeroed struct stands for everybody. */
+struct readers {
+    enum { READERS_ALL, READERS_GROUP, READERS_OWNER } who;
+    gid_t group;
+};
 
 /* Notes who may read each file, which includes the folders that lead to it from the working directory.
- * Addresses, streams and missing files impose nothing. */
-void privacy_note_files(const char *const *paths, size_t n);
+ * Addresses, streams and missing files impose nothing. `into` is NULL for the inputs of the whole process. */
+void privacy_note_files(const char *const *paths, size_t n, struct readers *into);
 /* Notes who may enter a folder. */
 void privacy_note_folder(const char *path);
 
@@ -24,6 +31,8 @@ void privacy_folder_created(const char *path);
 /* Closes a new file or folder to whoever cannot read the inputs. It gets the inputs' group if only that may
  * read them. A file system without permissions leaves it as it is. */
 void privacy_limit(int fd);
+/* Does so for a file that is made from only some inputs. NULL stands for all of them. */
+void privacy_limit_to(int fd, const struct readers *only);
 void privacy_limit_folder(const char *path);
 
 #endif

@@ -25,6 +25,7 @@
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/cache/stored_warnings.h"
 #include "data/raw/io/source_input.h"
+#include "data/raw/listing/private_logs.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/rows/parser.h"
 
@@ -53,6 +54,8 @@ struct preparation {
     const struct dataset_spec *spec;
     const struct inputs *in;
     const struct data_cfg *data;
+    const struct readers *readers; /* of new segments, as privacy_limit_to() takes them */
+    struct readers own_readers;
     struct arena arena;
     struct range_result *results; /* [n_ranges] */
     size_t *own, n_own;           /* this worker's ranges in this round */
@@ -211,6 +214,7 @@ static enum status write_segment(struct preparation *p, struct range_job *j, str
 {
     struct report_summary summary;
     TRY(segment_writer_open(p->data->cache, writer, err));
+    if (writer->has_file) privacy_limit_to(writer->file.fd, p->readers);
     TRY(write_pages(p, j, parser, writer, err));
     TRY(parser_report(parser, report, &summary, err));
     TRY(stored_warnings_append(&j->files, &j->warnings, &p->shared_warnings, report, err));
@@ -576,6 +580,7 @@ enum status dataset_prepare(struct dataset *d, struct error *err)
                             .data = &d->spec.schema->settings->data,
                             .lock = PTHREAD_MUTEX_INITIALIZER,
                             .told = clock_seconds()};
+    p.readers = private_logs_of_rows(d->spec.schema->settings, d->spec.source, &p.own_readers);
     p.shared_files.in = p.in;
     p.side_warnings = stored_warnings_begin(&p.shared_files);
     enum status st = run(&p, err);

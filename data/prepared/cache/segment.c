@@ -11,7 +11,6 @@
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
-#include "common/base/os/privacy.h"
 #include "common/base/os/shared_file.h"
 
 struct footer {
@@ -29,7 +28,6 @@ enum status segment_writer_open(const char *folder, struct segment_writer *out, 
     /* Its name is known only when the range has been read. */
     snprintf(path, sizeof path, "%s/new" SEGMENT_SUFFIX, folder);
     TRY(atomic_file_open(path, 0666, &out->file, err));
-    privacy_limit(out->file.fd);
     out->has_file = true;
     return ST_OK;
 }

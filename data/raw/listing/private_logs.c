@@ -4,11 +4,10 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
-#include "common/base/os/privacy.h"
 #include "common/config/sources.h"
 #include "data/raw/raw.h"
 
-static void note_pattern(const struct source_cfg *source, const char **pattern)
+static void note_pattern(const struct source_cfg *source, const char **pattern, struct readers *into)
 {
     struct source_cfg one = *source;
     const char **files;
@@ -16,15 +15,30 @@ static void note_pattern(const struct source_cfg *source, const char **pattern)
     one.files.v = pattern;
     one.files.n = 1;
     if (raw_expand(&one, &files, &n, NULL) != ST_OK) return;
-    privacy_note_files(files, n);
+    privacy_note_files(files, n, into);
     mem_free((void *)files);
+}
+
+static void note_source(const struct source_cfg *source, struct readers *into)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!address_is(source->files.v[i]) && fnmatch("*.frame", source->files.v[i], 0) != 0)
+            note_pattern(source, &source->files.v[i], into);
 }
 
 void private_logs_note_source(const struct source_cfg *source)
 {
-    for (size_t i = 0; i < source->files.n; i++)
-        if (!address_is(source->files.v[i]) && fnmatch("*.frame", source->files.v[i], 0) != 0)
-            note_pattern(source, &source->files.v[i]);
+    note_source(source, NULL);
+}
+
+const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source, struct readers *room)
+{
+    const struct data_cfg *data = &s->data;
+    if (data->n_counters && (source != &data->train || s->hot_start.from)) return NULL;
+    *room = (struct readers){0};
+    note_source(source, room);
+    for (size_t j = 0; j < data->n_joins; j++) note_source(&data->joins[j].source, room);
+    return room;
 }
 
 void private_logs_note(const struct settings *s)

@@ -73,6 +73,12 @@ expect_exit 0 "Bob, who is in the team, scores with the version" bob predict pub
 expect_exit 0 "  and with the run" bob predict run test.csv -o bobs.csv --set data.cache=bobs
 expect_error 66 'Permission denied' "a stranger does not" as 61003 61003 predict published test.csv -o strangers.csv
 
+begin cache
+chmod 777 . && mkdir -m 777 shared && install -m 600 -o 61001 test.csv secret.csv
+expect_exit 0 "Ann tests on a private file" ann train job.yaml --run-dir anns --set data.cache=shared --set data.eval=secret.csv
+check "  whose rows stay private" test -n "$(find shared -name '*.segment' -perm 600)"
+expect_exit 0 "Bob shares the prepared rows of the public log" bob train job.yaml --run-dir bobs --set data.cache=shared
+
 begin command
 chmod 777 .
 printf '#!/bin/sh\ntouch "%s/ran-$(id -u)"\ncat "$1"\n' "$PWD" >convert && chmod +x convert
