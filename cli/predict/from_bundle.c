@@ -308,11 +308,16 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     return ST_OK;
 }
 
+static bool is_stored_command(const struct source_cfg *source, const char *bundle)
+{
+    const char *from = source->command.at.file;
+    return source->command.n && from && !strcmp(from, bundle);
+}
+
 /* A bundle may be anybody's: a command that it names itself is not run. */
 static enum status check_command(const struct source_cfg *source, const char *bundle, struct error *err)
 {
-    const char *from = source->command.at.file;
-    if (!source->command.n || !from || strcmp(from, bundle) != 0) return ST_OK;
+    if (!is_stored_command(source, bundle)) return ST_OK;
     error_set(err, ST_USAGE,
               "%s: the bundle's configuration reads these rows with a command "
               "(%s); for safety, it is not run",
@@ -343,10 +348,14 @@ enum status from_bundle_check_commands(const struct mtps_model *model, const str
 static enum status continue_counters(const struct from_bundle_spec *spec, struct settings *settings, struct error *err)
 {
     const struct data_cfg *data = &settings->data;
+    const char *bundle = spec->model->bundle->path;
     if (spec->as_requests && spec->model->counters.n) return ST_OK;
     if (counters_read_earlier_rows(data) && data->eval_counters != EVAL_COUNTERS_SEPARATE) {
-        TRY(check_command(&data->train, spec->model->bundle->path, err));
-        TRY(check_command(&data->valid.source, spec->model->bundle->path, err));
+        const bool has_command =
+            is_stored_command(&data->train, bundle) || is_stored_command(&data->valid.source, bundle);
+        if (has_command && spec->model->counters.n) return bundle_past_replace_log(spec->model, settings, err);
+        TRY(check_command(&data->train, bundle, err));
+        TRY(check_command(&data->valid.source, bundle, err));
     }
     return bundle_past_attach(spec->model, settings, spec->source, err);
 }
@@ -368,7 +377,7 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     const struct score_source source = {spec->model->model, NULL, give_rows, &p, 1};
     *metrics = NULL;
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
-    continued.joins_files |= like_its_run_joins_files(spec->model, &settings);
+    TRY(like_its_run_joins_files(spec->model, &settings, &continued.joins_files, err));
     if (!continued.joins_files) warn_of_own_tables(spec->model, spec->settings);
     if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model))
         continued.as_requests = !like_its_run_has_early_rows(spec->model, &settings, spec->source);

@@ -3,12 +3,15 @@
 #include <limits.h>
 #include <math.h>
 #include <string.h>
-#include <sys/stat.h>
 
+#include "cli/job/stored/run_home.h"
 #include "common/base/os/file.h"
+#include "common/store/ckpt/ckpt.h"
+#include "common/store/run_dir.h"
 #include "data/counters/finished/glance.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
+#include "serve/score/score_columns.h"
 
 /* NULL if the bundle names none. */
 static const char *home_of(const struct mtps_model *m)
@@ -17,23 +20,41 @@ static const char *home_of(const struct mtps_model *m)
     return bundle_text(m->bundle, BUNDLE_HOME, &home, &(struct error){0}) == ST_OK ? home : NULL;
 }
 
+/* Whether the run's stored name leads from the current folder to the bundle's checkpoint, as in a copied project. */
+static bool has_run_here(const struct mtps_model *m)
+{
+    char path[PATH_MAX];
+    const char *manifest;
+    struct ckpt *ckpt = NULL;
+    struct error why;
+    run_dir_checkpoint(path, m->settings->run_dir, m->info.step);
+    const bool has = bundle_text(m->bundle, "manifest", &manifest, &why) == ST_OK &&
+                     ckpt_open(path, false, &ckpt, &why) == ST_OK && !strcmp(ckpt_sha256(ckpt), manifest);
+    ckpt_close(ckpt);
+    return has;
+}
+
 enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err)
 {
     const char *home = home_of(m);
-    return home && file_is_dir(home) ? present_paths_anchor(s, home, err) : ST_OK;
+    if (!home || file_is_same(home, ".")) return ST_OK;
+    if (has_run_here(m)) return run_home_anchor(s, m->settings->run_dir, err);
+    return file_is_dir(home) ? present_paths_anchor(s, home, err) : ST_OK;
 }
 
-/* Away from the run's folder, a file with a stored name may be anybody's. */
-bool like_its_run_joins_files(const struct mtps_model *m, const struct settings *s)
+enum status like_its_run_joins_files(const struct mtps_model *m, const struct settings *s, bool *joins_files,
+                                     struct error *err)
 {
-    const char *home = home_of(m);
-    if (!home) return false;
-    bool is_found = file_is_dir(home);
-    for (size_t j = 0; j < s->data.n_joins; j++) {
-        const struct list_cfg *files = &s->data.joins[j].source.files;
-        is_found |= files->at.file && strcmp(files->at.file, m->bundle->path) != 0; /* the user names them */
+    if (!home_of(m)) return ST_OK;
+    *joins_files = true;
+    for (const struct join_cfg *join = s->data.joins; join < s->data.joins + s->data.n_joins; join++) {
+        const char **files, *origin = join->source.files.at.file;
+        size_t n;
+        if (!origin || strcmp(origin, "--set") != 0) continue;
+        TRY(raw_expand(&join->source, &files, &n, err));
+        mem_free((void *)files);
     }
-    return is_found;
+    return ST_OK;
 }
 
 bool like_its_run_recounts(const struct mtps_model *m)
@@ -41,33 +62,36 @@ bool like_its_run_recounts(const struct mtps_model *m)
     return m->counters.n && node_get(m->bundle->header, BUNDLE_RECOUNTS);
 }
 
-static bool is_stream(const char *path)
+static bool has_rows_before(double time, const struct score_columns *rows)
 {
-    struct stat info;
-    return !strcmp(path, SOURCE_STREAM) || (stat(path, &info) == 0 && !S_ISREG(info.st_mode));
-}
-
-/* The states keep the rows of their latest time apart, so a row of that very time does not see itself. */
-bool like_its_run_has_early_rows(const struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
-{
-    struct data_cfg data = s->data;
+    struct data_cfg data = rows->data;
     struct glancer glancer = {.data = &data};
     struct error unused; /* the scoring reports what cannot be read */
     const char **files;
     size_t n;
-    data.train = *source;
-    if (!isfinite(m->counters.until) || source_is_command(source) || raw_expand(source, &files, &n, &unused) != ST_OK)
-        return false;
+    data.train = rows->source;
+    if (raw_expand(&data.train, &files, &n, &unused) != ST_OK) return false;
     bool has = false;
     for (size_t i = 0; !has && i < n; i++) {
         char pattern[2 * PATH_MAX];
         struct glance found;
-        if (is_stream(files[i])) continue;
         log_file_pattern(files[i], pattern);
-        const struct glance_spec spec = {.path = pattern, .reads_all = true, .from = m->counters.until};
+        const struct glance_spec spec = {.path = pattern, .reads_all = true, .from = time};
         has = glance_at(&glancer, spec, &found, &unused) == ST_OK && found.rows.n_earlier;
     }
     glancer_close(&glancer);
     mem_free((void *)files);
+    return has;
+}
+
+/* The states keep the rows of their latest time apart, so a row of that very time does not see itself. */
+bool like_its_run_has_early_rows(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
+{
+    const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};
+    struct score_columns rows;
+    if (!isfinite(m->counters.until)) return false;
+    const bool has =
+        score_columns_read(&spec, &rows, &(struct error){0}) == ST_OK && has_rows_before(m->counters.until, &rows);
+    score_columns_close(&rows);
     return has;
 }

@@ -5,15 +5,17 @@
 
 #include "serve/infer/loaded.h"
 
-/* Makes the paths of the bundle's settings start in its run's folder, if the bundle names one that exists. */
+/* Makes the paths of the bundle's settings start in its run's folder, if that is found. Otherwise they start in the
+ * current folder. */
 enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err) MUST_USE;
 
-/* Whether the side tables should come from their files, if those exist. */
-bool like_its_run_joins_files(const struct mtps_model *m, const struct settings *s);
+/* Sets *joins_files if each side table should come from its files while those exist. Files that --set names must exist. */
+enum status like_its_run_joins_files(const struct mtps_model *m, const struct settings *s, bool *joins_files,
+                                     struct error *err) MUST_USE;
 
 /* Whether a row from the period of the bundle's states must not get its counters from them. */
 bool like_its_run_recounts(const struct mtps_model *m);
-/* Whether the files have such a row. False for a stream, which can be read only once. */
-bool like_its_run_has_early_rows(const struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
+/* Whether the files have such a row. */
+bool like_its_run_has_early_rows(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
 
 #endif

@@ -444,7 +444,9 @@ static enum status states_of_run(struct export *e, const struct mtps_model *like
     if (newer.files.n) stored.sources[stored.n_sources++] = &newer;
     bool takes_all = isinf(rows.before) && !rows.where.text;
     bool has_further = newer.files.n || rows.n_sources > 1;
-    bool prefers_files = source_is_command(&data->train) || (has_further && own.n && !own.n_lost);
+    /* A default export must not need the database behind a command. */
+    const bool runs_command = source_is_command(&data->train) && !e->spec->recounts_early_rows;
+    bool prefers_files = runs_command || (has_further && own.n && !own.n_lost);
     prefers_files &= !e->spec->skips_newer_files;
     if (prefers_files && !stand_in_may_lack_events(data)) TRY(carried_stand_in(c, own.newer, false, err));
     if (takes_all && !prefers_files) choose_stored(c->after.snapshots, &rows, &stored);

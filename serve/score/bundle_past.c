@@ -164,3 +164,13 @@ enum status bundle_past_attach(const struct mtps_model *model, struct settings *
     c->past.lacks_earlier_runs = is_hot;
     return ST_OK;
 }
+
+enum status bundle_past_replace_log(const struct mtps_model *model, struct settings *settings, struct error *err)
+{
+    struct data_cfg *data = &settings->data;
+    struct carried *c;
+    TRY(carried_create(data, settings->arena, &c, err));
+    TRY(take_states(model, c, err));
+    data->train.files.n = data->valid.source.files.n = 0;
+    return carried_set_states(c, &c->before, c->after.snapshots, err);
+}

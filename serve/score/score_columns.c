@@ -15,17 +15,21 @@
 
 /* ---- the files ---- */
 
+static bool is_absent(const struct join_cfg *join)
+{
+    const char **files;
+    size_t n;
+    if (join->kept || join->events.given) return false;
+    if (raw_expand(&join->source, &files, &n, NULL) != ST_OK) return true;
+    mem_free(files);
+    return false;
+}
+
 /* Files of the first side table that has none; NULL: all are there. */
 static const char *absent_files(const struct data_cfg *d)
 {
-    for (size_t j = 0; j < d->n_joins; j++) {
-        const struct source_cfg *source = &d->joins[j].source;
-        const char **files;
-        size_t n;
-        if (d->joins[j].kept || d->joins[j].events.given) continue;
-        if (raw_expand(source, &files, &n, NULL) != ST_OK) return source->files.v[0];
-        mem_free(files);
-    }
+    for (size_t j = 0; j < d->n_joins; j++)
+        if (is_absent(&d->joins[j])) return d->joins[j].source.files.v[0];
     return NULL;
 }
 
@@ -71,25 +75,24 @@ static enum status check_side_tables(const struct score_columns *c, const struct
     const struct schema_plan *plan = m->schema->plan;
     for (size_t i = 0; i < plan->n_columns; i++) {
         const struct schema_column *column = &plan->columns[i];
-        if (column->owner < 0 || (size_t)column->owner >= c->data.n_joins ||
-            m->inputs.columns[i].input == SIZE_MAX ||
-            !score_columns_need(c, m->inputs.columns[i].input) ||
+        if (column->owner < 0 || c->present || (size_t)column->owner >= c->data.n_joins ||
+            m->inputs.columns[i].input == SIZE_MAX || !score_columns_need(c, m->inputs.columns[i].input) ||
             is_provided(c, column->name))
             continue;
         const struct source_cfg *side = &c->data.joins[column->owner].source;
         if (!side->files.n) continue;
         error_set(err, ST_USAGE, "%s: this side table has no column '%s', which the model reads", side->files.v[0],
                   column->name);
-        return error_hint(err, ST_USAGE, "check that the file has the separator and the header line that it had in "
-                                         "training");
+        return error_hint(err, ST_USAGE,
+                          "check that the file has the separator and the header line that it had in "
+                          "training");
     }
     return ST_OK;
 }
 
 /* Rows of JSON Lines leave out what they have not: where some input is there, the others become
  * columns too. Those that side tables or counters give stay theirs. */
-static enum status add_inputs(struct score_columns *c, const struct score_rows_spec *spec,
-                              struct error *err)
+static enum status add_inputs(struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
 {
     const struct mtps_model *m = spec->model;
     const char *absent = NULL;
@@ -110,18 +113,16 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
     c->source.columns = (struct list_cfg){c->inputs, listed, {0}};
     if (spec->warn) {
         char text[512], more[64] = "";
-        if (m->inputs.n - there > 1)
-            snprintf(more, sizeof more, " and %zu more", m->inputs.n - there - 1);
+        if (m->inputs.n - there > 1) snprintf(more, sizeof more, " and %zu more", m->inputs.n - there - 1);
         snprintf(text, sizeof text,
-                 "%s: no row has the field '%s'%s, which the model reads; the values are treated as missing",
-                 c->first, absent, more);
+                 "%s: no row has the field '%s'%s, which the model reads; the values are treated as missing", c->first,
+                 absent, more);
         spec->warn(NULL, text);
     }
     return read_columns(c, err);
 }
 
-static enum status find_needed(struct score_columns *c,
-                               const struct score_rows_spec *spec, struct error *err)
+static enum status find_needed(struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
 {
     size_t n = spec->model->inputs.n_places;
     c->is_needed = mem_zeroed(n, sizeof *c->is_needed);
@@ -142,6 +143,23 @@ static bool does_without_sides(struct score_columns *c, const struct score_rows_
     return has_all;
 }
 
+/* Leaves out the side tables whose files are absent, or all if the others cannot be joined without them. */
+static enum status keep_present_sides(struct score_columns *c, struct error *err)
+{
+    const struct data_cfg all = c->data;
+    c->data.joins = c->present = mem_array(all.n_joins, sizeof *c->present);
+    c->join_of = mem_array(all.n_joins, sizeof *c->join_of);
+    c->data.n_joins = 0;
+    if (!c->present || !c->join_of) return mem_error(err, "side tables", all.n_joins * sizeof *c->present);
+    for (size_t j = 0; j < all.n_joins; j++) {
+        if (is_absent(&all.joins[j])) continue;
+        c->join_of[c->data.n_joins] = j;
+        c->present[c->data.n_joins++] = all.joins[j];
+    }
+    if (c->data.n_joins && read_columns(c, &(struct error){0}) != ST_OK) c->data.n_joins = 0;
+    return ST_OK;
+}
+
 /* For a bundle that has all that it needs of side tables. One that cannot be read counts as absent. */
 static enum status read_with_optional_sides(struct score_columns *c, const struct score_rows_spec *spec,
                                             struct error *err)
@@ -150,7 +168,10 @@ static enum status read_with_optional_sides(struct score_columns *c, const struc
     char text[sizeof why.text + 64];
     if (does_without_sides(c, spec)) return ST_OK;
     c->absent = absent_files(&c->data);
-    if (c->absent) c->data.n_joins = 0;
+    if (c->absent && spec->joins_files)
+        TRY(keep_present_sides(c, err));
+    else if (c->absent)
+        c->data.n_joins = 0;
     const enum status st = read_columns(c, &why);
     if (err && st != ST_OK) *err = why;
     if (st != ST_DATA && st != ST_IO && st != ST_NOINPUT) return st;
@@ -168,8 +189,7 @@ static enum status read_with_optional_sides(struct score_columns *c, const struc
     return read_columns(c, err);
 }
 
-enum status score_columns_read(const struct score_rows_spec *spec,
-                               struct score_columns *out, struct error *err)
+enum status score_columns_read(const struct score_rows_spec *spec, struct score_columns *out, struct error *err)
 {
     *out = (struct score_columns){.data = spec->settings->data, .source = *spec->source};
     /* What the training rows have says nothing of these, unless counters go on from them. */
@@ -187,6 +207,8 @@ void score_columns_close(struct score_columns *c)
     raw_columns_close(&c->columns);
     name_index_close(&c->index);
     mem_free((void *)c->inputs);
+    mem_free(c->present);
+    mem_free(c->join_of);
     mem_free(c->first);
     mem_free(c->is_needed);
 }
@@ -232,14 +254,17 @@ static enum status lacks(const struct score_columns *c, const char *name, struct
     error_set(err, ST_USAGE, "%s: has no column '%s', which the model reads", c->first, name);
     if (c->columns.cause[0]) return error_hint(err, ST_USAGE, "%s", c->columns.cause);
     if (near)
-        return error_hint(err, ST_USAGE, "the closest column name is '%s'; every column that the model reads must "
-                                         "exist, even if it is empty", near);
+        return error_hint(err, ST_USAGE,
+                          "the closest column name is '%s'; every column that the model reads must "
+                          "exist, even if it is empty",
+                          near);
     return error_hint(err, ST_USAGE, "add the column, and leave it empty where values are unknown");
 }
 
 bool score_columns_need_no_time(const struct score_columns *c, const struct mtps_model *m, size_t input)
 {
-    bool is_idle = mtps_is_time_input(m, input) && !m->history.has_dated_table && !score_columns_have(c, m->inputs.v[input].name);
+    bool is_idle =
+        mtps_is_time_input(m, input) && !m->history.has_dated_table && !score_columns_have(c, m->inputs.v[input].name);
     for (size_t k = 0; is_idle && k < m->history.n_counters; k++) {
         const size_t i = name_index_find(&c->index, m->history.counters[k].cfg->name);
         is_idle = i != SIZE_MAX && c->columns.owner[i] != COLUMN_OF_COUNTER;
@@ -247,8 +272,7 @@ bool score_columns_need_no_time(const struct score_columns *c, const struct mtps
     return is_idle;
 }
 
-enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec,
-                                struct error *err)
+enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
 {
     const struct mtps_model *m = spec->model;
     if (source_is_sparse(spec->settings->data.train.format)) return ST_OK; /* any name may come */
@@ -267,9 +291,10 @@ static const char *absence_of(const struct score_columns *c)
 enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err)
 {
     if (st != ST_USAGE || !c->absent) return st;
-    return error_hint(err, st, "the column may be in a side table whose file, %s, %s; "
-                               "the bundle contains only the side-table columns that the model "
-                               "reads",
+    return error_hint(err, st,
+                      "the column may be in a side table whose file, %s, %s; "
+                      "the bundle contains only the side-table columns that the model "
+                      "reads",
                       c->absent, absence_of(c));
 }
 
@@ -301,8 +326,7 @@ static void append(char *to, size_t size, const char *what, const char *of)
     snprintf(to + n, size - n, "%s%s%s", n ? ", " : "", what, of);
 }
 
-void score_columns_warn(const struct score_columns *c, const struct score_rows_spec *spec,
-                        const struct schema *schema)
+void score_columns_warn(const struct score_columns *c, const struct score_rows_spec *spec, const struct schema *schema)
 {
     const struct settings *s = spec->settings;
     char out[1024] = "", text[2048];
@@ -315,7 +339,9 @@ void score_columns_warn(const struct score_columns *c, const struct score_rows_s
     }
     if (s->data.group.text && !schema->plan->group.expr) append(out, sizeof out, "data.group, ", s->data.group.text);
     if (!*out) return;
-    snprintf(text, sizeof text, "%s %s, and no other file has the columns for: %s; the metrics are "
-                                "computed without them", c->absent, absence_of(c), out);
+    snprintf(text, sizeof text,
+             "%s %s, and no other file has the columns for: %s; the metrics are "
+             "computed without them",
+             c->absent, absence_of(c), out);
     spec->warn(NULL, text);
 }

@@ -9,6 +9,8 @@
 
 struct score_columns {
     struct data_cfg data;       /* n_joins 0: side tables are not read */
+    struct join_cfg *present;   /* owns data.joins if only some side tables are read; else NULL */
+    size_t *join_of;            /* with `present`: their places in the settings */
     struct source_cfg source;   /* the files as they are read */
     const char **inputs;        /* columns of `source`; NULL: its own */
     struct raw_columns columns; /* of the files, and of side tables that are read */
@@ -25,6 +27,12 @@ struct score_columns {
 enum status score_columns_read(const struct score_rows_spec *spec, struct score_columns *out,
                                struct error *err) MUST_USE;
 void score_columns_close(struct score_columns *c);
+
+/* The place in the settings of c->data.joins[join]. */
+static inline size_t score_columns_join(const struct score_columns *c, size_t join)
+{
+    return c->join_of ? c->join_of[join] : join;
+}
 
 bool score_columns_have(const struct score_columns *c, const char *name);
 /* Whether the column comes from the files of a side table that is no event log. */

@@ -441,7 +441,7 @@ static enum status add_terms(struct row_scoring *s, struct error *err)
 static enum status refuse_early_row(const struct row_scoring *s, struct error *err)
 {
     error_set(err, ST_DATA, "%s: some rows are older than the bundle's counters, which may hold their own labels", s->spec->what);
-    return error_hint(err, ST_DATA, "give the rows as a file with all columns of the log, so that they can be counted again; "
+    return error_hint(err, ST_DATA, "give the rows with all columns of the log, so that they can be counted again; "
                                     "to score them like requests, export with --with-counters");
 }
 
@@ -464,8 +464,11 @@ static enum status next_row(struct row_scoring *s, const struct raw_row *row, st
     TRY(add_terms(s, err));
     TRY(keep_row(s, row, err));
     score_warnings_add_row(&s->warnings, s->reader, s->row);
-    for (size_t j = 0; j < smaller(s->files.data.n_joins, s->model->settings->data.n_joins); j++)
-        s->warnings.not_in_files[j] += row->side[j] == RAW_NO_MATCH && raw_reads_side(s->raw, j);
+    for (size_t j = 0; j < s->files.data.n_joins; j++) {
+        const size_t own = score_columns_join(&s->files, j);
+        if (own < s->model->settings->data.n_joins)
+            s->warnings.not_in_files[own] += row->side[j] == RAW_NO_MATCH && raw_reads_side(s->raw, j);
+    }
     if (open_chunk(s)->n_rows == CHUNK_ROWS) TRY(end_chunk(s, err));
     return s->block.n == SCORE_ROWS_BLOCK ? give_block(s, err) : ST_OK;
 }

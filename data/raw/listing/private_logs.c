@@ -31,7 +31,8 @@ void private_logs_note_source(const struct source_cfg *source)
     note_source(source, NULL);
 }
 
-const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source, struct readers *room)
+const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source,
+                                           struct readers *room)
 {
     const struct data_cfg *data = &s->data;
     if (data->n_counters && (source != &data->train || s->hot_start.from)) return NULL;

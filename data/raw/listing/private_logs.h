@@ -10,7 +10,8 @@
 void private_logs_note_source(const struct source_cfg *source);
 /* Gives the readers of the prepared rows of one source, for privacy_limit_to(). Colleagues may share those rows even if
  * another input is private. The result is `room`, or NULL if counters bring other inputs into the rows. */
-const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source, struct readers *room);
+const struct readers *private_logs_of_rows(const struct settings *s, const struct source_cfg *source,
+                                           struct readers *room);
 /* Notes all sources, and the run that a hot start reads. */
 void private_logs_note(const struct settings *s);
 /* Notes these, and guards the run directory, the cache and the folder of published versions. */

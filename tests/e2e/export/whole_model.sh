@@ -36,8 +36,7 @@ for bundle in whole published; do
     same "$bundle scores later rows as the run does" "$later" "$(scores $bundle ../later.csv)"
     same "and learnt rows, which do not see their own labels" "$learnt" "$(scores $bundle log.csv)"
 done
-from_pipe() { "$MTPS" predict whole -i - -o piped.csv <log.csv; }
-expect_error 65 "own labels" "such rows are refused if they cannot be counted again" from_pipe
+same "also from a pipe" "$(scores run -i - <log.csv)" "$(scores whole -i - <log.csv)"
 
 cd ../south || exit 1
 same "from another folder, the run reads its own files" "$later" "$(scores ../north/run ../later.csv)"
