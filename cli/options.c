@@ -427,6 +427,18 @@ static void hint_at_choice(const struct parser *p, const char *value, struct err
     }
 }
 
+/* -o is --output in most commands. In the others, that word means the option that has this letter. */
+static bool hint_at_output(const struct parser *p, const char *word, struct error *err)
+{
+    if (strcmp(word, "output") != 0 && strcmp(word, "out") != 0) return false;
+    for (size_t i = 0; i < p->n_rows; i++) {
+        if (p->rows[i]->letter != 'o') continue;
+        error_hint(err, ST_USAGE, "did you mean '--%s'?", p->rows[i]->name);
+        return true;
+    }
+    return false;
+}
+
 /* Turns getopt's "mtps train: unrecognized option '--sett'\nTry ..." into an error and a hint. */
 static enum status explain(struct parser *p, int argc, char **argv, char *message)
 {
@@ -452,6 +464,7 @@ static enum status explain(struct parser *p, int argc, char **argv, char *messag
     bool is_unknown = !strncmp(message, "unrec", 5);
     const char *value = value_of(word, argc, argv);
     const char *place = starts_train ? " after 'train'" : "";
+    if (is_unknown && hint_at_output(p, word, p->shared.err)) return st;
     if (is_unknown && takes_set && hint_at_key(word, value, place, p->shared.err)) return st;
     const char *nearest = nearest_word(word, known, n_known);
     if (nearest && strcmp(nearest, word) != 0)

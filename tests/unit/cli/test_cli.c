@@ -30,6 +30,7 @@ static enum status check_options(struct cli_parser *p)
 
 static const int sizes[] = {10, 20};
 static const struct cli_option options[] = {
+    {"folder", 'o', "DIR", AS_TEXT(word), .help = "where the output goes"},
     {"word", 'w', "W", AS_TEXT(word), .help = "a word"},
     {"number", 'n', "N", AS_WHOLE(number, 1, 20), .help = "a number"},
     {"count", AS_ALIAS},
@@ -148,6 +149,8 @@ static void usage_errors_are_one_line(void **state)
     (void)state;
     refused(LINE("--sett", "x"), "mtps test: unrecognized option '--sett'",
             "did you mean '--set'?");
+    refused(LINE("--output", "x"), "mtps test: unrecognized option '--output'", "did you mean '--folder'?");
+    refused(LINE("--out=x"), "mtps test: unrecognized option '--out=x'", "did you mean '--folder'?");
     refused(LINE("-q", "--epochs", "2"), "mtps test: unrecognized option '--epochs'",
             "this is a configuration key, not an option; use --set train.epochs=2");
     refused(LINE("--batch-size=64"), "mtps test: unrecognized option '--batch-size=64'",
