@@ -23,6 +23,7 @@
 #include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/launcher.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/shell_quote.h"
 #include "common/config/load/unsaved.h"
@@ -385,6 +386,7 @@ int cmd_init(int argc, char **argv)
     mallopt(M_ARENA_MAX, 1);
     mallopt(M_MMAP_THRESHOLD, 3 << 20);
     mallopt(M_TRIM_THRESHOLD, 6 << 20);
+    launcher_hide_from_children(); /* each trial run trains by itself */
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.easyrec && a.paddlerec) {
         log_line(LOG_WARN, "init", "--from-paddlerec has no effect, because --from-easyrec is given too; give only one");

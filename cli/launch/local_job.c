@@ -9,6 +9,7 @@
 enum status local_job_run(const struct mpirun *mpirun, size_t n_ranks, char **command, int *code, struct error *err)
 {
     mpirun_ignore_other_hosts();
+    mpirun_keep_output_plain();
     attempt_signals();
     struct rank_watch watch;
     TRY(rank_watch_open(&watch, err));

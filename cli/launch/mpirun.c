@@ -297,11 +297,13 @@ static const char *hide_users(const char *hosts, struct arena *arena)
 /* A site's defaults may allow one rank on a host, or reserve several cores for each. An empty value means none. */
 static void ignore_default_mapping(void)
 {
-    static const char *const values[][2] = {{"OMPI_MCA_rmaps_base_mapping_policy", "slot"},
+    static const char *const values[][2] = {{"OMPI_MCA_rmaps", ""},
+                                            {"OMPI_MCA_rmaps_base_mapping_policy", "slot"},
                                             {"OMPI_MCA_rmaps_base_ranking_policy", "slot"},
                                             {"OMPI_MCA_rmaps_base_no_oversubscribe", "0"},
                                             {"OMPI_MCA_rmaps_base_no_schedule_local", "0"},
                                             {"OMPI_MCA_rmaps_rank_file_path", ""},
+                                            {"PRTE_MCA_rmaps", ""},
                                             {"PRTE_MCA_rmaps_default_mapping_policy", "slot:OVERSUBSCRIBE"},
                                             {"PRTE_MCA_rmaps_default_ranking_policy", "slot"}};
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) setenv(values[i][0], values[i][1], 1);
@@ -405,6 +407,16 @@ void mpirun_ignore_other_hosts(void)
     setenv("PRTE_MCA_ras", "^slurm,pbs,lsf,gridengine", 1);
     setenv("PRTE_MCA_plm", "ssh", 1);
     setenv("PRTE_MCA_prte_default_hostfile", "none", 1);
+}
+
+void mpirun_keep_output_plain(void)
+{
+    static const char *const flags[] = {
+        "OMPI_MCA_orte_tag_output",        "OMPI_MCA_orte_timestamp_output",
+        "OMPI_MCA_orte_xml_output",        "OMPI_MCA_orte_display_alloc",
+        "OMPI_MCA_rmaps_base_display_map", "OMPI_MCA_iof_base_redirect_app_stderr_to_stdout"};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) setenv(flags[i], "0", 1);
+    setenv("PRTE_MCA_prte_display", "", 1);
 }
 
 /* ---- while it runs, and after ---- */

@@ -40,6 +40,8 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
 
 /* Makes later jobs without hosts ignore a scheduler's allocation and the site's default list of hosts. */
 void mpirun_ignore_other_hosts(void);
+/* Makes later jobs ignore a site's defaults that add to the ranks' output, such as a tag before each line. */
+void mpirun_keep_output_plain(void);
 
 /* The signal that mpirun passes on to the ranks as a request to stop, without ending them.
  * Every mpirun passes on SIGUSR1. */

@@ -94,6 +94,12 @@ const struct launcher_start *launcher_start(void)
     return &start;
 }
 
+void launcher_hide_from_children(void)
+{
+    launcher_start();
+    for (size_t row = 0; launcher_table_mark(row); row++) unsetenv(launcher_table_mark(row));
+}
+
 enum launcher_kind launcher_kind(void)
 {
     return launcher_start()->kind;
@@ -112,6 +118,7 @@ long launcher_size(void)
 enum status launcher_refuse_once(enum status st)
 {
     const struct launcher_start *start = launcher_start();
+    if (start->role == LAUNCHER_COPY && start->kind == LAUNCHER_NONE && start->size) return st;
     /* Without a size, rank 0 takes itself for the only one. */
     if (start->rank <= (start->size > 1 ? 0 : 1)) return st;
     sleep(1); /* the launcher ends all processes as soon as one fails */

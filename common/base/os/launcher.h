@@ -25,13 +25,17 @@ enum launcher_role {
 struct launcher_start {
     enum launcher_role role;
     enum launcher_kind kind;
-    const char *name, *variable; /* the launcher's command, and the variable that has revealed it; NULL without one */
+    const char *name, *variable; /* the launcher's command, and a variable without which it is not seen; or NULL */
     long rank;                   /* 0 if it is alone */
     long size;                   /* 0 if the launcher does not tell */
 };
 
 /* Says who has started this process (launcher_table.h). The first call decides, and must precede all threads. */
 const struct launcher_start *launcher_start(void);
+
+/* Makes the mtps processes that this one starts count as alone. It must precede all threads, and MPI cannot start
+ * after it. */
+void launcher_hide_from_children(void);
 
 /* These three are parts of that answer. The size counts only the ranks of an MPI job, so it is 1 for a copy. */
 enum launcher_kind launcher_kind(void);
@@ -42,7 +46,8 @@ long launcher_size(void);
 const char *launcher_name(enum launcher_kind kind);
 
 /* Lets only one process give a refusal that holds for all. It returns `st` in the first that can know of the
- * others. The rest wait a moment for that message, and exit. */
+ * others. The rest wait a moment for that message, and exit. Under PyTorch's launchers each host has a log of its own,
+ * so it returns in all. */
 enum status launcher_refuse_once(enum status st) MUST_USE;
 
 /* Whether the launcher is known to have bound this process to some cores although the

@@ -9,6 +9,7 @@
 /* When the variables of a launcher are about this process. */
 enum condition {
     ALWAYS,
+    AFTER_FIRST,      /* the rank is above 0: batch scripts also export these variables, for programs that they start */
     IN_STEP,          /* the process is a task of the Slurm step */
     PMI_OF_STEP,      /* it is such a task, and that step's own PMI has set them */
     PMI_NOT_OF_SLURM, /* another launcher than srun has set them */
@@ -23,7 +24,8 @@ struct launcher {
     bool connects; /* MPI can make one job of its processes */
 };
 
-/* The first row that fits decides. So a launcher stands before those under which it may itself be started. */
+/* The first row that fits decides. So a launcher stands before those under which it may itself be started.
+ * If it has started only one process, and without MPI, the later rows decide. */
 // clang-format off
 static const struct launcher launchers[] = {
     {"mpirun", "OMPI_COMM_WORLD_SIZE", "OMPI_COMM_WORLD_RANK", "OMPI_COMM_WORLD_SIZE", LAUNCHER_OPEN_MPI_4, ALWAYS, true},
@@ -37,8 +39,11 @@ static const struct launcher launchers[] = {
     {"a launcher", "PMI_RANK", "PMI_RANK", NULL, LAUNCHER_NONE, PMI_NOT_OF_SLURM, false},
     {"aprun", "ALPS_APP_PE", "ALPS_APP_PE", NULL, LAUNCHER_NONE, ALWAYS, false},
     {"srun", "SLURM_PROCID", "SLURM_PROCID", "SLURM_STEP_NUM_TASKS", LAUNCHER_SRUN, IN_STEP, false},
+    {"a launcher of PyTorch", "MASTER_ADDR", "RANK", "WORLD_SIZE", LAUNCHER_NONE, AFTER_FIRST, false},
 };
 // clang-format on
+
+enum { N_LAUNCHERS = sizeof launchers / sizeof *launchers };
 
 const char *const launcher_table_sizes[] = {"OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS", NULL};
 
@@ -79,6 +84,7 @@ static bool fits(const struct launcher_facts *f, const struct launcher *l)
 {
     if (!text_of(f, l->mark) || (l->size && !text_of(f, l->size))) return false;
     if (l->condition == ALWAYS) return true;
+    if (l->condition == AFTER_FIRST) return number_of(f, l->rank) > 0;
     /* A script in the terminal has peers that wait for it in MPI. Without MPI it is the only one that the user sees. */
     if (l->condition == IN_STEP) return f->place == SLURM_IN_TASK;
     const char *step = step_of_pmi(f, l);
@@ -88,7 +94,8 @@ static bool fits(const struct launcher_facts *f, const struct launcher *l)
 
 static struct launcher_start start_by(const struct launcher_facts *f, const struct launcher *l)
 {
-    struct launcher_start s = {LAUNCHER_ALONE, l->kind, l->name, l->mark, number_of(f, l->rank), number_of(f, l->size)};
+    const char *needed = l->size ? l->size : l->mark;
+    struct launcher_start s = {LAUNCHER_ALONE, l->kind, l->name, needed, number_of(f, l->rank), number_of(f, l->size)};
     if (l->kind == LAUNCHER_OPEN_MPI_4 && text_of(f, "PRTE_LAUNCHED")) s.kind = LAUNCHER_OPEN_MPI_5;
     if (s.size > 1 || (s.rank > 0 && !l->connects))
         s.role = l->connects ? LAUNCHER_RANK : LAUNCHER_COPY;
@@ -102,9 +109,19 @@ struct launcher_start launcher_table_decide(const struct launcher_facts *facts)
     /* A script that removes the size of the job wants this process to run by itself. It often leaves the rank behind. */
     const bool runs_apart =
         facts->size_was_removed || (text_of(facts, "OMPI_COMM_WORLD_RANK") && !text_of(facts, "OMPI_COMM_WORLD_SIZE"));
-    for (const struct launcher *l = launchers; l < launchers + sizeof launchers / sizeof *launchers; l++)
-        if (fits(facts, l) && (l->size || !runs_apart)) return start_by(facts, l);
-    return (struct launcher_start){.role = LAUNCHER_ALONE};
+    struct launcher_start innermost = {.role = LAUNCHER_ALONE};
+    for (const struct launcher *l = launchers; l < launchers + N_LAUNCHERS; l++) {
+        if (!fits(facts, l) || (!l->size && runs_apart)) continue;
+        const struct launcher_start start = start_by(facts, l);
+        if (start.role != LAUNCHER_ALONE || l->connects) return start;
+        if (!innermost.name) innermost = start;
+    }
+    return innermost;
+}
+
+const char *launcher_table_mark(size_t row)
+{
+    return row < N_LAUNCHERS ? launchers[row].mark : NULL;
 }
 
 bool launcher_table_has_variable(const char *entry)

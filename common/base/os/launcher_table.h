@@ -5,6 +5,8 @@
 #ifndef MTPS_BASE_OS_LAUNCHER_TABLE_H
 #define MTPS_BASE_OS_LAUNCHER_TABLE_H
 
+#include <stddef.h>
+
 #include "common/base/os/launcher.h"
 
 /* How a process relates to the Slurm step that its variables describe. */
@@ -26,6 +28,9 @@ struct launcher_facts {
 extern const char *const launcher_table_sizes[];
 
 struct launcher_start launcher_table_decide(const struct launcher_facts *facts);
+
+/* The variable by which that row of the table recognises its launcher, or NULL after the last row. */
+const char *launcher_table_mark(size_t row);
 
 /* Whether a launcher sets this NAME=VALUE for its ranks, or mtps sets it for a launcher. */
 bool launcher_table_has_variable(const char *entry);

@@ -60,6 +60,7 @@ static enum status start(struct command_run *r, struct error *err)
                                     .in.path = "/dev/null",
                                     .errors.fd = fileno(r->errors),
                                     .close_other_fds = true,
+                                    .restored = SIGXFSZ,
                                     .own_group = r->group};
     enum status st = child_start_piped(&spec, &r->pid, &r->out, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", c->what);

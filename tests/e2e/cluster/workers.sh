@@ -48,6 +48,9 @@ once=("${train[@]}" --set data.eval=null --workers 1)
 same "a result that cannot be written is an error" "$code" 74
 expect_exit 0 "a site's default mapping is ignored" env OMPI_MCA_rmaps_base_mapping_policy=ppr:1:node \
     OMPI_MCA_rmaps_base_no_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=slot:PE=2 "${once[@]}" --workers 2 --run-dir mapped
+expect_exit 0 "  and so are its mapper and its format of output" env OMPI_MCA_rmaps=seq OMPI_MCA_orte_{tag,timestamp,xml}_output=1 \
+    OMPI_MCA_{rmaps_base_display_map,orte_display_alloc,iof_base_redirect_app_stderr_to_stdout}=1 "${once[@]}" --run-dir tagged --json
+check "  so the result is JSON" python3 -m json.tool "$out"
 expect_exit 0 "the ranks get an argument that mpirun would take" "${once[@]}" --run-dir :
 check "  as it is" test -f :/result.json
 
@@ -58,7 +61,7 @@ if ! nm -D "$MTPS" | contains -E '__(asan|tsan)_init'; then # a sanitizer maps t
         bash -c 'ulimit -v "$0" && exec "$@"' $((least + 25000)) "${once[@]}" --run-dir cramped
 fi
 
-printf '#!/bin/sh\nenv | grep -v ^_= | sort >"$2"\nexec cat "$1"\n' >convert
+printf '#!/bin/sh\nenv | grep -v ^_= | sort >"$2"\ngrep SigIgn /proc/self/status >"$2.signals"\nexec cat "$1"\n' >convert
 chmod +x convert
 converted() { # NAME [OPTION...]: the converter notes its environment in NAME.env
     HDF5_USE_FILE_LOCKING=FALSE OMPI_MCA_users_own=1 expect_exit 0 "($1)" "${train[@]}" --set data.eval=null --set data.format=csv \
@@ -67,6 +70,8 @@ converted() { # NAME [OPTION...]: the converter notes its environment in NAME.en
 converted alone
 converted with-ranks --workers 1
 same_bytes "a converter has the environment that it has without ranks" alone.env with-ranks.env
+ignores_size_limit() { echo $((0x$(cut -f2 "$1.env.signals") >> ($(kill -l XFSZ) - 1) & 1)); }
+same "  and does not ignore SIGXFSZ as mtps does" "$(ignores_size_limit alone)" 0
 
 # ---- inside an allocation ----
 
@@ -81,6 +86,18 @@ expect_exit 0 "the ranks stay on this host inside an allocation of Slurm" \
 check "  so srun is not called" test ! -e srun-was-called
 check "  and the result is JSON" python3 -m json.tool "$out"
 same "  and each worker gets a lane" "$("$MTPS" config get allocated/config.yaml train.lanes)" 2
+
+# ---- copies that cannot talk ----
+
+second=(env TORCHELASTIC_RUN_ID=none MASTER_ADDR=localhost WORLD_SIZE=2 RANK=1)
+expect_error 64 'torchrun started independent processes' "a copy on another host says why it is refused" "${second[@]}" "${train[@]}" --run-dir copy
+check "  and names a variable" grep -q 'remove the variable WORLD_SIZE' "$err"
+expect_exit 0 "  without which it trains" "${second[@]}" env -u WORLD_SIZE "${train[@]}" --run-dir copy --dry-run
+awk 'BEGIN { print "item,click"; for (n = 0; n < 400; n++) print "i" n % 7 "," (n % 7 < 3 != (n % 5 == 0)) }' >few.csv
+draft=("$MTPS" init --data few.csv --label click)
+"${draft[@]}" >alone.yaml 2>"$err"
+"${second[@]}" "${draft[@]}" >copy.yaml 2>"$err"
+same_bytes "a copy drafts with trial runs, as one process does" alone.yaml copy.yaml
 
 # ---- refusals ----
 

@@ -17,6 +17,7 @@
 #define OPEN_MPI(size, rank)                                                                                           \
     "OMPI_COMM_WORLD_SIZE=" #size " OMPI_COMM_WORLD_RANK=" #rank " PMIX_NAMESPACE=1377 PMIX_RANK=" #rank " "
 #define PRTERUN(rank) "PRTE_LAUNCHED=1 PMIX_NAMESPACE=prterun-node-7@1 PMIX_RANK=" #rank " "
+#define PYTORCH(size, rank) "MASTER_ADDR=first WORLD_SIZE=" #size " RANK=" #rank " "
 #define TORCHRUN(size, rank) "TORCHELASTIC_RUN_ID=none WORLD_SIZE=" #size " RANK=" #rank " "
 
 static const struct row {
@@ -40,6 +41,11 @@ static const struct row {
     {"torchrun", TORCHRUN(2, 0), SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 0"},
     {"torchrun of one process", TORCHRUN(1, 0), SLURM_OUTSIDE_OF_STEP, "alone, an unknown MPI, 0"},
     {"torchrun under srun", TORCHRUN(4, 3) STEP(0, 2, 1) PMIX(0, 1), SLURM_IN_TASK, "copy, an unknown MPI, 3"},
+    {"torchrun of one process in each task", TORCHRUN(1, 0) STEP(0, 2, 1), SLURM_IN_TASK, "copy, Slurm, 1"},
+    {"aprun's first in each task", "ALPS_APP_PE=0 " STEP(0, 2, 1), SLURM_IN_TASK, "copy, Slurm, 1"},
+    {"a later pod of a PyTorchJob", PYTORCH(2, 1), SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 1"},
+    {"a batch script that prepares for PyTorch", PYTORCH(4, 0), SLURM_OUTSIDE_OF_STEP, "alone, an unknown MPI, 0"},
+    {"srun --mpi=pmix in that script", PYTORCH(4, 2) STEP(0, 4, 2) PMIX(0, 2), SLURM_IN_TASK, "rank, Slurm, 2"},
     {"a variable RANK of the user's", "RANK=8 WORLD_SIZE=9", SLURM_OUTSIDE_OF_STEP, "alone, an unknown MPI, 0"},
     {"aprun", "ALPS_APP_PE=1", SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 1"},
     {"srun", STEP(0, 3, 2), SLURM_IN_TASK, "copy, Slurm, 2"},
