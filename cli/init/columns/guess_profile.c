@@ -239,7 +239,8 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
                              struct error *err)
 {
     struct value v;
-    const bool plain = text_number(t, &v);
+    const bool has_thousands = r->g->data.values.decimal == DECIMAL_COMMA && spelling_of_number(t) == FORM_POINT_OPEN;
+    const bool plain = !has_thousands && text_number(t, &v);
     const enum values_result read = plain ? VALUES_OK : values_number(&r->g->data.values, t, &v);
     const bool number = plain || (read == VALUES_OK && values_truth(t) < 0);
     p->unreadable += read != VALUES_OK && read != VALUES_NONE;

@@ -62,12 +62,20 @@ void source_decode_add(struct source_decode *d, size_t n, bool at_end)
 }
 
 /* UTF-16 without a byte order mark is little-endian, as Windows writes it. GNU libiconv would
- * assume the opposite, so it is given a mark. */
+ * assume the opposite, so it is given a mark. A mark of UTF-32 selects that instead. */
 static void choose_order(struct source_decode *d)
 {
     char mark[] = "\xff\xfe", unused[8], *in = mark, *out = unused;
     size_t in_left = 2, out_left = sizeof unused;
     d->needs_order = false;
+    if (d->n >= 4 && (!memcmp(d->block, "\xff\xfe\0\0", 4) || !memcmp(d->block, "\0\0\xfe\xff", 4))) {
+        iconv_t wider = iconv_open("UTF-8", "UTF-32");
+        if ((intptr_t)wider == -1) return; /* the zero bytes are then reported */
+        iconv_close(d->converter);
+        d->converter = wider;
+        d->width = 4;
+        return;
+    }
     if (memcmp(d->block, mark, 2) != 0 && memcmp(d->block, "\xfe\xff", 2) != 0)
         iconv(d->converter, &in, &in_left, &out, &out_left);
 }

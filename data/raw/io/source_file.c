@@ -9,7 +9,7 @@
 #include "data/raw/io/source_foreign.h"
 #include "data/raw/io/source_input.h"
 
-enum { HEAD = 6, LATIN1_BLOCK = 64 * 1024 };
+enum { HEAD = 6 };
 
 struct source_file {
     const char *path;
@@ -18,10 +18,8 @@ struct source_file {
     struct source_archive *archive; /* NULL: plain */
     uint64_t bytes_in;              /* plain */
     bool at_start;
-    enum encoding encoding; /* as configured */
-    bool is_unproven;       /* no byte has told that encoding from UTF-8 yet */
-    char *latin1; /* [LATIN1_BLOCK] bytes before conversion, NULL: none needed */
-    struct source_decode *decode; /* of other encodings, NULL: none needed */
+    enum encoding encoding; /* as configured, until the text shows another */
+    struct source_decode *decode; /* NULL while the text needs no conversion */
     bool ended;
     struct source_hashing hashing; /* chunk NULL: nobody asks */
     uint64_t hash_begin, hash_end;
@@ -46,13 +44,8 @@ enum status source_file_open(const char *path, enum encoding encoding, struct so
     struct source_file *f = mem_zeroed(1, sizeof *f);
     if (!f) return mem_error(err, "input file", sizeof *f);
     *f = (struct source_file){.path = path, .at_start = true, .encoding = encoding};
-    f->is_unproven = encoding != ENCODING_UTF8;
     enum status st = source_input_open(path, &f->input, err);
     if (st == ST_OK) st = look_at_head(f, err);
-    if (st == ST_OK && encoding == ENCODING_LATIN1) {
-        f->latin1 = mem_alloc(LATIN1_BLOCK);
-        if (!f->latin1) st = mem_error(err, path, LATIN1_BLOCK);
-    }
     if (st != ST_OK) {
         source_file_close(f);
         return st;
@@ -68,7 +61,6 @@ void source_file_close(struct source_file *f)
     source_input_close(&f->input);
     source_decode_close(f->decode);
     source_hashing_close(&f->hashing);
-    mem_free(f->latin1);
     mem_free(f);
 }
 
@@ -113,20 +105,11 @@ static size_t cut_mark(char *s, size_t n)
     return n - 3;
 }
 
-/* Every latin1 byte is the code point of the same number. */
-static size_t latin1_to_utf8(const char *from, size_t n, char *to)
+/* How many of `room` bytes to read. Latin-1 can be read from any line on, so its offsets must be exact: all bytes
+ * that are read must fit into `capacity` as UTF-8. */
+static size_t bytes_to_read(const struct source_file *f, size_t room, size_t capacity)
 {
-    char *at = to;
-    for (size_t i = 0; i < n; i++) {
-        unsigned char c = (unsigned char)from[i];
-        if (c < 0x80) {
-            *at++ = (char)c;
-        } else {
-            *at++ = (char)(0xc0 | c >> 6);
-            *at++ = (char)(0x80 | (c & 0x3f));
-        }
-    }
-    return (size_t)(at - to);
+    return f->encoding == ENCODING_LATIN1 && capacity / 2 < room ? capacity / 2 : room;
 }
 
 /* Text of another encoding. */
@@ -138,7 +121,7 @@ static enum status read_decoded(struct source_file *f, char *to, size_t capacity
         if (*n || f->ended) break;
         size_t room, got = 0;
         char *block = source_decode_buffer(f->decode, &room);
-        TRY(read_bytes(f, block, room, &got, damage, err));
+        TRY(read_bytes(f, block, bytes_to_read(f, room, capacity), &got, damage, err));
         f->ended = got == 0;
         source_decode_add(f->decode, got, f->ended);
     }
@@ -148,21 +131,24 @@ static enum status read_decoded(struct source_file *f, char *to, size_t capacity
 }
 
 /* Decodes this block and the rest of the file. */
-static enum status begin_decoding(struct source_file *f, enum encoding encoding, const char *block, size_t n,
-                                  struct error *err)
+static enum status begin_decoding(struct source_file *f, const char *block, size_t n, struct error *err)
 {
     size_t room;
-    TRY(source_decode_open(encoding, &f->decode, err));
+    TRY(source_decode_open(f->encoding, &f->decode, err));
     memcpy(source_decode_buffer(f->decode, &room), block, n);
     source_decode_add(f->decode, n, false);
-    mem_free(f->latin1);
-    f->latin1 = NULL;
     return ST_OK;
 }
 
-static bool is_utf16(const char *s, size_t n)
+static bool begins_with(struct text t, const char *mark, size_t n)
 {
-    return n >= 2 && (!memcmp(s, "\xff\xfe", 2) || !memcmp(s, "\xfe\xff", 2));
+    return t.n >= n && !memcmp(t.s, mark, n);
+}
+
+/* The decoder of UTF-16 also knows the marks of UTF-32. */
+static bool has_wide_mark(struct text t)
+{
+    return begins_with(t, "\xff\xfe", 2) || begins_with(t, "\xfe\xff", 2) || begins_with(t, "\0\0\xfe\xff", 4);
 }
 
 static bool is_continuation(char c)
@@ -186,11 +172,11 @@ static bool proves_utf8(struct text t, enum encoding configured)
  * order mark decides, and so does the first block that has other letters. */
 static enum encoding encoding_from_here(struct source_file *f, struct text block)
 {
-    if (f->at_start && is_utf16(block.s, block.n)) return ENCODING_UTF16;
-    if (!f->is_unproven) return f->latin1 ? ENCODING_LATIN1 : ENCODING_UTF8;
+    if (f->at_start && has_wide_mark(block)) return f->encoding = ENCODING_UTF16;
+    if (f->at_start && begins_with(block, "\xef\xbb\xbf", 3)) f->encoding = ENCODING_UTF8;
+    if (f->encoding == ENCODING_UTF8) return ENCODING_UTF8;
     const bool is_wide = f->encoding == ENCODING_UTF16;
     if (!is_wide && raw_text_is_ascii(block)) return ENCODING_UTF8;
-    f->is_unproven = false;
     if (is_wide ? memchr(block.s, '\0', block.n) != NULL : !proves_utf8(block, f->encoding)) return f->encoding;
     return f->encoding = ENCODING_UTF8;
 }
@@ -218,28 +204,17 @@ static enum status read_text(struct source_file *f, char *to, size_t capacity, s
                              const char **damage, struct error *err)
 {
     if (f->decode) return read_decoded(f, to, capacity, n, damage, err);
-    char *block = f->latin1 ? f->latin1 : to;
-    size_t room = capacity;
-    if (f->latin1) room = capacity / 2 < LATIN1_BLOCK ? capacity / 2 : LATIN1_BLOCK;
-    if ((f->at_start || f->is_unproven) && room > DECODE_BLOCK) room = DECODE_BLOCK;
+    const bool may_decode = f->at_start || f->encoding != ENCODING_UTF8;
+    const size_t room = may_decode && capacity > DECODE_BLOCK ? DECODE_BLOCK : capacity;
     *n = 0;
-    TRY(read_bytes(f, block, room, n, damage, err));
-    const enum encoding encoding = encoding_from_here(f, (struct text){block, *n});
-    if (encoding > ENCODING_LATIN1) {
-        TRY(begin_decoding(f, encoding, block, *n, err));
+    TRY(read_bytes(f, to, bytes_to_read(f, room, capacity), n, damage, err));
+    if (encoding_from_here(f, (struct text){to, *n}) != ENCODING_UTF8) {
+        TRY(begin_decoding(f, to, *n, err));
         return read_decoded(f, to, capacity, n, damage, err);
     }
     if (f->at_start && *n) {
         f->at_start = false;
-        *n = cut_mark(block, *n); /* 0 when the file is nothing but the mark */
-    }
-    if (encoding == ENCODING_LATIN1)
-        *n = latin1_to_utf8(block, *n, to);
-    else if (block != to)
-        memcpy(to, block, *n);
-    if (f->encoding == ENCODING_UTF8) {
-        mem_free(f->latin1);
-        f->latin1 = NULL;
+        *n = cut_mark(to, *n); /* 0 when the file is nothing but the mark */
     }
     return ST_OK;
 }
@@ -284,25 +259,26 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
 
 bool source_file_can_seek(const struct source_file *f)
 {
-    return !f->archive && !f->decode && f->encoding <= ENCODING_LATIN1 && !f->cr;
+    return !f->archive && f->encoding <= ENCODING_LATIN1 && !f->cr;
 }
 
 void source_file_seek(struct source_file *f, uint64_t offset, uint64_t end)
 {
     f->bytes_in = offset;
+    f->ended = false;
     source_input_limit(&f->input, end);
 }
 
 uint64_t source_file_length_on_disk(const struct source_file *f, const char *end, size_t n)
 {
     uint64_t length = n;
-    for (const char *at = end - n; f->latin1 && at < end; at++) length -= is_continuation(*at);
+    for (const char *at = end - n; f->decode && at < end; at++) length -= is_continuation(*at);
     return length;
 }
 
 size_t source_file_length_as_text(const struct source_file *f, const char *end, uint64_t n)
 {
-    if (!f->latin1) return (size_t)n;
+    if (!f->decode) return (size_t)n;
     const char *at = end;
     while (n) n -= !is_continuation(*--at);
     return (size_t)(end - at);

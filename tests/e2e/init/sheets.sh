@@ -27,6 +27,10 @@ iconv -f UTF-8 -t CP1252 clean.csv >windows.csv
 expect_error 65 "windows.csv:303: the text is not UTF-8; .*--encoding, such as cp1252 or gbk" "no encoding is guessed" \
     "$MTPS" init --quick --data windows.csv --label click
 like_clean "a named one is read" windows --encoding cp1252
+iconv -f UTF-8 -t ISO-8859-1 clean.csv >latin.csv
+like_clean "  also Latin-1" latin --encoding latin1
+iconv -f UTF-8 -t UTF-32 clean.csv >wide.csv
+like_clean "a byte order mark needs no option" wide
 expect_error 65 "windows.csv:303: " "an evaluation file is checked too" \
     "$MTPS" init --quick --data clean.csv --eval windows.csv --label click
 expect_exit 0 "  and may have its own encoding" "$MTPS" init --quick --data clean.csv --eval windows.csv --label click --encoding cp1252
@@ -46,6 +50,15 @@ for model in sheet bundle; do
         "$("$MTPS" predict $model sheet.csv --keep user 2>/dev/null | cut -d, -f1)"
 done
 same "unless the key says otherwise" 601 "$("$MTPS" predict sheet sheet.csv --set data.skip_empty_rows=true 2>/dev/null | wc -l)"
+
+# ---- numbers and dates
+awk 'BEGIN { srand(1); print "user;day;price;count;click"
+    for (n = 0; n < 300; n++) { k = int(rand() * 3000)
+        printf "u%d;%d;%d,%02d;%s;%d\n", n % 20, 46023 + rand() * 60, rand() * 90, rand() * 100,
+            (k < 1000 ? k : sprintf("%d.%03d", k / 1000, k % 1000)), rand() < .4 } }' >german.csv
+expect_exit 0 "a German sheet" "$MTPS" init --quick --data german.csv --label click
+same "  has counts such as 1.921, which have no long tail" 0 "$(grep -c log1p "$out")"
+check "  and serial dates, by which the newest rows are held out" grep -q 'newest(day' "$out"
 
 # ---- capitals
 sed '1s/.*/\U&/' clean.csv >capitals.csv
