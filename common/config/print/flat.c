@@ -320,6 +320,9 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
     if (!strcmp(prefix, "data") &&
         (!strcmp(o->key, "hex_ids") || !strcmp(o->key, "typed_values") || !strcmp(o->key, "match_spelling")))
         return f->s->data.values.reading == READ_AS_WRITTEN;
+    /* A source that is not given is zeroed, which is not this key's default. */
+    if (f->style == FLAT_CHANGED && !strcmp(prefix, "data.eval") && !strcmp(o->key, "skip_empty_rows"))
+        return !f->s->data.eval.files.n;
     /* How files are read is a matter of each source. */
     return !strcmp(prefix, "data") && i < option_count(group->shared);
 }

@@ -257,7 +257,8 @@ static void scoring_compares_the_model(void **state)
  * They are the written keys that differ from their defaults, the choices, and the values that loading has worked out. */
 static void only_changed_keys_name_a_model(void **state UNUSED)
 {
-    struct settings *s = config_parse("{version: 2, data: {train: a.csv, skip_empty_rows: auto}, "
+    struct settings *s = config_parse("{version: 2, data: {train: a.csv, skip_empty_rows: auto, "
+                                      "eval_counters: auto, match_spelling: false}, "
                                       "features: [{name: u}], tasks: {y: {label: y}}, "
                                       "model: {type: lr}, train: {precision: f32, max_steps: 0}}", NULL);
     struct flat flat;
