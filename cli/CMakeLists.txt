@@ -11,7 +11,7 @@ mtps_library(cli
     cmd/cmd_version.c config/all_errors.c config/cmd_config.c config/model_limits.c config/model_views.c config/train_check.c
     config/cancelled_keys.c config/idle_keys.c config/queries.c
     hints/shell_command.c hints/train_again.c hints/valid_rows.c
-    job/stored_config.c job/stored/key_changes.c
+    job/run_files.c job/stored_config.c job/stored/key_changes.c job/stored/run_home.c job/stored/stored_keys.c
     plan/host_advice.c plan/step_advice.c plan/step_model.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::from_rows mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
@@ -20,7 +20,7 @@ add_dependencies(mtps_cli mtps_build_id)
 # The ranks of a job, and what a run decides.
 mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/holdout.c job/kept_erasures.c job/inherit.c job/job.c job/job_shape.c job/layout.c
-    job/binding.c job/lend.c job/moved_objects.c job/own_files.c job/run_files.c job/sampled_files.c job/stale_inputs.c
+    job/binding.c job/lend.c job/moved_objects.c job/own_files.c job/sampled_files.c job/stale_inputs.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
   PRIVATE mtps::cli mtps::from_rows mtps::launch mtps::math)
 add_dependencies(mtps_job mtps_build_id)
@@ -28,7 +28,7 @@ add_dependencies(mtps_job mtps_build_id)
 # Scoring rows with a stored model, and comparing two models.
 mtps_library(eval
   SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
-    job/edited_inputs.c job/input_format.c job/named_files.c job/scoring.c job/stored/run_home.c job/stored/stored_keys.c
+    job/edited_inputs.c job/input_format.c job/named_files.c job/scoring.c
     predict/from_bundle.c predict/like_its_run.c predict/score_file.c
   PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
 

@@ -8,7 +8,6 @@
 
 #include "cli/hints/shell_command.h"
 #include "cli/job/stored/key_changes.h"
-#include "cli/job/stored/next_run.h"
 #include "cli/job/stored/run_home.h"
 #include "cli/job/stored/stored_keys.h"
 #include "common/base/log.h"
@@ -182,7 +181,7 @@ enum status stored_config_unpublish(struct common_args *args, struct arena *aren
     if (settings_load(args->config, NULL, 0, &file, &why) == ST_OK && file->follow.publish && is_written_by_run(file) &&
         settings_load(args->config, args->sets, args->n_sets, &wanted, &why) == ST_OK && wanted->follow.publish &&
         !same_place(file->run_dir, wanted->run_dir)) {
-        const char *place = next_run_unpublish(file, args, &keys);
+        const char *place = key_changes_unpublish(file, args, &keys);
         key_changes_add(&keys, args->sets, args->n_sets);
         if (place) st = key_changes_use(&keys, args, err);
         if (place && tells)

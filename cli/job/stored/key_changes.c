@@ -93,3 +93,12 @@ const char *key_changes_typed_scalar(struct arena *arena, const struct common_ar
     if (!set || set_parse(arena, set, &a, &(struct error){0}) != ST_OK) return NULL;
     return a.value->kind == NODE_SCALAR ? a.value->text : NULL;
 }
+
+const char *key_changes_unpublish(const struct settings *old, const struct common_args *typed, struct key_changes *keys)
+{
+    const char *section = key_changes_typed(typed, "follow");
+    if (!old->follow.publish) return NULL;
+    key_changes_put(keys, "follow.publish", "null");
+    const bool is_typed = key_changes_typed(typed, "follow.publish") || (section && strstr(section, "publish"));
+    return is_typed ? NULL : old->follow.publish;
+}

@@ -38,15 +38,6 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     return ST_OK;
 }
 
-const char *next_run_unpublish(const struct settings *old, const struct common_args *typed, struct key_changes *keys)
-{
-    const char *section = key_changes_typed(typed, "follow");
-    if (!old->follow.publish) return NULL;
-    key_changes_put(keys, "follow.publish", "null");
-    const bool is_typed = key_changes_typed(typed, "follow.publish") || (section && strstr(section, "publish"));
-    return is_typed ? NULL : old->follow.publish;
-}
-
 /* ---- the new rows ---- */
 
 static bool ends_with(const char *text, size_t n, const char *end)
@@ -254,7 +245,7 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     const struct data_cfg *data = &o->old->data;
     if (data->n_counters && data->eval_counters == EVAL_COUNTERS_SEPARATE && stored_config_has_old_counters(run))
         key_changes_put_text(&o->keys, "data.eval_counters", "auto");
-    const char *unpublished = next_run_unpublish(o->old, o->typed, &o->keys);
+    const char *unpublished = key_changes_unpublish(o->old, o->typed, &o->keys);
     if (o->tells) tell_of_inherited(o, run, unpublished, is_guess);
     return ST_OK;
 }

@@ -38,8 +38,4 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 
-/* Keeps the new model out of the old run's place to publish, from which a server may be loading.
- * Gives that place, or NULL if there is none or the command line has a key for it. */
-const char *next_run_unpublish(const struct settings *old, const struct common_args *typed, struct key_changes *keys);
-
 #endif

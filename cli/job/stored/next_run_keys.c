@@ -54,7 +54,7 @@ static enum status derive(const struct args *a, const struct settings *old, stru
     if (a->part == PART_INHERITED) return next_run_inherit(a->next.source, old, a->home, &out->keys, &is_guess, err);
     const struct common_args known = {.sets = (const char **)a->known, .n_sets = a->n_known};
     next_run_start(&a->next, old, &known, &out->keys);
-    if (a->unpublished) out->unpublished = next_run_unpublish(old, &a->common, &out->keys);
+    if (a->unpublished) out->unpublished = key_changes_unpublish(old, &a->common, &out->keys);
     key_changes_add(&out->keys, a->known, a->n_known);
     if (a->part == PART_START) return ST_OK;
     const struct new_labels_spec spec = {.next = &a->next,
