@@ -45,6 +45,11 @@ same "a hot start deletes the ids that its checkpoint has not seen for evict.uns
     "$(videos night-4) $(videos night-5) $(videos night-6)"
 same "  and one file with wrong times does not make all of them old" 40 "$(videos night-7)"
 
+later=(data.train=night-7.csv tables.default.evict.unseen=2.5d 'hot_start={from: night-6, mode: all}')
+train frozen "${later[@]}" 'hot_start.freeze=[{names: [table/video]}]'
+train added "${later[@]}" 'tasks.skip={label: 1 - click}' hot_start.new_task.only_new=1000
+same "  but a frozen table keeps its ids, which it could not learn again" "50 50" "$(videos frozen) $(videos added)"
+
 train idle hot_start.from=first hot_start.mode=sparse 'hot_start.perturb={dnn: {shrink: 0.5}}' hot_start.new_task.ramp=5
 says 1 "perturb is ignored: 'dnn' matches nothing that is loaded"
 says 1 'ramp is ignored: the model has no task'

@@ -9,6 +9,7 @@
 #include "common/store/ckpt/ckpt_imported.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
+#include "worker/hot/plan/rates.h"
 #include "worker/state/train_state.h"
 
 const char *hot_action_name(enum hot_action a)
@@ -549,7 +550,8 @@ static enum status find_min_steps(struct planning *pl)
         const size_t days = cfg.evict.unseen_days;
         const uint64_t by_runs = days ? train_state_since(&state, days) : 0;
         /* A followed job evicts by its own clock. */
-        const uint64_t by_time = pl->p->settings->follow.enabled ? 0 : train_state_expired(&state, cfg.evict.unseen);
+        const bool expires = !pl->p->settings->follow.enabled && !rates_keep_rows(pl->p, t);
+        const uint64_t by_time = expires ? train_state_expired(&state, cfg.evict.unseen) : 0;
         const uint64_t since = by_time > by_runs ? by_time : by_runs;
         t->min_step = since > min ? since : min;
         if (t->action != HOT_LOADED || !since || *t->reason) continue;

@@ -181,6 +181,12 @@ enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struc
     return EPOCH_RESTORES;
 }
 
+bool rates_keep_rows(const struct hot_plan *plan, const struct hot_target *table)
+{
+    const struct wire_rate rate = rate_of(plan, table);
+    return plan->only_new || rate.from == UINT64_MAX || rate.scale == 0;
+}
+
 static struct wire_rate table_rate(const struct hot_plan *plan, const struct hot_target *t)
 {
     struct wire_rate rate = rate_of(plan, t);

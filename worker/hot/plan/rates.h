@@ -50,6 +50,9 @@ bool rates_was_implied(const struct hot_plan *plan, const struct hot_target *t);
 /* What evict.each_epoch does to a table. It is EPOCH_EMPTIES without that key or without epochs, too. */
 enum wire_epoch_start rates_epoch_start(const struct hot_plan *plan, const struct hot_target *table);
 
+/* Whether a table must keep its loaded rows: it does not learn in this run, or the run spares the old tasks. */
+bool rates_keep_rows(const struct hot_plan *plan, const struct hot_target *table);
+
 /* The factor on the learning rate of the layers that only an added task has. It is above 1 if the run has
  * too few steps to train them from their random start. */
 double rates_of_new_layers(const struct hot_plan *plan, uint64_t epoch_rows);
