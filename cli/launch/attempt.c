@@ -191,13 +191,20 @@ static void relays_forward(struct relays *r, int ms)
     stderr_relay_forward(&r->out, 1);
 }
 
-/* A result waits for its reader as long as that of one process would. */
-static void end_relayed(struct relays *r)
+/* Whether text waits for a slow reader, as that of one process would. A request to stop ends the wait. */
+static bool waits_for_reader(const struct stderr_relay *relay)
+{
+    return relay->sent < relay->size && !stop_requested;
+}
+
+/* A result always waits for its reader. The log of a job that may be restarted does so only for a few seconds. */
+static void end_relayed(struct relays *r, bool log_waits)
 {
     daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
-    stderr_relay_forward(&r->errors, 0);
+    do stderr_relay_forward(&r->errors, 0);
+    while (log_waits && waits_for_reader(&r->errors));
     do stderr_relay_forward(&r->out, 0);
-    while (r->out.sent < r->out.size && !stop_requested);
+    while (waits_for_reader(&r->out));
     close_relays(r);
 }
 
@@ -397,7 +404,7 @@ enum status attempt_run(struct attempt *a, struct error *err)
     TRY(start_relayed(a->mpirun, job, true, &pid, &relays, err));
     a->code = supervise(a, pid, &relays, &before, &killed);
     host_watch_end(a->watch);
-    end_relayed(&relays);
+    end_relayed(&relays, false);
     bool own = read_status(a->run_dir, &now) && is_new(&now, &before) && a->code != status_exit_code(ST_BUSY);
     a->owned_run_dir = own;
     snprintf(a->owner, sizeof a->owner, "%s", now.owner);
@@ -437,10 +444,12 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     while (!child_poll(pid, &end)) {
         forward_signals(mpirun, pid, true, false, &stop_sent_at);
         relays_forward(&relays, LOCAL_POLL_MS);
+        /* mpirun cannot end before its output has been read. */
+        if (waits_for_reader(&relays.errors) || waits_for_reader(&relays.out)) seen_at = clock_seconds();
         hangs = hangs || (watch && watch_ranks(watch, &seen_at, &ranks_stopped_at));
         if (hangs) kill(-pid, SIGKILL);
     }
-    end_relayed(&relays);
+    end_relayed(&relays, true);
     if (watch) rank_watch_poll(watch);
     /* A success needs its result, which mpirun may have kept. */
     const bool is_told = watch && (watch->code > 0 || (watch->code == 0 && (!hangs || relays.out.heard_at)));

@@ -20,6 +20,7 @@ mtps_e2e(working working EXTENDED "waits for slow disks" COST 15 ROOMS common/ba
 mtps_e2e(launch launch EXTENDED "waits for deadlines" COST 80 ROOMS cli/launch)
 mtps_e2e(mpirun mpirun COST 15 ROOMS cli/launch)
 mtps_e2e(workers workers COST 8 ROOMS cli cli/launch)
+mtps_e2e(slow_reader slow_reader EXTENDED "waits for deadlines" COST 10 ROOMS cli/launch)
 mtps_e2e(rank_per_core rank_per_core ROOMS cli common/net)
 mtps_e2e(rank_per_core_all rank_per_core ARGS all THOROUGH ROOMS cli common/net)
 mtps_e2e(blame blame THOROUGH ROOMS cli common/net)
