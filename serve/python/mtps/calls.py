@@ -18,7 +18,7 @@ def folders(setup: Setup) -> Iterator[str]:
     while True:
         number += 1
         folder = os.path.join("runs", setup.name + (f"-{number}" if number > 1 else ""))
-        if not os.path.exists(folder) or (_is_of_call(folder, setup) and not _has_mixed_rates(folder)):
+        if not os.path.exists(folder) or (setup.has_made(_ids_of(folder)) and not _has_mixed_rates(folder)):
             yield folder
 
 
@@ -36,10 +36,6 @@ def _ids_of(folder: str) -> list[str]:
             return file.read().split()
     except OSError:
         return []
-
-
-def _is_of_call(folder: str, setup: Setup) -> bool:
-    return bool(set(_ids_of(folder)) & set(setup.ids()))
 
 
 def _decisions(folder: str) -> dict[str, Any]:

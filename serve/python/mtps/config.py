@@ -325,6 +325,10 @@ def hash_of(text: str) -> str:
     return hashlib.blake2b(text.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
 
 
+def _id_of(keys: Mapping[str, Any]) -> str:
+    return hash_of(json.dumps({key: keys[key] for key in keys if key not in OPERATIONAL}))
+
+
 class Setup:
     """The command-line arguments for a configuration, its data and its overridden keys."""
 
@@ -376,8 +380,12 @@ class Setup:
     def ids(self) -> list[str]:
         """Hashes of the settings that affect the model. The first covers all keys, so a written default does
         not change it. The others cover only the written ones, so a new key or default does not."""
-        every, written = ({key: x[key] for key in x if key not in OPERATIONAL} for x in (self.settings, self._written))
-        return [hash_of(json.dumps(keys)) for keys in (every, written, upgrade.as_drafted(written))]
+        return [_id_of(keys) for keys in (self.settings, self._written, upgrade.as_drafted(self._written))]
+
+    def has_made(self, stored: list[str]) -> bool:
+        """Whether a run with these ids is the result of this call."""
+        written = upgrade.as_in_dict(self._written, stored) if isinstance(self._config, Mapping) else self._written
+        return bool({*self.ids(), _id_of(written)} & {*stored})
 
     def has_default(self, group: str, key: str) -> bool:
         return key not in self._written.get(group, {})

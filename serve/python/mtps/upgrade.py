@@ -26,3 +26,8 @@ def run_state(stored: Mapping[str, Any]) -> dict[str, Any]:
 def as_drafted(written: Mapping[str, Any]) -> dict[str, Any]:
     """The written keys as earlier drafts had them. The id of such a draft's call is a hash of these."""
     return {"version": 2, **written}
+
+
+def as_in_dict(written: Mapping[str, Any], stored_ids: list[str]) -> Mapping[str, Any]:
+    """The written keys of a dict as the release that has stored these ids saw them. Earlier ones stored two ids."""
+    return {"version": 1, **written} if len(stored_ids) <= 2 else written

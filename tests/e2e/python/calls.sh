@@ -30,6 +30,22 @@ sed -i '/^version: 2/d' job.yaml
 expect_exit 0 "  also if the file lacks it, as a new draft does" "$python" calls.py
 scores "  and the stored one keeps its scores" scores/call.csv runs/job log.csv
 
+# That release gave a dict `version: 1`, and stored two ids.
+cat >dicts.py <<'PYTHON'
+import json, os, pathlib, subprocess, mtps
+
+keys = json.loads(subprocess.check_output([os.environ["MTPS_PROGRAM"], "config", "get", "--written", "-c", "job.yaml"]))
+
+def train(name, **changes):
+    return mtps.train({**keys, "name": name, **changes}, set={"cluster.threads": 1}, progress=False).folder
+
+ids = pathlib.Path(train("earlier", version=1), "call.id")
+ids.write_text(" ".join(ids.read_text().split()[:2]))
+assert train("earlier") == "runs/earlier"
+assert [train("today", version=1), train("today")] == ["runs/today", "runs/today-2"]
+PYTHON
+expect_exit 0 "a dict finds its earlier run, but no run of today with other rules" "$python" dicts.py
+
 stored=(study/cells/*/seed-*)
 expect_exit 0 "the comparison is repeated" "$MTPS" compare -c job.yaml --vary model.type=lr,dnn --seeds 1 -o study
 for run_dir in "${stored[@]}"; do
