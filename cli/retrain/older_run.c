@@ -59,6 +59,10 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = settings_load(args.config, args.sets, args.n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, config, INHERIT_RUN, err);
     if (st == ST_OK) st = shape_set(now, shape_resumed(now, shape_of(then)), err);
+    if (st == ST_OK && !now->data.n_counters) { /* the key has no effect */
+        now->publish.with_counters = then->publish.with_counters;
+        now->publish.recounts = then->publish.recounts;
+    }
     if (st == ST_OK) st = settings_diff_part(then, now, DIFF_OUTCOME, &text, &out->in_outcome, err);
     if (st == ST_OK) st = count_other_paths(then, now, out, err);
     if (st == ST_OK) st = auto_weight_keep(now, then, &kept, err);

@@ -5,6 +5,7 @@
 # 1007 and as 1007.0. That release made the runs `whole` and `paused`, `bundle`, and `imported`, which has only vectors.
 # The run `begun` stopped after the first training of data.holdout, and would have ended with held.csv.
 # Releases 0.8.0 and 0.9.0 made replace-8 and replace-9, whose side table has both `replace` and `where`.
+# night.tar.zst has one night of `mtps retrain` by 0.14.0, with such a file and without counters.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh
@@ -60,4 +61,9 @@ done
 tr , '\t' <train.csv >train.tsv
 expect_exit 0 "the ending .tsv sets the format" "$MTPS" train old.yaml --run-dir tabs --set data.train=train.tsv
 same "  and the model is the same" "$(digest new)" "$(digest tabs)"
+
+# ---- a series of nights
+unpack night
+expect_exit 0 "a night without new rows" "$MTPS" retrain night.yaml --test test.csv --publish served
+check "  finds the stored run, and trains nothing" grep -q 'Nothing is new' "$out"
 finish
