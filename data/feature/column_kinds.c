@@ -5,6 +5,7 @@
 #include "common/base/containers/name_index.h"
 #include "common/base/mem.h"
 #include "common/config/source_settings.h"
+#include "data/feature/expr/expr_code.h"
 #include "data/feature/values/values.h"
 
 static const struct column_kind an_id = {.id = true}, a_number = {.number = true};
@@ -25,7 +26,8 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     s->kinds[i].id |= kind.id;
     s->kinds[i].number |= kind.number;
     s->kinds[i].time |= kind.time;
-    if (kind.numbers) s->kinds[i].numbers = kind.numbers;
+    s->kinds[i].is_cut |= kind.is_cut;
+    if (kind.list) s->kinds[i].list = kind.list;
     return i;
 }
 
@@ -38,9 +40,11 @@ static void note_expression(struct survey *s, const struct text_cfg *text, struc
     s->no_memory |= st == ST_NOMEM;
     if (st != ST_OK) return;
     const bool hands_on = expr_is_column(e) || expr_gives_string(e);
+    struct column_kind of_text = hands_on ? result : an_id;
+    of_text.is_cut = !expr_is_column(e) && expr_may_read_lists(e);
     for (size_t i = 0; i < expr_n_columns(e); i++) {
         if (expr_is_column(e) || expr_column_is_string(e, i))
-            note(s, expr_column(e, i), hands_on ? result : an_id);
+            note(s, expr_column(e, i), of_text);
         else
             note(s, expr_column(e, i), expr_column_is_number(e, i) ? a_number : a_time);
     }
@@ -49,9 +53,9 @@ static void note_expression(struct survey *s, const struct text_cfg *text, struc
 
 static struct column_kind kind_of(const struct feature_cfg *f)
 {
-    if (f->kind != FEATURE_DENSE && !f->bucketize)
-        return (struct column_kind){.id = true, .numbers = f->weight_split ? f : NULL};
-    return f->split || f->width > 1 ? (struct column_kind){.numbers = f} : a_number;
+    const bool is_number = f->kind == FEATURE_DENSE || f->bucketize;
+    const bool is_list = f->split || f->weight_split || f->width > 1;
+    return (struct column_kind){.id = !is_number, .number = is_number, .list = is_list ? f : NULL};
 }
 
 static void note_feature(struct survey *s, const char *name, const struct feature_cfg *f)

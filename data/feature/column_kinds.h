@@ -3,13 +3,15 @@
 #ifndef MTPS_DATA_FEATURE_COLUMN_KINDS_H
 #define MTPS_DATA_FEATURE_COLUMN_KINDS_H
 
+#include <string.h>
+
 #include "common/config/settings.h"
 
 /* A column may have several kinds, or none. */
 struct column_kind {
-    bool id; /* or any other text */
-    bool number, time;
-    const struct feature_cfg *numbers; /* reads it as a vector, a list of numbers or ids with weights; or NULL */
+    bool id, number, time;          /* of the cell, or of the items of its list */
+    bool is_cut;                    /* an expression takes its text apart */
+    const struct feature_cfg *list; /* reads it as a list or a vector, or NULL */
 };
 
 /* Sets out[n] for these columns of the source. They have no kind if the source belongs to no configuration, or if its
@@ -17,10 +19,10 @@ struct column_kind {
 enum status column_kinds(const struct source_cfg *source, const char *const *names, size_t n, struct column_kind *out,
                          struct error *err) MUST_USE;
 
-/* Whether nothing but the numbers in the column's texts matters. */
+/* Whether nothing but the numbers in the column's texts matters, and a comma never parts two of them. */
 static inline bool column_kind_is_numeric(const struct column_kind *k)
 {
-    return !k->id && (k->number || k->numbers);
+    return k->number && !k->id && (!k->list || (k->list->split && !strchr(k->list->split, ',')));
 }
 
 #endif

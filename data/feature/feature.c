@@ -383,8 +383,11 @@ static enum status written_pieces(const struct schema *s, size_t feature,
         for (size_t i = 0; ok && !cuts && !f->typed && i < f->n; i++)
             ok = split ? cut(x, f->v[i], split, n) : add_piece(x, n, f->v[i]);
     } else {
-        struct text t;
-        TRY(feature_text(s, feature, fields, x, buf, &t, err));
+        struct value v;
+        TRY(evaluate(s, &p->expr, fields, x, &v, err));
+        struct text t = value_id_text(&v, buf);
+        const bool is_list = split && t.n && strchr(split, ',') && memchr(t.s, ',', t.n); /* 3,7 is no fraction */
+        if (v.kind == VALUE_STRING && !is_list) t = result_id(values_of(s), t, buf);
         if (t.s && cuts)
             ok = cut_items(x, &t, 1, c, p->skipped, n);
         else if (t.s)

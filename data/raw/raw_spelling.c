@@ -74,20 +74,25 @@ static const char *separator_of(const struct feature_cfg *f, struct text cell)
     return has_any(cell, ";") ? ";" : has_any(cell, "|") ? "|" : has_any(cell, " ") ? " " : NULL;
 }
 
-/* An iterator over the numbers of a cell that data.decimal applies to. */
-struct cell_numbers {
+/* An iterator over the parts of a cell that may have a decimal sign: itself, its items, or their weights. */
+struct cell_parts {
     struct text rest;
-    const char *split, *pair; /* NULL: the cell is one number; it has no weights */
+    const char *split, *pair; /* NULL: the cell is one part; it has no weights */
 };
 
-static struct cell_numbers numbers_of(const struct column_kind *kind, struct text cell)
+static bool has_numbers(const struct column_kind *kind)
 {
-    if (!kind->numbers) return (struct cell_numbers){.rest = {cell.s, kind->number ? cell.n : 0}};
-    const char *split = separator_of(kind->numbers, cell);
-    return (struct cell_numbers){{cell.s, split ? cell.n : 0}, split, kind->numbers->weight_split};
+    return kind->number || (kind->list && kind->list->weight_split);
 }
 
-static bool next_number(struct cell_numbers *i, struct text *out)
+static struct cell_parts parts_of(const struct column_kind *kind, struct text cell)
+{
+    if (!kind->list) return (struct cell_parts){.rest = cell};
+    const char *split = separator_of(kind->list, cell);
+    return (struct cell_parts){{cell.s, split ? cell.n : 0}, split, kind->list->weight_split};
+}
+
+static bool next_part(struct cell_parts *i, struct text *out)
 {
     if (!i->rest.n) return false;
     const char *end = i->split ? memmem(i->rest.s, i->rest.n, i->split, strlen(i->split)) : NULL;
@@ -110,9 +115,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
     if (row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',')) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
-        const struct text cell = cell_of(row, i);
-        if ((kind->number || kind->numbers) && has_any(cell, ".,")) return true;
-        if (kind->id && has_any(cell, ",") && spelling_of_number(cell) != FORM_OTHER) return true;
+        if (has_any(cell_of(row, i), has_numbers(kind) ? ".," : kind->id ? "," : "")) return true;
     }
     return false;
 }
@@ -128,8 +131,9 @@ static bool add_evidence(const struct raw_spelling *s, enum aspect aspect, const
         return e->orders[DATES_DAY_FIRST] || e->orders[DATES_MONTH_FIRST];
     }
     for (size_t i = 0; i < s->want->n; i++) {
-        struct cell_numbers numbers = numbers_of(&s->want->kinds[i], cell_of(row, i));
-        for (struct text t; next_number(&numbers, &t);) e->forms[spelling_of_number(t)] = true;
+        if (!has_numbers(&s->want->kinds[i])) continue;
+        struct cell_parts parts = parts_of(&s->want->kinds[i], cell_of(row, i));
+        for (struct text t; next_part(&parts, &t);) e->forms[spelling_of_number(t)] = true;
     }
     return e->forms[FORM_COMMA] || e->forms[FORM_POINT];
 }
@@ -209,32 +213,42 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
 /* ---- translating ---- */
 
 /* An id such as 17,0 gets a point. If the key is open, the model may have learnt a fraction with its comma. */
-static struct text translate_id(const struct raw_spelling *s, struct text t, struct buffer *room)
+static struct text translate_id(const struct raw_spelling *s, struct text t, char *buf)
 {
-    char buf[VALUES_ID];
     if (s->of_file.decimal != DECIMAL_COMMA || !has_any(t, ",")) return t;
     struct values_cfg by_value = s->of_file;
     by_value.matches_spelling = false;
     const struct text id = values_id_by(&by_value, t, buf);
-    if (id.s != buf || (s->configured->decimal == DECIMAL_OPEN && has_any(id, "."))) return t;
-    buffer_add(room, id.s, id.n);
-    return (struct text){room->text, room->n};
+    return s->configured->decimal == DECIMAL_OPEN && has_any(id, ".") ? t : id;
 }
 
-static struct text translate_numbers(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
-                                     struct buffer *room)
+static struct text translate_part(const struct raw_spelling *s, const struct column_kind *kind, struct text t,
+                                  char *buf)
+{
+    /* The elements of a vector have a point unless the key says comma. */
+    struct values_cfg to = *s->configured;
+    if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
+    const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
+    /* As 2.3750 a number keeps its point for `predict --keep`, but would be another id. */
+    if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
+    const bool is_id = kind->id && !kind->is_cut && !(kind->list && kind->list->weight_split);
+    return is_id ? translate_id(s, t, buf) : t;
+}
+
+static struct text translate_decimals(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
+                                      struct buffer *room)
 {
     char buf[VALUES_ID];
     const char *copied = cell.s;
-    struct cell_numbers numbers = numbers_of(kind, cell);
-    for (struct text t; next_number(&numbers, &t);) {
-        const struct text own = spelling_translate_number(&s->of_file, s->configured, t, buf);
+    struct cell_parts parts = parts_of(kind, cell);
+    for (struct text t; next_part(&parts, &t);) {
+        const struct text own = translate_part(s, kind, t, buf);
         if (own.s == t.s) continue;
         buffer_add(room, copied, (size_t)(t.s - copied));
         buffer_add(room, own.s, own.n);
         copied = t.s + t.n;
     }
-    if (copied == cell.s) return kind->id && !kind->numbers ? translate_id(s, cell, room) : cell;
+    if (copied == cell.s) return cell;
     buffer_add(room, copied, (size_t)(cell.s + cell.n - copied));
     return (struct text){room->text, room->n};
 }
@@ -249,7 +263,7 @@ static struct text translate_cell(const struct raw_spelling *s, size_t column, s
         char *buf = buffer_extend(room, SPELLING_TIME);
         return buf ? spelling_translate_time(&s->of_file, s->configured, cell, buf) : cell;
     }
-    return s->stage[DECIMALS] == TRANSLATED ? translate_numbers(s, kind, cell, room) : cell;
+    return s->stage[DECIMALS] == TRANSLATED ? translate_decimals(s, kind, cell, room) : cell;
 }
 
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err)

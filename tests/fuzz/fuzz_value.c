@@ -25,7 +25,8 @@ static void read_value(const struct values_cfg *cfg, struct text t)
     const struct values_cfg other = {.reading = READ_NORMALIZED, .decimal = DECIMAL_POINT, .dates = DATES_DAY_FIRST};
     char time[SPELLING_TIME];
     if (values_number(&other, t, &v) == VALUES_OK && value_number(&v, &number) && memchr(t.s, '.', t.n)) {
-        FUZZ_CHECK(values_number(cfg, spelling_translate_number(&other, cfg, t, first), &v) == VALUES_OK);
+        const struct text own = spelling_translate_number(&other, cfg, t, first);
+        FUZZ_CHECK(values_number(cfg, own.s == t.s ? t : values_ungrouped(cfg, own, first), &v) == VALUES_OK);
         FUZZ_CHECK(value_number(&v, &again) && fabs(again - number) <= 1e-15 * fabs(number));
     }
     if (spelling_may_order_date(t)) (void)spelling_translate_time(&other, cfg, t, time);

@@ -302,4 +302,7 @@ enum status expr_order_texts(const struct values_cfg *values, struct text a, str
 enum status expr_time(const struct expr *e, const struct expr_instr *at, struct expr_scratch *s,
                       const struct expr_cell *args, struct expr_cell *out, struct error *err) MUST_USE;
 
+/* Whether the expression cuts its texts or hands them on, so that 3,0 may be a list and no number. */
+bool expr_may_read_lists(const struct expr *e);
+
 #endif

@@ -51,6 +51,16 @@ struct text expr_column_split(const struct expr *e, size_t i)
     return (struct text){NULL, 0};
 }
 
+bool expr_may_read_lists(const struct expr *e)
+{
+    bool joins_ids = false;
+    for (const struct expr_instr *at = e->code; at < e->code + e->n_code; at++) {
+        if (expr_op_looks_inside(at->op)) return true;
+        joins_ids |= at->op == OP_CONCAT;
+    }
+    return e->gives_string && !joins_ids;
+}
+
 bool expr_is_column(const struct expr *e)
 {
     return e->is_column;

@@ -51,6 +51,7 @@ static bool same_id(const struct expr *e, struct text t, struct expr_scratch *sc
 {
     char buf[VALUES_ID];
     struct text id = values_operand(e->values, t, buf);
+    if (id.s == buf && memchr(t.s, ',', t.n) && expr_may_read_lists(e)) id = t;
     if (id.s == buf) {
         char *kept = expr_text_take(scratch, id.n);
         if (!kept) return false;

@@ -52,7 +52,7 @@ struct text spelling_translate_number(const struct values_cfg *from, const struc
     if (!memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return t;
     if (values_number(from, t, &meant) != VALUES_OK || !value_number(&meant, &x)) return t;
     if (values_number(to, t, &read) == VALUES_OK && value_number(&read, &y) && x == y) return t;
-    return values_typed_number(to, value_id_text(&meant, buf), buf);
+    return value_id_text(&meant, buf);
 }
 
 /* The length of the three numbers of a date, with the two signs between them. */

@@ -27,11 +27,11 @@ static inline bool spelling_may_order_date(struct text t)
 /* The only order in which the text is a time, or DATES_OPEN. */
 enum date_order spelling_of_date(struct text t);
 
-/* Gives a text that `to` reads as the number which `from` reads in t. It is t itself if they agree, or if t is no
- * number, and is otherwise in buf[VALUES_ID]. */
+/* Prints the number that `from` reads in t into buf[VALUES_ID], with a point. Gives t itself if `to` reads the same
+ * number there, or if t is no number. */
 struct text spelling_translate_number(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                       char *buf);
-/* Translates a time, as spelling_translate_number() does a number. Its date becomes 2026-01-05. */
+/* Writes the date of a time as 2026-01-05, or gives t itself if `from` and `to` read the same date there. */
 enum { SPELLING_TIME = 96 };
 struct text spelling_translate_time(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                     char buf[SPELLING_TIME]);

@@ -79,4 +79,22 @@ cp want.csv of-gap.csv
 "$MTPS" predict -q plain.bundle clean.csv -o got.csv
 different "another file keeps its -1" "$(checksum <of-gap.csv)" "$(checksum <got.csv)"
 expect_error 64 'its own .missing.' "both at once are refused" "$MTPS" predict plain clean.csv test.csv -o got.csv
+
+# With a decimal comma, 3,0 is still two items wherever it is split at the comma.
+tagged() { # SEPARATOR
+    awk -v s="$1" 'BEGIN { srand(3); print "tags;shape;click"
+        for (n = 0; n < 200; n++) printf "%d%s%d;0,5 1,%d25;%d\n", 1 + rand() * 3, s, n % 2, n % 9, rand() < .5 }'
+}
+lists() { # SEPARATOR
+    echo "features=[{name: tags, split: '$1'}, {name: own, expr: \"coalesce(tags, 'x')\", split: '$1'},
+        {name: n, kind: dense, expr: \"n_items(tags, '$1')\"}, {name: shape, kind: dense, width: 2}]"
+}
+tagged , >commas.csv
+tagged '|' >bars.csv
+train commas --set data.train=commas.csv --set data.decimal=comma --set "$(lists ,)"
+train bars --set data.train=bars.csv --set data.decimal=comma --set "$(lists '|')"
+same_bytes "lists with commas score as those with bars" <("$MTPS" predict -q commas commas.csv) <("$MTPS" predict -q bars bars.csv)
+sed 's/0,5 1,/0.5 1./' commas.csv >points.csv
+train points --set data.train=points.csv --set "$(lists ,)"
+scores "lists and vectors beside decimal commas" points points.csv commas.csv
 finish
