@@ -48,6 +48,11 @@ struct raw_spelling {
     size_t n_known;
 };
 
+static bool is_table(const struct raw_form *form)
+{
+    return !form->parquet && !source_names_values(form->rows->format);
+}
+
 /* ---- the values of a row ---- */
 
 /* The only text of a column, or an empty one. */
@@ -123,41 +128,83 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
 /* ---- probes ---- */
 
 /* Returns whether the evidence now has a proof. */
-static bool add_evidence(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
+static bool add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row,
                          struct evidence *e)
 {
-    if (aspect == DATES) {
-        for (size_t k = 0; k < s->n_times; k++) e->orders[spelling_of_date(cell_of(row, s->times[k]))] = true;
-        return e->orders[DATES_DAY_FIRST] || e->orders[DATES_MONTH_FIRST];
-    }
-    for (size_t i = 0; i < s->want->n; i++) {
-        if (!has_numbers(&s->want->kinds[i])) continue;
-        struct cell_parts parts = parts_of(&s->want->kinds[i], cell_of(row, i));
+    for (size_t i = 0; i < want->n; i++) {
+        const struct column_kind *kind = &want->kinds[i];
+        if (aspect == DATES && kind->time) e->orders[spelling_of_date(cell_of(row, i))] = true;
+        if (aspect == DATES || !has_numbers(kind)) continue;
+        struct cell_parts parts = parts_of(kind, cell_of(row, i));
         for (struct text t; next_part(&parts, &t);) e->forms[spelling_of_number(t)] = true;
     }
-    return e->forms[FORM_COMMA] || e->forms[FORM_POINT];
+    return e->forms[FORM_COMMA] || e->forms[FORM_POINT] || e->orders[DATES_DAY_FIRST] || e->orders[DATES_MONTH_FIRST];
 }
 
-/* Reads the file from its start with a reader of its own, until it has a proof. */
+/* Reads the file from its start, until it has a proof. */
+static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect aspect, struct evidence *out,
+                                 struct error *err)
+{
+    const struct raw_kind *kind = raw_kind_of(spec->form);
+    const struct raw_range whole = {.end = UINT64_MAX};
+    const uint64_t most = spec->want->source->named.given ? UINT64_MAX : MOST_ROWS;
+    struct raw_row row = {0};
+    void *rows = NULL;
+    enum status st = kind->create(spec, &rows, err);
+    if (st == ST_OK) st = kind->take(rows, spec->files[0], &whole, err);
+    for (uint64_t n = 1; st == ST_OK && n <= most; n++) {
+        st = kind->next(rows, &row, err);
+        if (st != ST_OK || !row.fields || (add_evidence(spec->want, aspect, &row, out) && n >= LEAST_ROWS)) break;
+    }
+    if (rows) kind->destroy(rows);
+    return st;
+}
+
+static enum status read_names(const struct raw_kind_spec *spec, struct raw_names *out, struct error *err)
+{
+    const struct raw_kind *kind = raw_kind_of(spec->form);
+    void *rows = NULL;
+    enum status st = kind->create(spec, &rows, err);
+    if (st == ST_OK) st = kind->names(rows, out, err);
+    if (rows) kind->destroy(rows);
+    return st;
+}
+
+/* Widens `want` to all columns of a table that hold numbers or times. */
+static enum status want_all(const struct raw_names *all, struct arena *arena, struct raw_wanted *want,
+                            struct error *err)
+{
+    const char **names;
+    struct column_kind *kinds;
+    *want = (struct raw_wanted){.source = want->source, .plain = true};
+    want->names = ARENA_ARRAY(arena, names, all->n + 1);
+    want->kinds = ARENA_ARRAY(arena, kinds, all->n + 1);
+    TRY(arena_status(arena, "columns", err));
+    TRY(column_kinds(want->source, all->v, all->n, kinds, err));
+    for (size_t i = 0; i < all->n; i++) {
+        if (!has_numbers(&kinds[i])) continue;
+        kinds[want->n] = kinds[i];
+        names[want->n++] = all->v[i];
+    }
+    return ST_OK;
+}
+
+/* Probes a file with a reader of its own. Counters and features read other columns of a table, and must agree. */
 static enum status probe(const struct raw_spelling *s, enum aspect aspect, const char *path, struct evidence *out,
                          struct error *err)
 {
     struct bad_rows ignored = {.max = INFINITY};
+    struct raw_wanted want = *s->want;
     const struct raw_kind_spec spec = {
-        .want = s->want, .form = s->spec->form, .files = &path, .n_files = 1, .bad = &ignored};
-    const struct raw_kind *kind = raw_kind_of(spec.form);
-    const struct raw_range whole = {.end = UINT64_MAX};
-    const uint64_t most = s->want->source->named.given ? UINT64_MAX : MOST_ROWS;
-    struct raw_row row = {0};
-    void *rows = NULL;
+        .want = &want, .form = s->spec->form, .files = &path, .n_files = 1, .bad = &ignored};
+    struct raw_names all = {0};
+    struct arena arena = {0};
     *out = (struct evidence){0};
-    enum status st = kind->create(&spec, &rows, err);
-    if (st == ST_OK) st = kind->take(rows, path, &whole, err);
-    for (uint64_t n = 1; st == ST_OK && n <= most; n++) {
-        st = kind->next(rows, &row, err);
-        if (st != ST_OK || !row.fields || (add_evidence(s, aspect, &row, out) && n >= LEAST_ROWS)) break;
-    }
-    if (rows) kind->destroy(rows);
+    enum status st = is_table(spec.form) ? read_names(&spec, &all, err) : ST_OK;
+    if (st == ST_OK && all.n) st = want_all(&all, &arena, &want, err);
+    if (st == ST_OK && want.n) st = read_evidence(&spec, aspect, out, err);
+    arena_close(&arena);
+    raw_names_close(&all);
     return st;
 }
 
@@ -305,7 +352,6 @@ static enum stage first_stage(const struct named_files *named, int stated, int c
 static enum status plan(struct raw_spelling *s, struct error *err)
 {
     const struct named_files *named = &s->want->source->named;
-    const struct raw_form *form = s->spec->form;
     const size_t n = s->want->n;
     ARENA_ARRAY(&s->arena, s->times, n);
     ARENA_ARRAY(&s->arena, s->fields, n);
@@ -314,8 +360,8 @@ static enum status plan(struct raw_spelling *s, struct error *err)
     TRY(arena_status(&s->arena, "columns", err));
     for (size_t i = 0; i < n; i++)
         if (s->want->kinds[i].time) s->times[s->n_times++] = i;
-    const bool is_table = !form->parquet && !source_names_values(form->rows->format);
-    s->first_stage[DECIMALS] = is_table ? first_stage(named, named->decimal, s->configured->decimal) : AS_CONFIGURED;
+    s->first_stage[DECIMALS] =
+        is_table(s->spec->form) ? first_stage(named, named->decimal, s->configured->decimal) : AS_CONFIGURED;
     s->first_stage[DATES] = s->n_times ? first_stage(named, named->dates, s->configured->dates) : AS_CONFIGURED;
     return ST_OK;
 }

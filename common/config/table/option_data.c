@@ -360,10 +360,11 @@ static const struct option data_rows[] = {
              "normalized. open (undecided): such dates are rejected. "
              "A file that proves the other order is read by that (docs/reference/values.md)."},
     {"match_spelling", OPTION_BOOL, .def = "false", AT(data_cfg, values.matches_spelling),
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED_IDS},
-     .help = "Compares the markers in `missing` by their spelling, so that -1 does not match -1.0 or [-1], and "
-             "keeps the decimal comma in ids such as 17,0. A row can then have different scores in a file and in "
-             "a request. Stored models that were trained in this way have it set."},
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help =
+         "With values: normalized, compares the markers in `missing` by their spelling, so that -1 does not match -1.0 or [-1], and "
+         "keeps the decimal comma in ids such as 17,0. A row can then have different scores in a file and in "
+         "a request. Stored models that were trained in this way have it set."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot), .needs = {NEED_SLOT_FILES},
      .help = "Settings of format: slot. An absent slot is an empty list. "
              "Slots that no feature uses are ignored."},

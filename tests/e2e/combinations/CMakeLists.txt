@@ -14,6 +14,8 @@ mtps_e2e(guarantees_long_more combinations ARGS guarantees new+120..239 --onnx -
 # With release 0.13.0, every route disagrees in one of these seeds.
 mtps_e2e(readings combinations ARGS readings 32..47 COST 5 ROOMS common/config data/feature data/raw serve)
 # This seed has JSON Lines with `items` and `trim`.
+# Its counters read only ids of a file with another decimal sign.
+mtps_e2e(readings_foreign combinations ARGS readings 242 --parquet --onnx THOROUGH ROOMS data/raw serve)
 mtps_e2e(readings_items combinations ARGS readings 63504 --parquet --onnx THOROUGH ROOMS data/raw serve)
 mtps_e2e(readings_long combinations ARGS readings new+0..999 --onnx --parquet THOROUGH COST 300
   ROOMS common/config data/feature data/raw serve)
