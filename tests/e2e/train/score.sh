@@ -123,7 +123,7 @@ expect_error 73 'overwrite the input copy\.csv' "also by another name" "$MTPS" p
 expect_error 73 'input' "or under mpirun" ranks 2 "$MTPS" predict --ckpt runs/small --input copy.csv -o link.csv
 check "and the input is as it was" cmp eval.csv copy.csv
 expect_error 73 'overwrite the input eval\.csv' "data.eval is an input too" "$MTPS" predict --ckpt runs/small -o eval.csv
-expect_error 73 'checkpoints' "a file of the checkpoint" "$MTPS" predict --ckpt runs/small -o runs/small/checkpoints/"$(ls runs/small/checkpoints | sed -n 1p)"/manifest.json
+expect_error 73 'checkpoints' "a file of the checkpoint" "$MTPS" predict --ckpt runs/small --format jsonl -o runs/small/checkpoints/"$(ls runs/small/checkpoints | sed -n 1p)"/manifest.json
 same "which is as before" "$before" "$(digest runs/small)"
 expect_exit 0 "a link to a file" "$MTPS" predict --ckpt runs/small --keep user,item -o link.csv
 check "stays a link" test -L link.csv
