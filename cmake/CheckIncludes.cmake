@@ -36,7 +36,7 @@ set(may_serve_infer "common/base;common/config;common/math;data/counters/arithme
 set(may_serve_versions "common/store;common/base;common/config;common/remote;data/feature;model/assemble;serve/infer")
 set(may_serve_score "common/base;common/config;common/math;data;model/metrics;serve/infer;common/remote")
 set(may_serve_export "common/base;common/config;common/math;common/store;data;model;serve/versions;serve/infer;serve/score;common/remote")
-set(may_serve_publish "common/base;common/config;common/store;data;serve/versions;serve/export;serve/infer;serve/score;common/remote")
+set(may_serve_publish "common/base;common/config;common/store;data;model/assemble;serve/versions;serve/export;serve/infer;serve/score;common/remote")
 set(may_serve_http "common/base;common/config;common/math;data/feature;serve/versions;serve/infer;common/remote")
 set(may_cli_init "common/base;common/config;common/math;common/store;data/counters/arithmetic;data/feature;data/raw;common/remote")
 set(may_cli_launch "common/base;common/net;common/store;common/remote")

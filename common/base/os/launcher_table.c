@@ -37,6 +37,7 @@ static const struct launcher launchers[] = {
     {"a launcher", "PMI_SIZE", "PMI_RANK", "PMI_SIZE", LAUNCHER_NONE, PMI_NOT_OF_SLURM, true},
     {"a launcher", "PMIX_RANK", "PMIX_RANK", NULL, LAUNCHER_NONE, PMI_NOT_OF_SLURM, false},
     {"a launcher", "PMI_RANK", "PMI_RANK", NULL, LAUNCHER_NONE, PMI_NOT_OF_SLURM, false},
+    {"a launcher", "PMI_ID", "PMI_ID", NULL, LAUNCHER_NONE, PMI_NOT_OF_SLURM, false},
     {"aprun", "ALPS_APP_PE", "ALPS_APP_PE", NULL, LAUNCHER_NONE, ALWAYS, false},
     {"srun", "SLURM_PROCID", "SLURM_PROCID", "SLURM_STEP_NUM_TASKS", LAUNCHER_SRUN, IN_STEP, false},
     {"a launcher of PyTorch", "MASTER_ADDR", "RANK", "WORLD_SIZE", LAUNCHER_NONE, AFTER_FIRST, false},

@@ -34,6 +34,7 @@ static const struct row {
      "alone, an unknown MPI, 0"},
     {"Hydra", "MPI_LOCALNRANKS=2 PMI_SIZE=4 PMI_RANK=3", SLURM_OUTSIDE_OF_STEP, "rank, MPICH, 3"},
     {"Hydra with -pmi-port", "MPI_LOCALNRANKS=2 PMI_PORT=a:1 PMI_ID=0", SLURM_OUTSIDE_OF_STEP, "copy, MPICH, 0"},
+    {"another launcher with a port", "PMI_PORT=a:1 PMI_ID=1", SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 1"},
     {"another launcher with PMI", "PMI_SIZE=2 PMI_RANK=1", SLURM_OUTSIDE_OF_STEP, "rank, an unknown MPI, 1"},
     {"prterun", PRTERUN(1), SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 1"},
     {"prterun in salloc", PRTERUN(1) STEP(4294967290, 1, 0), SLURM_OUTSIDE_OF_STEP, "copy, an unknown MPI, 1"},
