@@ -52,7 +52,7 @@ static bool is_unused(const char *run_dir)
     const char **names;
     size_t n;
     if (file_list(run_dir, &names, &n, NULL) != ST_OK) return false;
-    const bool is = !n || (n == 1 && !strcmp(names[0], "call.id"));
+    const bool is = !n || (n == 1 && !strcmp(names[0], RUN_PYTHON_CALL));
     mem_free(names);
     return is;
 }

@@ -74,7 +74,6 @@ def is_call(node, function):
 def phrases():
     """Each pattern of advice.py."""
     advice = runpy.run_path(PACKAGE / "advice.py")
-    yield literal(advice["_NEXT_STEP"])
     for table in advice.values():
         if isinstance(table, tuple) and isinstance(table[0], tuple):
             yield from (part for pattern, _ in table for part in alternatives(pattern))

@@ -26,7 +26,7 @@ tasks: {click: click}
 model: {type: dnn, bottom: {layers: [8]}}
 train: {batch_size: 50, lanes: 1}
 YAML
-scores() { "$MTPS" predict -q "$@" | cksum; }
+scores() { checksum "$MTPS" predict -q "$@"; }
 expect_exit 0 "a model with a side table and a counter" "$MTPS" train m.yaml --run-dir run --publish published
 expect_exit 0 "its default export" "$MTPS" export run -o whole
 expect_exit 0 "one without the table" "$MTPS" export run -o no_table --without-joins
@@ -56,7 +56,7 @@ expect_exit 0 "which repeats the run from there" "$MTPS" train ../north/run/conf
 same "with the same bits" "$(digest ../north/run)" "$(digest again)"
 
 cd ../north || exit 1
-items 2 | head -30 >items.csv
+items 2 | sed -n 1,30p >items.csv
 different "a new side table changes the run's scores" "$later" "$(scores run ../later.csv)"
 same "and those of the default bundle alike" "$(scores run ../later.csv)" "$(scores whole ../later.csv)"
 rm items.csv log.csv
