@@ -10,6 +10,7 @@
 #include "common/config/seen.h"
 #include "common/kinds/loss.h"
 #include "data/prepared/learnt/record.h"
+#include "data/prepared/learnt/soft_labels.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/hot_names.h"
 
@@ -101,32 +102,49 @@ static enum status check_added_label(const struct settings *s, const struct tall
 
 /* ---- the labels of an old task ---- */
 
-/* Why the new rows cannot teach an old task, or NULL. They count as a whole, since a file may hold one class. A day
- * without labels or without positives is an ordinary day for a loaded task, unless another is added from it. */
-static const char *why_untaught(const struct session *s, const struct learner_facts *f, size_t task, bool adds_task)
+static bool lacks_negatives(const double *past, struct labels now)
 {
-    const double *past = past_rates(s, task);
-    const double n = (double)f->of_old_tasks->n_labelled[task], n_positive = (double)f->of_old_tasks->n_positive[task];
-    const bool needs_labels = adds_task || s->spec.settings->hot_start.mode == HOT_SPARSE;
-    if (n == 0) return needs_labels && past[0] * (double)f->n_new >= MANY_LABELS ? "no label" : NULL;
-    if (!loss_is_binary(s->spec.settings->tasks[task].loss)) return NULL;
-    if (n * (1 - past[1]) - FAR_FEWER * (n - n_positive) >= MANY_LABELS) return "next to no negative label";
-    return adds_task && n * past[1] - FAR_FEWER * n_positive >= MANY_POSITIVES ? "next to no positive label" : NULL;
+    return now.n * (1 - past[1]) - FAR_FEWER * (now.n - now.n_positive) >= MANY_LABELS;
 }
 
-static void find_untaught(const struct session *s, const struct learner_facts *f, bool adds_task,
-                          struct hot_freeze *out)
+/* Collective. Sets *why if the new rows cannot teach an old task. They count as a whole, since a file may hold one
+ * class. A day without labels or without positives is an ordinary day for a loaded task, unless another is added from
+ * it. */
+static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
+                                struct error *err)
+{
+    const double *past = past_rates(s, task);
+    struct labels now = {(double)f->of_old_tasks->n_labelled[task], (double)f->of_old_tasks->n_positive[task]};
+    const bool adds_task = learners_added(s) != 0;
+    const bool needs_labels = adds_task || s->spec.settings->hot_start.mode == HOT_SPARSE;
+    if (now.n == 0 && needs_labels && past[0] * (double)f->n_new >= MANY_LABELS) *why = "no label";
+    if (now.n == 0 || !loss_is_binary(s->spec.settings->tasks[task].loss)) return ST_OK;
+
+    double mean_positive = 1; /* a soft label counts for both classes, as in the checkpoint's mean */
+    if (lacks_negatives(past, now)) TRY(soft_labels_mean(s->train, task, &mean_positive, err));
+    now.n_positive *= mean_positive;
+    if (lacks_negatives(past, now))
+        *why = "next to no negative label";
+    else if (adds_task && now.n * past[1] - FAR_FEWER * now.n_positive >= MANY_POSITIVES)
+        *why = "next to no positive label";
+    return ST_OK;
+}
+
+static enum status find_untaught(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
+                                 struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     const uint64_t old = tasks_of_age(s, true);
     for (size_t k = 0; k < settings->n_ranking_tasks; k++) {
-        const char *why = old & learnt_task_bit(k) ? why_untaught(s, f, k, adds_task) : NULL;
+        const char *why = NULL;
+        if (old & learnt_task_bit(k)) TRY(why_untaught(s, f, k, &why, err));
         if (!why) continue;
         if (!out->untaught)
             out->reason =
                 arena_printf(settings->arena, "the new rows have %s of task %s", why, settings->tasks[k].name);
         out->untaught |= learnt_task_bit(k);
     }
+    return arena_status(settings->arena, "the tasks of the hot start", err);
 }
 
 /* ---- the choice ---- */
@@ -184,8 +202,7 @@ enum status learners_choose(const struct session *s, const struct learner_facts 
     if (settings->hot_start.relearn) return ST_OK;
     if (f->is_reordered && f->is_same_model && !added) return refuse_reordered(err);
 
-    find_untaught(s, f, added != 0, &freeze);
-    TRY(arena_status(settings->arena, "the tasks of the hot start", err));
+    TRY(find_untaught(s, f, &freeze, err));
     freeze.learners = added ? added : tasks_of_age(s, true) & ~freeze.untaught;
     if (freeze.untaught && (!freeze.learners || settings->hot_start.mode == HOT_SPARSE))
         return refuse_untaught(&freeze, err);

@@ -1,8 +1,6 @@
 /* Decides which tasks of a hot start learn, so that adding a task harms no other (docs/spec/hot-start-rules.md).
  * An old task overfits on rows that it has learnt, and is ruined by rows that cannot teach it. Leaving its labels out is
- * not enough, since the shared layers would still move. So all parts that do not belong to a learner are frozen.
- *
- * Local, and the same at every worker. */
+ * not enough, since the shared layers would still move. So all parts that do not belong to a learner are frozen. */
 #ifndef MTPS_WORKER_LEARNT_LEARNERS_H
 #define MTPS_WORKER_LEARNT_LEARNERS_H
 
@@ -23,7 +21,8 @@ struct learner_facts {
 /* The tasks (learnt_task_bit()) that the session's hot start adds to a trained model. */
 uint64_t learners_added(const struct session *s);
 
-/* ST_DATA if the rows would ruin a task, and freezing cannot prevent that. The reason is in the settings' arena. */
+/* Collective. ST_DATA if the rows would ruin a task, and freezing cannot prevent that. The reason is in the settings'
+ * arena. */
 enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
                             struct error *err) MUST_USE;
 

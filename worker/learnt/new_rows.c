@@ -642,7 +642,8 @@ static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *ou
     struct min_hashes today = {0};
     if (!seen_clock(data) && !data->one_pass) TRY(min_hashes_of_positives(s->train, &today, err));
     if (s->learnt) s->learnt->positives = today;
-    *out = !c->was_cut_short && min_hashes_repeat(&today, &c->positives);
+    *out = false;
+    if (!c->was_cut_short) TRY(min_hashes_repeat(s->train, &today, &c->positives, out, err));
     if (!*out) return ST_OK;
     TRY(judge(c, 0, &c->partial, err));
     *out = 10 * (c->partial.n_rows - c->partial.n_skipped) > 9 * n_trained; /* the sums explain the others */

@@ -3,25 +3,41 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/hash.h"
 #include "common/base/smaller.h"
 #include "data/prepared/learnt/census.h"
 #include "data/prepared/learnt/sample.h"
 #include "data/prepared/read/survey.h"
 
-/* A hash has few bits, so that it proves nothing about a guessed row of an erased user. */
-enum { HASH_BITS = 36 };
+/* A hash has few bits, so that it proves nothing about a guessed row of an erased user. Its lowest bits are those of
+ * the label, and the others those of the features. */
+enum { HASH_BITS = 40, LABEL_BITS = 4, LABEL_MASK = (1 << LABEL_BITS) - 1 };
 
-static void add(struct min_hashes *m, struct min_hash x)
+/* The index of the first hash that is not below this one. */
+static size_t place_of(const struct min_hashes *m, uint64_t hash)
 {
-    if (m->n == MIN_HASHES && x.hash > m->v[MIN_HASHES - 1].hash) return;
     size_t at = 0;
     for (size_t end = m->n; at < end;) {
         const size_t middle = at + (end - at) / 2;
-        if (m->v[middle].hash < x.hash)
+        if (m->v[middle].hash < hash)
             at = middle + 1;
         else
             end = middle;
     }
+    return at;
+}
+
+/* Whether the set has this hash, but for the `ignored` lowest bits. */
+static bool has(const struct min_hashes *m, uint64_t hash, uint64_t ignored)
+{
+    const size_t at = place_of(m, hash & ~ignored);
+    return at < m->n && m->v[at].hash <= (hash | ignored);
+}
+
+static void add(struct min_hashes *m, struct min_hash x)
+{
+    if (m->n == MIN_HASHES && x.hash > m->v[MIN_HASHES - 1].hash) return;
+    const size_t at = place_of(m, x.hash);
     if (at < m->n && m->v[at].hash == x.hash) {
         m->v[at].n_rows += x.n_rows;
         return;
@@ -44,9 +60,16 @@ static void add_packed(struct min_hashes *m, struct unpacker *u)
 struct hashing {
     const size_t *features;
     size_t n_features;
-    bool only_positives;
+    enum { ALL_ROWS, POSITIVE_ROWS, LABELLED_ROWS } rows; /* with ALL_ROWS, the label is not hashed */
+    const struct min_hashes *among;                       /* NULL, or it has the features of all rows that count */
     struct min_hashes *out;
 };
+
+/* Only a label of 0 or less gets the bits 0. */
+static uint64_t bits_of_label(float label)
+{
+    return label > 0 ? 1 + hash_bytes(&label, sizeof label, 0) % LABEL_MASK : 0;
+}
 
 static enum status add_slice(void *hashing, const struct page_slice *all, UNUSED struct error *err)
 {
@@ -55,11 +78,16 @@ static enum status add_slice(void *hashing, const struct page_slice *all, UNUSED
     uint32_t rows[PAGE_ROWS];
     uint64_t hashes[PAGE_ROWS] = {0};
     struct page_slice chosen = {.page = all->page, .rows = rows};
-    for (size_t i = 0; i < all->n; i++)
-        if (!h->only_positives || column_number(labels, all->rows[i]) > 0) rows[chosen.n++] = all->rows[i];
+    for (size_t i = 0; i < all->n; i++) {
+        const float label = h->rows == ALL_ROWS ? 0 : column_number(labels, all->rows[i]);
+        if (h->rows == POSITIVE_ROWS ? label > 0 : !isnan(label)) rows[chosen.n++] = all->rows[i];
+    }
     fingerprint_add_features(&chosen, h->features, h->n_features, hashes);
-    for (size_t i = 0; i < chosen.n; i++)
-        add(h->out, (struct min_hash){fingerprint_finish(hashes[i], NAN) >> (64 - HASH_BITS), 1});
+    for (size_t i = 0; i < chosen.n; i++) {
+        uint64_t hash = fingerprint_finish(hashes[i], NAN) >> (64 - HASH_BITS + LABEL_BITS) << LABEL_BITS;
+        if (h->rows != ALL_ROWS) hash |= bits_of_label(column_number(labels, rows[i]));
+        if (!h->among || has(h->among, hash, LABEL_MASK)) add(h->out, (struct min_hash){hash, 1});
+    }
     return ST_OK;
 }
 
@@ -95,14 +123,22 @@ static enum status take(const struct dataset *d, struct hashing h, struct error 
 
 enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struct min_hashes *out, struct error *err)
 {
-    return take(d, (struct hashing){&feature, 1, false, out}, err);
+    return take(d, (struct hashing){&feature, 1, ALL_ROWS, NULL, out}, err);
+}
+
+/* Hashes the log's own features. */
+static enum status take_rows(const struct dataset *d, struct hashing h, struct error *err)
+{
+    struct census_taker chosen = {0};
+    census_choose_features(&chosen, d->spec.schema);
+    h.features = chosen.features;
+    h.n_features = chosen.n_features;
+    return take(d, h, err);
 }
 
 enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *out, struct error *err)
 {
-    struct census_taker chosen = {0};
-    census_choose_features(&chosen, d->spec.schema);
-    return take(d, (struct hashing){chosen.features, chosen.n_features, true, out}, err);
+    return take_rows(d, (struct hashing){.rows = POSITIVE_ROWS, .out = out}, err);
 }
 
 /* ---- estimates ---- */
@@ -118,7 +154,8 @@ double min_hashes_distinct(const struct min_hashes *m)
     return (double)m->n * (double)(UINT64_C(1) << HASH_BITS) / (double)limit_of(m);
 }
 
-bool min_hashes_repeat(const struct min_hashes *now, const struct min_hashes *then)
+/* Whether `now` has most of the rows of `then`, which chance cannot explain. */
+static bool has_most_of(const struct min_hashes *now, const struct min_hashes *then)
 {
     enum { LEAST_FOUND = 40 };
     const uint64_t limit = smaller(limit_of(now), limit_of(then));
@@ -130,4 +167,28 @@ bool min_hashes_repeat(const struct min_hashes *now, const struct min_hashes *th
         n_alike += now->v[n_now].n_rows > 1;
     }
     return n_found >= LEAST_FOUND && 3 * n_found >= 2 * n_then && (double)n_alike <= LEARNT_MOST_CHANCE * (double)n_now;
+}
+
+/* Whether the rows of `then` that are gone have come again with other labels. A rolling export drops them instead. */
+static bool has_other_labels(const struct min_hashes *now, const struct min_hashes *then)
+{
+    enum { CORRECTED_ONE_IN = 50 }; /* fewer changed labels may be corrections */
+    size_t n_then = 0, n_gone = 0, n_changed = 0;
+    for (; n_then < then->n && then->v[n_then].hash <= limit_of(now); n_then++) {
+        if (has(now, then->v[n_then].hash, 0)) continue;
+        n_gone++;
+        n_changed += has(now, then->v[n_then].hash, LABEL_MASK);
+    }
+    return CORRECTED_ONE_IN * n_changed > n_then && 3 * n_changed > n_gone;
+}
+
+enum status min_hashes_repeat(const struct dataset *d, const struct min_hashes *now, const struct min_hashes *then,
+                              bool *out, struct error *err)
+{
+    struct min_hashes recurring = {0};
+    *out = false;
+    if (!has_most_of(now, then)) return ST_OK;
+    TRY(take_rows(d, (struct hashing){.rows = LABELLED_ROWS, .among = then, .out = &recurring}, err));
+    *out = !has_other_labels(&recurring, then);
+    return ST_OK;
 }

@@ -23,13 +23,14 @@ struct min_hashes {
 /* These two are collective, and read the selected rows. The first hashes the value of one feature. */
 enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struct min_hashes *out,
                                   struct error *err) MUST_USE;
-/* Hashes the log's own features in the rows whose first label is above 0. The same users may be shown the same items
- * every day, but they do not like the same ones. */
+/* Hashes the log's own features and the first label, in the rows where that is above 0. */
 enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *out, struct error *err) MUST_USE;
 
 /* Estimates the number of distinct values. */
 double min_hashes_distinct(const struct min_hashes *m);
-/* Whether `now` has most of the rows of `then`, which chance cannot explain, and they are a notable part of it. */
-bool min_hashes_repeat(const struct min_hashes *now, const struct min_hashes *then);
+/* Collective. Finds whether the data set, whose positives are `now`, has copies of most rows of `then`. The same users
+ * may meet the same items every day, but then some of their labels differ. */
+enum status min_hashes_repeat(const struct dataset *d, const struct min_hashes *now, const struct min_hashes *then,
+                              bool *out, struct error *err) MUST_USE;
 
 #endif

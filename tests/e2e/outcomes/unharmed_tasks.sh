@@ -60,6 +60,13 @@ cut -d, -f1-4,6 2.csv >likes.csv
 refused 65 'no label of task click' job.yaml --from base --add-task like --data likes.csv --set 'model.bottom.layers=[6]'
 refused 65 'no negative label of task click' --from base --data clicked.csv
 
+# A soft label is always above 0, and teaches all the same.
+soft=(--set 'tasks.click={label: "0.1 + 0.8 * click", loss: bce}')
+train soft job.yaml "${soft[@]}"
+quiet soft-later --from soft --data 2.csv
+decided soft-later 'hot_start.frozen.loaded parts' none
+quiet other-optimiser job.yaml --from base --data 2.csv --set train.optimizer=adagrad
+
 # ---- a growing log ----
 
 both=(--data 1.csv --data 2.csv)
@@ -83,6 +90,19 @@ refused 65 'learnt rows in another order' --from untimed --data sorted.csv
 quiet next-day --from untimed --data 2.csv
 quiet sorted-like --from untimed --data sorted.csv --add-task like
 keeps_click sorted-like untimed
+{ head -1 1.csv && { tail -n 2400 1.csv && tail -n 600 2.csv; } | sort -t, -k4,4; } >rolling.csv
+refused 65 'learnt rows in another order' --from untimed --data rolling.csv
+
+# Nearly the same pairs come each day, and most keep their label.
+for d in 1 2; do
+    awk -v d=$d 'BEGIN { srand(d); for (u = 0; u < 40; u++) for (v = 0; v < 15; v++) if (rand() < 0.95)
+        printf "%d,u%d,v%d,%d,%.1f\n", 1e6 * rand(), u, v, rand() < 0.03 + 0.85 * (v % 3 == 0), 1 + v + 9 * rand() }' |
+        sort -n | sed '1i order,user,item,click,sold' >pairs-$d.csv
+done
+for task in click '{name: sold, loss: log_mse}'; do
+    train pairs job.yaml --fresh --set data=null --set data.train=pairs-1.csv --set 'features=[user, item]' --set "tasks=[$task]"
+    quiet later-pairs --fresh --from pairs --data pairs-2.csv
+done
 
 # ---- the added task ----
 

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/config/check/check_hot_start.h"
 #include "common/kinds/optimizer.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_gradients.h"
@@ -31,11 +32,12 @@ static struct optimizer_cfg optimizer_of(const struct settings *s, const char *n
 }
 
 /* The plan gives only the first reason for each action on tables, and on tensors. A reset is to be expected beside a
- * new task. */
+ * new task, and in a network that the user has not asked to load. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
-    hot_note_once(pl, (struct hot_note){name, action, reason, !t->keep_state && !hot_adds_task(pl->p)});
+    const bool is_expected = hot_adds_task(pl->p) || (!t->is_table && hot_mode_is_open(pl->p->settings));
+    hot_note_once(pl, (struct hot_note){name, action, reason, !t->keep_state && !is_expected});
 }
 
 static void reset(struct planning *pl, struct hot_target *t, const char *reason)

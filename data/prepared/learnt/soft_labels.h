@@ -1,0 +1,10 @@
+/* Measures labels between 0 and 1, which a count of the positive labels takes for 1. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_SOFT_LABELS_H
+#define MTPS_DATA_PREPARED_LEARNT_SOFT_LABELS_H
+
+#include "data/prepared/dataset.h"
+
+/* Collective. Gives the mean of the task's labels above 0 in the selected rows, or 1 if there is none. */
+enum status soft_labels_mean(const struct dataset *d, size_t task, double *out, struct error *err) MUST_USE;
+
+#endif
