@@ -172,7 +172,7 @@ def no_change_is_worse_than_a_cold_start():
         cold = train({"data.train": "new.csv"}, old, new, {"hot_start": None})
         result = f"{new} after {old}: {states(run)}, AUC {run['auc']:.3f} hot and {cold['auc']:.3f} cold"
         print(result)
-        is_told = ("fresh" in expected) == (" is reset: " in run["log"])
+        is_told = ("fresh" in expected and "; new tasks: " not in run["log"]) == (" is reset: " in run["log"])
         if states(run) != expected or run["auc"] < cold["auc"] - 0.02 or not is_told:
             yield result
 
