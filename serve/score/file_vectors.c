@@ -6,7 +6,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "data/feature/values/values.h"
-#include "data/raw/vectors/vector_reader.h"
+#include "data/raw/vectors/vector_changes.h"
 #include "serve/infer/sent_vectors.h"
 
 struct comparison {
@@ -14,6 +14,7 @@ struct comparison {
     const struct table_cfg *cfg;
     const struct lookup *stored;
     float mean[VECTOR_MAX_DIM];
+    struct vector_counts counts;
 };
 
 size_t file_vectors_feature(const struct mtps_model *m, size_t input)
@@ -53,7 +54,7 @@ static enum status keep(struct file_vectors *v, uint64_t key, const float *vecto
 
 static enum status compare_batch(void *comparison, const struct vector_batch *batch, struct error *err)
 {
-    const struct comparison *c = comparison;
+    struct comparison *c = comparison;
     size_t places[VECTOR_BATCH_ROWS];
     float row[VECTOR_MAX_DIM], room[VECTOR_MAX_DIM];
     const struct lookup_request r = {c->stored, batch->keys, batch->n, places};
@@ -62,8 +63,13 @@ static enum status compare_batch(void *comparison, const struct vector_batch *ba
         const float *vector = batch->rows + i * c->cfg->dim;
         memcpy(row, vector, c->cfg->dim * sizeof *row);
         vector_to_row(c->cfg, c->mean, row);
-        if (!are_stored_alike(c->stored, row, lookup_row(c->stored, batch->keys[i], places[i], room)))
-            TRY(keep(c->newer, batch->keys[i], vector, err));
+        const float *stored = lookup_row(c->stored, batch->keys[i], places[i], room);
+        if (are_stored_alike(c->stored, row, stored)) {
+            c->counts.same++;
+            continue;
+        }
+        vector_counts_note(&c->counts, vector_sketch_of(stored, c->cfg->dim), vector_sketch_of(row, c->cfg->dim));
+        TRY(keep(c->newer, batch->keys[i], vector, err));
     }
     return ST_OK;
 }
@@ -78,6 +84,7 @@ enum status file_vectors_read(const struct mtps_model *m, size_t feature, const 
     *out = (struct file_vectors){.model = m, .feature = feature, .dim = c.cfg->dim};
     enum status st = sent_vectors_mean(m, feature, c.mean, err);
     if (st == ST_OK) st = vector_read(&source, compare_batch, &c, err);
+    if (st == ST_OK) st = vector_counts_check(&c.counts, &source, true, err);
     if (st != ST_OK) file_vectors_close(out);
     return st;
 }

@@ -2,6 +2,7 @@
  * ones, and those of the model's inputs that the bundle does not supply itself. */
 #include "serve/score/score_rows_impl.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/text/nearest.h"
@@ -137,6 +138,16 @@ static size_t column_of_states(const struct row_scoring *s, const char *name)
     return SIZE_MAX;
 }
 
+/* The vectors of another encoder would spoil every score. */
+static enum status keep_stored_vectors(struct row_scoring *s)
+{
+    char text[sizeof s->bad_vector.text + 64];
+    snprintf(text, sizeof text, "%s; the bundle's vectors are used, so new ids have none", s->bad_vector.text);
+    if (s->spec->warn) s->spec->warn(NULL, text);
+    s->bad_vector = (struct error){0};
+    return ST_OK;
+}
+
 /* A side table with a bad vector is joined as text, which spoils only the rows that need that vector. */
 static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
 {
@@ -148,6 +159,7 @@ static enum status need_input(struct row_scoring *s, size_t place, struct error 
         const struct join_cfg *join =
             &s->files.data.joins[s->files.columns.owner[name_index_find(&s->files.index, name)]];
         const enum status st = file_vectors_read(s->model, feature, join, &s->newer[place], &s->bad_vector);
+        if (st == ST_MISMATCH) return keep_stored_vectors(s);
         if (st == ST_OK) s->inputs[place] = need_column(s, join->keys.v[0], NULL);
         if (st != ST_OK && st != ST_DATA && err) *err = s->bad_vector;
         if (st != ST_DATA) return st;

@@ -272,8 +272,9 @@ def check_kinds():
     kept = train("kept", *STEP_0, f"hot_start.from={run}", "data.eval=own.csv", config=named, says="has its own column")
     assert scores(kept) == scores(run)
     bundle = export(run, "bundle", "--project")
+    before = scores(bundle)
     write_items(OTHER)
-    scores(bundle, says="if the encoder has changed")
+    assert scores(bundle, says="the bundle's vectors are used") == before
 
 
 def check_bundles():

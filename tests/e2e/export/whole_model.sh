@@ -26,7 +26,7 @@ tasks: {click: click}
 model: {type: dnn, bottom: {layers: [8]}}
 train: {batch_size: 50, lanes: 1}
 YAML
-scores() { checksum "$MTPS" predict -q "$@"; }
+scores() { "$MTPS" predict -q "$@" | checksum; }
 expect_exit 0 "a model with a side table and a counter" "$MTPS" train m.yaml --run-dir run --publish published
 expect_exit 0 "its default export" "$MTPS" export run -o whole
 expect_exit 0 "one without the table" "$MTPS" export run -o no_table --without-joins

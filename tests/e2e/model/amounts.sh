@@ -4,8 +4,8 @@
 
 day() { # FILE PRICE: 1 of 4 visitors buys in shop 0, and 3 of 4 in shop 1
     awk -v price="$2" 'BEGIN {
-        print "shop,spent,most"
-        for (i = 0; i < 2000; i++) print i % 2 "," price * (int(i / 2) % 4 <= i % 2 * 2) ",10"
+        print "shop,spent,most,regular"
+        for (i = 0; i < 2000; i++) print i % 2 "," price * (int(i / 2) % 4 <= i % 2 * 2) ",10," i % 2
     }' >"$1"
 }
 mkdir log
@@ -13,7 +13,7 @@ day log/0.csv 0
 day log/1.csv 8
 day large.csv 8000
 day small.csv 0.008
-{ cat log/1.csv && echo 1,5000000,10; } >huge.csv
+{ cat log/1.csv && echo 1,5000000,10,1; } >huge.csv
 cat >job.yaml <<'YAML'
 version: 2
 data: {train: log/1.csv}
@@ -59,15 +59,15 @@ done
 
 # With so many zeros, the mean is below the standard deviation.
 loss=mse
-train=("$MTPS" train -c job.yaml --set 'tasks.spent={label: "spent * shop", loss: mse}' --set 'tasks.second={label: shop}')
+train=("$MTPS" train -c job.yaml --set 'tasks.spent={label: "spent * shop", loss: mse}' --set 'tasks.second={label: regular}')
 expect_exit 0 "mse trains beside another task" "${train[@]}" --run-dir mse
 expect_exit 0 "  a hot start on the same rows in another unit" hot large.csv large
 same "  converts the output, so the other task may skip them" 0 "$(grep -c 'task second skips' "$err")"
 check "  and predicts their mean" has_mean large 3000
 expect_exit 0 "mse trains on amounts that are all 0" "${train[@]}" --run-dir mse --fresh --set data.train.files=log/0.csv
-expect_exit 0 "  a hot start on the repaired rows" hot large.csv repaired
-check "  warns that the other task skips them" grep -q 'task second skips.*relearn: true' "$err"
+expect_error 78 'task second skips' "  a hot start on the repaired rows is refused" hot large.csv repaired
+check "  with the key that lets both tasks learn them" grep -q 'relearn: true' "$err"
 train+=(--set hot_start.relearn=true)
 expect_exit 0 "  with relearn" hot large.csv all
-same "  there is no such warning" 0 "$(grep -c 'task second skips' "$err")"
+same "  no task skips them" 0 "$(grep -c 'task second skips' "$err")"
 finish
