@@ -132,7 +132,8 @@ static bool mentions(const struct node *node, const char *word)
 bool open_keys_may_add_number(const struct settings *s, const char *name)
 {
     const struct node *model = child(s->tree->written, "model");
-    return model && !s->retrieve && !child(model, "blocks") && !child(model, "user") && !mentions(model, name);
+    const bool lists_inputs = child(model, "blocks") || child(child(model, "user"), "features");
+    return model && !s->retrieve && !lists_inputs && !mentions(model, name);
 }
 
 const struct origin *open_keys_share(const struct settings *s)

@@ -67,6 +67,10 @@ same "  as ids and as buckets" "$both" "$(scores doubtful)"
 train ids 'features=[{name: fans}]'
 train from-ids 'features=[fans]' hot_start.from=ids data.train=test.csv
 check "  but a hot start adds no buckets" test "$(grep -c fans_as_number from-ids/config.yaml)" = 0
+train only-ms 'features=[ms]'
+expect_exit 0 "the short command adds such a column" "$MTPS" train --from only-ms --data test.csv --run-dir added-fans \
+    --set 'features=[ms, fans]' --set data.eval=null
+check "  with its buckets" grep -q fans_as_number added-fans/config.yaml
 
 plain=$(scores_of plain 'features=[ms, fans]')
 piped='data.train={command: [sh, -c, "echo >>calls; cat log.csv"]}'
