@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/clock.h"
+#include "data/prepared/learnt/passes.h"
 #include "worker/calibrate/renewal.h"
 #include "worker/report/pass_report.h"
 #include "worker/state/part_functions.h"
@@ -128,16 +129,24 @@ static enum guard_order guard_order_of(const struct follow_pass *p)
     return p->aside ? GUARD_WAS_ASIDE : GUARD_WAS_LEARNT;
 }
 
+/* Whether a pass is set aside, or was, because the model has learnt its files before the job began. */
+static bool is_learnt_before(const struct follow_run *f, const struct follow_pass *p)
+{
+    if (f->settings->hot_start.relearn || guard_order_of(p) == GUARD_WAS_LEARNT) return false;
+    return learnt_has_files(f->spec->session->learnt, f->settings, p->record->pass.files);
+}
+
 enum status verdicts_judge(struct follow_run *f, struct follow_pass *p, struct error *err)
 {
     struct verdict *v = &f->verdicts->verdict;
     enum guard_order order = guard_order_of(p);
     struct pass_origin from = {0};
     struct new_pass pass = {f->settings, p->record ? &p->record->pass : NULL};
-    struct pass_files files = {order == GUARD_DECIDE ? spelling_in_pass : NULL, &pass, {0}};
+    struct pass_files files = {order == GUARD_DECIDE ? spelling_in_pass : NULL, &pass, {0}, false};
     if (p->record) {
         from = origin_of(pass.record);
         files.new_ids = pass.record->new_ids;
+        files.are_learnt = is_learnt_before(f, p);
     }
     TRY(guard_judge(f->verdicts->guard, p->number, p->data, &from, &files, order, v, err));
     p->aside = v->aside;

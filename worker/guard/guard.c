@@ -253,6 +253,11 @@ static enum status find_verdict(struct guard *g, uint64_t pass, const struct cen
     g->search.continues = from->continues;
     TRY(learnt_find_pass(g->spec.session->learnt, census, &g->search, err));
     if (g->settings->guard.passes == GUARD_MODE_OFF) return ST_OK;
+    if (files->are_learnt && order != GUARD_ACCEPTED) {
+        *v = (struct verdict){
+            .aside = true, .rule = "duplicate", .why = "the hot start's checkpoint has learnt its rows"};
+        return ST_OK;
+    }
     if (g->search.overlap.is_certain && order != GUARD_ACCEPTED) {
         explain_repeat(g->search.overlap, v);
         return ST_OK;

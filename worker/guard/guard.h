@@ -44,6 +44,7 @@ struct pass_files {
     enum spelling (*spelling)(void *arg, const char *column);
     void *arg;
     struct text_list new_ids;
+    bool are_learnt; /* by the checkpoint of the hot start */
 };
 
 /* Collective. Every worker gets out->aside, and the leader the rest. A pass may have a `why`

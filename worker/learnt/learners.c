@@ -1,6 +1,7 @@
 #include "worker/learnt/learners.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -84,12 +85,10 @@ static double count_early_zeros(const struct tally *t, size_t task, bool has_clo
     return lack_of(worst, all) >= MANY_LABELS ? worst.n : 0;
 }
 
-static enum status check_added_label(const struct settings *s, const struct tally *t, size_t task, struct error *err)
+/* The task's first n labels lack their positives. */
+static enum status check_early_zeros(const struct task_cfg *cfg, double n, struct error *err)
 {
-    const struct task_cfg *cfg = &s->tasks[task];
-    if (cfg->present.text && !strcmp(cfg->present.text, "true")) return ST_OK;
-    const double n = count_early_zeros(t, task, seen_clock(&s->data) != NULL);
-    if (n == 0) return ST_OK;
+    if (n == 0 || (cfg->present.text && !strcmp(cfg->present.text, "true"))) return ST_OK;
     error_set(err, ST_DATA,
               "task %s: its %.0f oldest rows have next to no positive label, unlike the later ones, "
               "so its scores would be too low",
@@ -108,8 +107,8 @@ static bool lacks_negatives(const double *past, struct labels now)
 }
 
 /* Collective. Sets *why if the new rows cannot teach an old task. They count as a whole, since a file may hold one
- * class. A day without labels or without positives is an ordinary day for a loaded task, unless another is added from
- * it. */
+ * class. A day without labels is an ordinary day for a loaded task, unless another is added from it. So is one without
+ * positives if hot_start.relearn is set, as in a retraining, whose test judges the day. */
 static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
                                 struct error *err)
 {
@@ -117,6 +116,7 @@ static enum status why_untaught(const struct session *s, const struct learner_fa
     struct labels now = {(double)f->of_old_tasks->n_labelled[task], (double)f->of_old_tasks->n_positive[task]};
     const bool adds_task = learners_added(s) != 0;
     const bool needs_labels = adds_task || s->spec.settings->hot_start.mode == HOT_SPARSE;
+    const bool needs_positives = adds_task || !s->spec.settings->hot_start.has_relearn;
     if (now.n == 0 && needs_labels && past[0] * (double)f->n_new >= MANY_LABELS) *why = "no label";
     if (now.n == 0 || !loss_is_binary(s->spec.settings->tasks[task].loss)) return ST_OK;
 
@@ -125,7 +125,7 @@ static enum status why_untaught(const struct session *s, const struct learner_fa
     now.n_positive *= mean_positive;
     if (lacks_negatives(past, now))
         *why = "next to no negative label";
-    else if (adds_task && now.n * past[1] - FAR_FEWER * now.n_positive >= MANY_POSITIVES)
+    else if (needs_positives && now.n * past[1] - FAR_FEWER * now.n_positive >= MANY_POSITIVES)
         *why = "next to no positive label";
     return ST_OK;
 }
@@ -197,8 +197,11 @@ enum status learners_choose(const struct session *s, const struct learner_facts 
     const uint64_t added = learners_added(s);
     struct hot_freeze freeze = {0};
     *out = freeze;
-    for (size_t k = 0; k < settings->n_ranking_tasks; k++)
-        if (added & learnt_task_bit(k)) TRY(check_added_label(settings, f->tally, k, err));
+    for (size_t k = 0; k < settings->n_ranking_tasks; k++) {
+        if (!(added & learnt_task_bit(k))) continue;
+        const double n_zeros = count_early_zeros(f->tally, k, seen_clock(&settings->data) != NULL);
+        TRY(check_early_zeros(&settings->tasks[k], n_zeros, err));
+    }
     if (settings->hot_start.relearn) return ST_OK;
     if (f->is_reordered && f->is_same_model && !added) return refuse_reordered(err);
 
@@ -213,5 +216,82 @@ enum status learners_choose(const struct session *s, const struct learner_facts 
         freeze.reason = f->n_new ? "they have learnt too many of these rows" : "they have learnt these rows";
     }
     *out = freeze;
+    return ST_OK;
+}
+
+/* New weights need the learnt rows, and loaded ones overfit on them. Only a test could tell which matters more. */
+enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const bool has_new = !r.is_all && FEW_NEW * r.n_learnt <= (FEW_NEW - 1) * r.n_rows;
+    if (settings->hot_start.has_relearn || user_decides(settings) || settings->split_by) return ST_OK;
+    if (!has_new || 2 * r.n_learnt <= r.n_rows || !tasks_of_age(s, true)) return ST_OK;
+    error_set(err, ST_DATA,
+              "hot start: about %" PRIu64 " of the %" PRIu64
+              " training rows would be learnt a second time, which may overfit the loaded weights",
+              r.n_learnt, r.n_rows);
+    return error_hint(err, ST_DATA,
+                      "list only the new rows in data.train, or train from scratch; "
+                      "hot_start.relearn: true trains on all");
+}
+
+/* ---- a followed job ---- */
+
+struct pass_labels {
+    struct labels all, first; /* `first` are those before the first positive one */
+};
+
+static enum status count_pass_labels(const struct session *s, struct pass_labels *out, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct batch *b = NULL;
+    struct scan *scan;
+    TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), session_lane_rows(settings), &scan, err));
+    enum status st;
+    while ((st = scan_next(scan, &b, err)) == ST_OK && b) {
+        for (size_t i = 0; i < b->n_rows * settings->n_tasks; i++) {
+            const size_t k = i % settings->n_tasks;
+            if (k >= MOST_MASKED_TASKS || isnan(b->labels[i]) || b->weights[i] == 0) continue;
+            out[k].all.n++;
+            out[k].all.n_positive += loss_is_binary(settings->tasks[k].loss) ? (double)b->labels[i] : b->labels[i] > 0;
+            if (out[k].all.n_positive == 0) out[k].first.n++;
+        }
+    }
+    scan_close(scan);
+    return st;
+}
+
+/* The first pass waits for a positive label, so it has all older files with zeros. Its rows have lost their times, and
+ * their order must stand in. Rows that are sorted by their label have only positives after the zeros. */
+static double count_leading_zeros(struct pass_labels l)
+{
+    const bool is_sorted = 2 * l.all.n_positive > l.all.n - l.first.n;
+    return !is_sorted && 3 * l.first.n >= l.all.n && lack_of(l.first, l.all) >= MANY_LABELS ? l.first.n : 0;
+}
+
+/* A job without an end cannot freeze a task for the sake of one pass. */
+static enum status refuse_first_pass(const struct task_cfg *task, struct error *err)
+{
+    error_set(err, ST_DATA, "hot start: the first pass has next to no negative label of task %s, so it would ruin it",
+              task->name);
+    return error_hint(err, ST_DATA,
+                      "follow a log of all rows, or train without --follow, which can freeze the task; "
+                      "hot_start.relearn: true trains anyway");
+}
+
+enum status learners_check_first_pass(const struct session *s, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const uint64_t old = tasks_of_age(s, true), added = learners_added(s);
+    const bool spares_old = !settings->hot_start.relearn && !user_decides(settings);
+    struct pass_labels labels[MOST_MASKED_TASKS] = {0};
+    if (!old || !session_follows(s) || s->continues_job) return ST_OK;
+    TRY(count_pass_labels(s, labels, err));
+    for (size_t k = 0; k < settings->n_ranking_tasks && k < MOST_MASKED_TASKS; k++) {
+        if (added & learnt_task_bit(k))
+            TRY(check_early_zeros(&settings->tasks[k], count_leading_zeros(labels[k]), err));
+        if (!spares_old || !(old & learnt_task_bit(k)) || !loss_is_binary(settings->tasks[k].loss)) continue;
+        if (lacks_negatives(past_rates(s, k), labels[k].all)) return refuse_first_pass(&settings->tasks[k], err);
+    }
     return ST_OK;
 }

@@ -6,6 +6,7 @@
 
 #include "data/prepared/learnt/verdict.h"
 #include "worker/hot/plan/hot_freeze.h"
+#include "worker/learnt/repeated_rows.h"
 #include "worker/session/session.h"
 
 /* What the comparison with the checkpoint's record says of the rows that the run trains on. */
@@ -25,5 +26,10 @@ uint64_t learners_added(const struct session *s);
  * arena. */
 enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
                             struct error *err) MUST_USE;
+/* Leader, for a changed model. ST_DATA if there are new rows, but an old task would mostly learn old ones, unasked. */
+enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err) MUST_USE;
+/* ST_DATA if a new followed job would ruin a task with its first pass, which the guard takes on trust. The session has
+ * its statistics. */
+enum status learners_check_first_pass(const struct session *s, struct error *err) MUST_USE;
 
 #endif

@@ -695,7 +695,9 @@ static enum status tell_choice(const struct choice *c, bool may_skip, struct err
     if (s->learnt && may_skip) log_limits_of_record(c);
     if (s->spec.settings->hot_start.relearn || c->plan->is_idle || c->needs_old_rows || freezes_loaded(c)) return ST_OK;
     if (!c->plan->skips) TRY(look_for_repeats(c, may_skip, err));
-    return team_agree(s->team, s->learnt ? add_repeats_of_change(c, err) : ST_OK, err);
+    enum status st = s->learnt ? add_repeats_of_change(c, err) : ST_OK;
+    if (st == ST_OK && s->learnt && !may_skip) st = learners_check_repeats(s, *c->repeats, err);
+    return team_agree(s->team, st, err);
 }
 
 /* Collective. One pass reads its files a second time only if it may have rows to skip or tasks to spare. */

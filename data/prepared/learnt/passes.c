@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/math/divergence.h"
@@ -180,6 +181,25 @@ enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pa
     }
     l->passes->was_repeat = out->is_certain;
     return ST_OK;
+}
+
+static bool has_rows_of(const struct learnt *l, const struct learnt_split *now, const struct file_entry *f)
+{
+    for (const struct learnt_file *e = l->files; e < l->files + l->n_earlier; e++) {
+        if (e->is_void || !e->hash || e->hash != f->hash || e->bytes != f->bytes) continue;
+        if (f->first_row < e->first_row || f->first_row + f->rows > e->end_row) continue;
+        const struct learnt_split *then = &l->splits[e->split];
+        if (then->command == now->command && (!*then->where || !strcmp(then->where, now->where))) return true;
+    }
+    return false;
+}
+
+bool learnt_has_files(const struct learnt *l, const struct settings *s, struct file_entries files)
+{
+    const struct learnt_split now = learnt_split_of(s, &s->data.train);
+    for (size_t i = 0; i < files.n; i++)
+        if (files.v[i].rows && !has_rows_of(l, &now, &files.v[i])) return false;
+    return files.n > 0;
 }
 
 /* ---- remembering ---- */

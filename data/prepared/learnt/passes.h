@@ -42,6 +42,8 @@ enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind 
 /* Sets p->overlap. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p,
                              struct error *err) MUST_USE;
+/* Whether earlier runs have learnt all rows of a pass from these very files, and those rows still count as learnt. */
+bool learnt_has_files(const struct learnt *l, const struct settings *s, struct file_entries files);
 /* Adds the rows of that pass, whose first and last time may be NaN. */
 enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct census *c, const double times[2],
                              const struct pass_search *p, struct error *err) MUST_USE;

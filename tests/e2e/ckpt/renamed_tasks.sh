@@ -65,7 +65,8 @@ job "${funnel/label: l/label: c and a > 7.3}" click rare && sed -i /^hot_start/d
 expect_exit 0 "  and the old one's labels do not judge it later" "${night[@]}"
 restore && job 'tasks: {X: a}
 model: {type: share_bottom, bottom: {layers: [8]}, towers: {layers: [8]}}' spend - 'task/spend: task/click'
-expect_exit 0 "an amount may replace a binary task" "$MTPS" train -q job.yaml --run-dir spend --set hot_start.from=runs/served
+expect_exit 0 "an amount may replace a binary task" "$MTPS" train -q job.yaml --run-dir spend --set hot_start.from=runs/served \
+    --set hot_start.relearn=true
 same "  and gets its loss from the rows" '"mse"' "$("$MTPS" config get spend/config.yaml tasks.spend.loss)"
 
 # Only the earlier tests show that the clicks are lost.

@@ -91,12 +91,12 @@ warns 'data.train: only 39 of 4000 rows have a matching row in the joined file f
 joined 41 "one that just over one row in a hundred finds"
 quiet "is not"
 
-# A day on which nobody clicked goes on from the day before; without one it is an error.
+# A day on which nobody clicked goes on from the day before if that is asked for; without one it is an error.
 awk -F, -v OFS=, -v c="$(head -n 1 train.csv | tr , '\n' | grep -nx click | cut -d: -f1)" 'NR > 1 { $c = 0 } { print }' train.csv >day2.csv
 expect_error 65 'task click: all training labels are 0' "one class alone cannot be learnt from nothing" \
     "$MTPS" train -c small.yaml --run-dir runs/cold --set 'data.train.files=[day2.csv]'
 expect_exit 0 "a day without a click is trained after yesterday's" "$MTPS" train -c small.yaml --run-dir runs/day2 \
-    --set 'data.train.files=[day2.csv]' --set hot_start.from=runs/small --set hot_start.mode=all
+    --set 'data.train.files=[day2.csv]' --set hot_start.from=runs/small --set hot_start.mode=all --set hot_start.relearn=true
 warns 'task click: all training rows have the same label' "and is warned of"
 
 # A row of weight 0 is a row without a label, in metrics too.

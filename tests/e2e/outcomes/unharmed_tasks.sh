@@ -59,6 +59,10 @@ refused 65 'a new network would overfit' --from base --add-task like --load embe
 cut -d, -f1-4,6 2.csv >likes.csv
 refused 65 'no label of task click' job.yaml --from base --add-task like --data likes.csv --set 'model.bottom.layers=[6]'
 refused 65 'no negative label of task click' --from base --data clicked.csv
+awk -F, -v OFS=, 'NR > 1 { $5 = 0 } 1' 2.csv >no-clicks.csv
+refused 65 'no positive label of task click' --from base --data no-clicks.csv
+quiet lost-clicks --from new-rows --data no-clicks.csv --set 'data.train.where=time > 0'
+keeps_click lost-clicks new-rows
 
 # A soft label is always above 0, and teaches all the same.
 soft=(--set 'tasks.click={label: "0.1 + 0.8 * click", loss: bce}')
@@ -83,6 +87,9 @@ quiet hour --from items "${both[@]}" --set 'features=[item, {name: hour, expr: "
 decided hour rows.trained 3000
 quiet user --from items "${both[@]}" --set 'features=[item, user]'
 decided user rows.trained 6000
+deeper=(--from base --data 1.csv --data 3.csv --data 2.csv --set 'model.bottom.layers=[8, 8]' --set 'data.train.where=time < 1700190000')
+refused 65 'a second time' "${deeper[@]}"
+train deeper "${deeper[@]}" --set hot_start.relearn=true
 
 train untimed job.yaml --set data.time=null
 { head -1 1.csv && tail -qn +2 1.csv 2.csv | sort -t, -k4,4; } >sorted.csv
@@ -120,6 +127,28 @@ check "  the task is named after its column" grep -q 'Add_to_cart' named/config.
 stopped=(--from base --add-task like --data 2.csv)
 expect_exit 75 "a hot start stops" "$MTPS" train "${stopped[@]}" --run-dir stopped --until 5
 train stopped "${stopped[@]}" --set train.epochs=2
+
+# ---- followed jobs ----
+
+follow() { # FILE...; sets `followed` to the arguments of a job that starts from base and adds like
+    rm -rf log && mkdir log && cp "$@" log
+    followed=(job.yaml --set 'follow={enabled: true, stop_when_idle: 0, settle: 0}' --set data.eval=null
+        --set data.train=log --set 'tasks=[click, like]' --set 'hot_start={from: base, mode: all}')
+}
+steps() { jq -e .steps "$1/result.json"; }
+follow clicked.csv
+refused 65 'no negative label of task click' "${followed[@]}"
+cp zeros.csv 0.csv && follow 0.csv 2.csv
+refused 65 'oldest rows have next to no positive' "${followed[@]}"
+follow 2.csv
+quiet only-new "${followed[@]}"
+follow 1.csv 2.csv
+train whole-log "${followed[@]}"
+same "  takes steps only on the new file" "$(steps only-new)" "$(steps whole-log)"
+expect_exit 0 "  and is replayed" "$MTPS" train "${followed[@]}" --replay whole-log --run-dir replayed
+same "  to the same model" "$(digest whole-log)" "$(digest replayed)"
+train relearning "${followed[@]}" --set hot_start.relearn=true
+same "  unless it is told to learn both" "$((2 * $(steps only-new)))" "$(steps relearning)"
 
 # ---- buckets ----
 

@@ -25,7 +25,7 @@ split=('data.joins=[{files: users.csv, key: user}]' 'data.train.where=fold == 0'
 train "a split by a side table" first "${split[@]}"
 said 0 'have learnt'
 folds 2 >users.csv
-train "a hot start after the table has changed" second "${split[@]}" hot_start.from=first
+train "a hot start after the table has changed" second "${split[@]}" hot_start.from=first hot_start.relearn=true
 said 1 'may have learnt'
 
 train "a run with a counter" counted 'data.counters=[{name: shown, of: user, time: 1700000000 + day}]' \
