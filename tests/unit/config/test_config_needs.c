@@ -233,7 +233,8 @@ static void a_tasks_key_of_another_type_is_named_in_a_file_too(UNUSED void **sta
 
 static void a_printed_file_is_not_the_users(UNUSED void **state)
 {
-    struct settings *s = config_parse(config_least, SETS("model.bias_tower.layers=[8]"));
+    /* A parsed text counts as stored, and would get the former eval_counters, which is idle too. */
+    struct settings *s = config_parse(config_least, SETS("model.bias_tower.layers=[8]", "data.eval_counters=auto"));
     char *text;
     assert_int_equal(settings_print(s, false, &text, NULL), ST_OK);
     settings_destroy(s);
