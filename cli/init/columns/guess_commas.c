@@ -53,6 +53,7 @@ static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints
     if (!p->triples || !guess_few(p->cells - p->triples, p->cells)) return false;
     if (hints & HINT_SEVERAL && !(hints & HINT_NUMBER)) return true;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM | HINT_ROW)) return false;
+    if (p->zero_led && !p->no_numbers) return false; /* only later parts begin with 0 */
     return l->most >= 3 && ((l->fewest < l->most && p->cells > SHOWN_TEXTS) || (p->cells >= MANY && !p->zero_led));
 }
 

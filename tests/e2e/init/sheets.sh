@@ -82,6 +82,11 @@ both_split() {
 }
 both_split "arrays" '"[" list(1000) "]"'
 both_split "ids of three digits" '"\"" list(100) "\""'
+awk 'BEGIN { srand(1); print "user,x,click"
+    for (n = 0; n < 300; n++) printf "u%d,\"%d,%03d%s\",%d\n", n % 9, 100 + rand() * 900, rand() * 1000,
+        n % 2 ? "" : sprintf(",%03d", rand() * 1000), rand() < .5 }' >large.csv
+expect_exit 0 "numbers such as 105,007 and 310,250,064 get a draft" "$MTPS" init --quick --data large.csv --label click -o large.yaml
+check "  as numbers" grep -q '\[x\], kind: dense' large.yaml
 both_refuse() {
     lines "$2"
     expect_error 65 "column 'x[.a-z]*' holds $1" "$1: init names them" "$MTPS" init --quick --data log.jsonl --label click
