@@ -244,6 +244,12 @@ static enum status any_id(const struct schema *s, size_t feature,
     return ST_OK;
 }
 
+/* Whether a word may be a number after all, with a no-break space before its last three digits. */
+static bool may_have_gap(struct text word)
+{
+    return (unsigned char)word.s[word.n - 4] >= 0x80 && word.s[word.n - 1] >= '0' && word.s[word.n - 1] <= '9';
+}
+
 /* Most ids are the hash of a column's text as it is. */
 enum status feature_id(const struct schema *s, size_t feature,
                        const struct raw_field *fields, struct feature_scratch *x,
@@ -261,7 +267,7 @@ enum status feature_id(const struct schema *s, size_t feature,
     int64_t number;
     if (x->notes)
         feature_note_id(s, x, p->column, t);
-    else if (!values_is_word(t) && !values_digits(t, &number))
+    else if (values_is_word(t) ? may_have_gap(t) : !values_digits(t, &number))
         return any_id(s, feature, fields, x, key, err);
     *key = hash_id(t.s, t.n);
     return ST_OK;

@@ -11,19 +11,20 @@
 #include "data/raw/format/plain_row.h"
 
 enum {
-    LEAST_ROWS = 256,  /* of a probe, so that one odd value does not decide */
-    MOST_ROWS = 20000, /* of a probe of a configured file, for which the keys were set */
+    LEAST_ROWS = 256,  /* of a probe for an open key, so that one odd value does not decide */
+    MOST_ROWS = 20000, /* of a probe, unless a named file has no proof by then */
     KNOWN_PROBES = 16
 };
 
-/* Each half of a spelling is found on its own. */
-enum aspect { DECIMALS, DATES, N_ASPECTS };
+/* Each part of a spelling is found on its own. IDS is whether 17,0 is the id 17 in a file with decimal commas. */
+enum aspect { DECIMALS, DATES, IDS, N_ASPECTS };
 enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 
 /* The spellings of the values that a probe has met. */
 struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
+    bool has_fraction_as_id; /* such as 4,5 */
 };
 
 struct raw_spelling {
@@ -90,6 +91,25 @@ static bool has_numbers(const struct column_kind *kind)
     return kind->number || (kind->list && kind->list->weight_split);
 }
 
+static bool has_ids(const struct column_kind *kind)
+{
+    return kind->id && !kind->is_cut && !(kind->list && kind->list->weight_split);
+}
+
+/* The id of a text in a file with decimal commas. buf has VALUES_ID bytes. */
+static struct text comma_id(struct text t, char *buf)
+{
+    static const struct values_cfg commas = {.reading = READ_NORMALIZED, .decimal = DECIMAL_COMMA};
+    return has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
+}
+
+static bool is_fraction_as_id(struct text t)
+{
+    char buf[VALUES_ID];
+    const struct text id = comma_id(t, buf);
+    return id.s != t.s && has_any(id, ".");
+}
+
 static struct cell_parts parts_of(const struct column_kind *kind, struct text cell)
 {
     if (!kind->list) return (struct cell_parts){.rest = cell};
@@ -117,44 +137,67 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
+    if (aspect == IDS && (s->stage[DECIMALS] != TRANSLATED || s->of_file.decimal != DECIMAL_COMMA)) return false;
     if (row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',')) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
-        if (has_any(cell_of(row, i), has_numbers(kind) ? ".," : kind->id ? "," : "")) return true;
+        const char *signs = aspect == DECIMALS && has_numbers(kind) ? ".," : kind->id ? "," : "";
+        if (has_any(cell_of(row, i), signs)) return true;
     }
     return false;
 }
 
 /* ---- probes ---- */
 
-/* Returns whether the evidence now has a proof. */
-static bool add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row,
+static bool is_probed(const struct column_kind *kind, enum aspect aspect)
+{
+    return aspect == IDS ? has_ids(kind) : aspect == DATES ? kind->time : has_numbers(kind);
+}
+
+static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row,
                          struct evidence *e)
 {
     for (size_t i = 0; i < want->n; i++) {
-        const struct column_kind *kind = &want->kinds[i];
-        if (aspect == DATES && kind->time) e->orders[spelling_of_date(cell_of(row, i))] = true;
-        if (aspect == DATES || !has_numbers(kind)) continue;
-        struct cell_parts parts = parts_of(kind, cell_of(row, i));
-        for (struct text t; next_part(&parts, &t);) e->forms[spelling_of_number(t)] = true;
+        if (!is_probed(&want->kinds[i], aspect)) continue;
+        if (aspect == DATES) {
+            e->orders[spelling_of_date(cell_of(row, i))] = true;
+            continue;
+        }
+        struct cell_parts parts = parts_of(&want->kinds[i], cell_of(row, i));
+        for (struct text t; next_part(&parts, &t);) {
+            if (aspect == IDS) e->has_fraction_as_id |= is_fraction_as_id(t);
+            if (aspect == DECIMALS) e->forms[spelling_of_number(t)] = true;
+        }
     }
-    return e->forms[FORM_COMMA] || e->forms[FORM_POINT] || e->orders[DATES_DAY_FIRST] || e->orders[DATES_MONTH_FIRST];
 }
 
-/* Reads the file from its start, until it has a proof. */
+/* How many rows a probe reads, given its evidence so far. A proof against a key waits longer for one in its favour. */
+static uint64_t rows_to_probe(const struct source_cfg *source, enum aspect aspect, const struct evidence *e)
+{
+    const struct values_cfg *keys = source->values;
+    if (aspect == IDS) return e->has_fraction_as_id ? 0 : MOST_ROWS;
+    const bool first = aspect == DATES ? e->orders[DATES_DAY_FIRST] : e->forms[FORM_COMMA];
+    const bool second = aspect == DATES ? e->orders[DATES_MONTH_FIRST] : e->forms[FORM_POINT];
+    if (!first && !second) return source->named.given ? UINT64_MAX : MOST_ROWS;
+    if (aspect == DATES ? keys->dates == DATES_OPEN : keys->decimal == DECIMAL_OPEN) return LEAST_ROWS;
+    const bool wants_first = aspect == DATES ? keys->dates == DATES_DAY_FIRST : keys->decimal == DECIMAL_COMMA;
+    return (wants_first ? first : second) ? 0 : MOST_ROWS;
+}
+
+/* Reads the file from its start, until it has enough evidence. */
 static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect aspect, struct evidence *out,
                                  struct error *err)
 {
     const struct raw_kind *kind = raw_kind_of(spec->form);
     const struct raw_range whole = {.end = UINT64_MAX};
-    const uint64_t most = spec->want->source->named.given ? UINT64_MAX : MOST_ROWS;
     struct raw_row row = {0};
     void *rows = NULL;
     enum status st = kind->create(spec, &rows, err);
     if (st == ST_OK) st = kind->take(rows, spec->files[0], &whole, err);
-    for (uint64_t n = 1; st == ST_OK && n <= most; n++) {
+    for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
         st = kind->next(rows, &row, err);
-        if (st != ST_OK || !row.fields || (add_evidence(spec->want, aspect, &row, out) && n >= LEAST_ROWS)) break;
+        if (st != ST_OK || !row.fields) break;
+        add_evidence(spec->want, aspect, &row, out);
     }
     if (rows) kind->destroy(rows);
     return st;
@@ -170,9 +213,9 @@ static enum status read_names(const struct raw_kind_spec *spec, struct raw_names
     return st;
 }
 
-/* Widens `want` to all columns of a table that hold numbers or times. */
-static enum status want_all(const struct raw_names *all, struct arena *arena, struct raw_wanted *want,
-                            struct error *err)
+/* Widens `want` to all columns of a table that can give evidence. */
+static enum status want_all(const struct raw_names *all, enum aspect aspect, struct arena *arena,
+                            struct raw_wanted *want, struct error *err)
 {
     const char **names;
     struct column_kind *kinds;
@@ -182,7 +225,7 @@ static enum status want_all(const struct raw_names *all, struct arena *arena, st
     TRY(arena_status(arena, "columns", err));
     TRY(column_kinds(want->source, all->v, all->n, kinds, err));
     for (size_t i = 0; i < all->n; i++) {
-        if (!has_numbers(&kinds[i])) continue;
+        if (!is_probed(&kinds[i], aspect)) continue;
         kinds[want->n] = kinds[i];
         names[want->n++] = all->v[i];
     }
@@ -201,7 +244,7 @@ static enum status probe(const struct raw_spelling *s, enum aspect aspect, const
     struct arena arena = {0};
     *out = (struct evidence){0};
     enum status st = is_table(spec.form) ? read_names(&spec, &all, err) : ST_OK;
-    if (st == ST_OK && all.n) st = want_all(&all, &arena, &want, err);
+    if (st == ST_OK && all.n) st = want_all(&all, aspect, &arena, &want, err);
     if (st == ST_OK && want.n) st = read_evidence(&spec, aspect, out, err);
     arena_close(&arena);
     raw_names_close(&all);
@@ -245,6 +288,10 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
 {
     struct evidence e;
     TRY(find_evidence(s, aspect, row, &e, err));
+    if (aspect == IDS) {
+        s->stage[IDS] = e.has_fraction_as_id ? AS_CONFIGURED : TRANSLATED;
+        return ST_OK;
+    }
     if (aspect == DECIMALS) TRY(settle_decimal(s, row->file, e.forms, err));
     if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
         s->of_file.dates = e.orders[DATES_DAY_FIRST] ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
@@ -259,16 +306,6 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
 
 /* ---- translating ---- */
 
-/* An id such as 17,0 gets a point. If the key is open, the model may have learnt a fraction with its comma. */
-static struct text translate_id(const struct raw_spelling *s, struct text t, char *buf)
-{
-    if (s->of_file.decimal != DECIMAL_COMMA || !has_any(t, ",")) return t;
-    struct values_cfg by_value = s->of_file;
-    by_value.matches_spelling = false;
-    const struct text id = values_id_by(&by_value, t, buf);
-    return s->configured->decimal == DECIMAL_OPEN && has_any(id, ".") ? t : id;
-}
-
 static struct text translate_part(const struct raw_spelling *s, const struct column_kind *kind, struct text t,
                                   char *buf)
 {
@@ -278,8 +315,7 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     /* As 2.3750 a number keeps its point for `predict --keep`, but would be another id. */
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    const bool is_id = kind->id && !kind->is_cut && !(kind->list && kind->list->weight_split);
-    return is_id ? translate_id(s, t, buf) : t;
+    return has_ids(kind) && s->stage[IDS] == TRANSLATED && s->of_file.decimal == DECIMAL_COMMA ? comma_id(t, buf) : t;
 }
 
 static struct text translate_decimals(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
@@ -349,6 +385,14 @@ static enum stage first_stage(const struct named_files *named, int stated, int c
     return configured || named->given ? UNSEEN : AS_CONFIGURED;
 }
 
+/* A model without data.decimal may have learnt ids with their commas. So unless the command states the sign, they
+ * stay if the model matches by spelling, or if the file shows that they are no whole numbers. */
+static enum stage first_stage_of_ids(const struct named_files *named, const struct values_cfg *configured)
+{
+    if (configured->decimal != DECIMAL_OPEN || named->decimal != DECIMAL_OPEN) return TRANSLATED;
+    return configured->matches_spelling ? AS_CONFIGURED : UNSEEN;
+}
+
 static enum status plan(struct raw_spelling *s, struct error *err)
 {
     const struct named_files *named = &s->want->source->named;
@@ -362,6 +406,7 @@ static enum status plan(struct raw_spelling *s, struct error *err)
         if (s->want->kinds[i].time) s->times[s->n_times++] = i;
     s->first_stage[DECIMALS] =
         is_table(s->spec->form) ? first_stage(named, named->decimal, s->configured->decimal) : AS_CONFIGURED;
+    s->first_stage[IDS] = first_stage_of_ids(named, s->configured);
     s->first_stage[DATES] = s->n_times ? first_stage(named, named->dates, s->configured->dates) : AS_CONFIGURED;
     return ST_OK;
 }

@@ -146,6 +146,16 @@ static struct text comma_id(struct text t, char *buf)
     return (struct text){memmove(buf, id.s, id.n), id.n};
 }
 
+/* The digits of a whole number with no-break spaces between its thousands, in buf; or else t. */
+static struct text ungapped_id(struct text t, char *buf)
+{
+    static const struct values_cfg plain = {.reading = READ_NORMALIZED};
+    struct value v;
+    const bool has_gap = t.n > 5 && (unsigned char)t.s[t.n - 4] >= 0x80 && is_digit(t.s[t.n - 1]) && t.s[0] != '0';
+    if (!has_gap || memchr(t.s, '.', t.n) || memchr(t.s, ',', t.n)) return t;
+    return values_number(&plain, t, &v) == VALUES_OK && v.kind == VALUE_INT ? value_id_text(&v, buf) : t;
+}
+
 struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf)
 {
     char room[VALUES_ID];
@@ -156,6 +166,7 @@ struct text values_operand(const struct values_cfg *cfg, struct text t, char *bu
         if (spelling_of_number(t) == FORM_POINT_OPEN) return t; /* 1.000 is not 1 */
     }
     struct text id = values_id(t, buf);
+    if (id.s == t.s && !cfg->matches_spelling) return ungapped_id(t, buf);
     return id.s == buf && cfg->hex_ids && values_is_hex_number(t) ? t : id;
 }
 

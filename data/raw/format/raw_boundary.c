@@ -8,6 +8,14 @@ enum {
     ROWS_PER_BAD = 8 /* in text that still counts as good rows */
 };
 
+enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
+                              struct error *err)
+{
+    TRY(source_lines_open(path, source->encoding, out, err));
+    if (source->values && source->values->matches_spelling) source_file_keep_encoding(source_lines_file(*out));
+    return ST_OK;
+}
+
 enum status raw_boundary_header(const struct source_cfg *source, const char *path, struct source_lines *lines,
                                 struct raw_csv *csv, enum source_line *kind, struct text *record, struct error *err)
 {
@@ -40,7 +48,7 @@ static enum status open_probe(const struct search *s, struct probe *p, struct er
     enum source_line kind;
     struct text record;
     bool can_seek;
-    TRY(source_lines_open(s->path, s->source->encoding, &p->lines, err));
+    TRY(raw_boundary_open(s->source, s->path, &p->lines, err));
     TRY(source_lines_can_seek(p->lines, &can_seek, err));
     if (!can_seek) return source_guard_error(s->path, err);
     if (!source_names_values(s->source->format)) TRY(raw_csv_create(&nothing, &p->csv, err));

@@ -14,6 +14,11 @@
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
+/* Opens a text file of the source. A model that matches by spelling may have learnt UTF-8 as Latin-1, so its files keep
+ * the configured encoding. */
+enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
+                              struct error *err) MUST_USE;
+
 /* Reads the skipped lines of a file and, unless csv is NULL, its header line. *kind is
  * LINE_OK if rows may follow. */
 enum status raw_boundary_header(const struct source_cfg *source, const char *path, struct source_lines *lines,

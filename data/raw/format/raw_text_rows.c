@@ -61,7 +61,7 @@ static bool is_whole(const struct raw_range *range)
 static enum status can_split(const struct raw_form *form, const char *path, bool *can, struct error *err)
 {
     struct source_lines *lines;
-    TRY(source_lines_open(path, form->source.encoding, &lines, err));
+    TRY(raw_boundary_open(&form->source, path, &lines, err));
     enum status st = source_lines_can_seek(lines, can, err);
     source_lines_close(lines);
     return st;
@@ -185,7 +185,7 @@ static enum status open_lines(struct text_rows *r, const char *path, struct erro
     TRY(raw_convert_find(r->spec.form, path, &r->converted, err));
     if (r->converted) path = r->converted->path;
     TRY(source_guard_take(path, &r->guard, err));
-    TRY(source_lines_open(path, r->source->encoding, &r->lines, err));
+    TRY(raw_boundary_open(r->source, path, &r->lines, err));
     if (r->converted) source_file_unguard(source_lines_file(r->lines));
     r->bounds = (struct raw_bounds){.end = r->guard.bytes};
     return ST_OK;

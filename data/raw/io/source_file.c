@@ -19,6 +19,7 @@ struct source_file {
     uint64_t bytes_in;              /* plain */
     bool at_start;
     enum encoding encoding; /* as configured, until the text shows another */
+    bool keeps_encoding;
     struct source_decode *decode; /* NULL while the text needs no conversion */
     bool ended;
     struct source_hashing hashing; /* chunk NULL: nobody asks */
@@ -67,6 +68,11 @@ void source_file_close(struct source_file *f)
 void source_file_unguard(struct source_file *f)
 {
     f->unguarded = true;
+}
+
+void source_file_keep_encoding(struct source_file *f)
+{
+    f->keeps_encoding = f->encoding != ENCODING_UTF8 && f->encoding != ENCODING_UTF16 && f->encoding < ENCODING_GBK;
 }
 
 static enum status read_plain(struct source_file *f, char *to, size_t capacity, size_t *n,
@@ -173,6 +179,7 @@ static bool proves_utf8(struct text t, enum encoding configured)
 static enum encoding encoding_from_here(struct source_file *f, struct text block)
 {
     if (f->at_start && has_wide_mark(block)) return f->encoding = ENCODING_UTF16;
+    if (f->keeps_encoding) return f->encoding;
     if (f->at_start && begins_with(block, "\xef\xbb\xbf", 3)) f->encoding = ENCODING_UTF8;
     if (f->encoding == ENCODING_UTF8) return ENCODING_UTF8;
     const bool is_wide = f->encoding == ENCODING_UTF16;
@@ -209,7 +216,7 @@ static enum status read_text(struct source_file *f, char *to, size_t capacity, s
     *n = 0;
     TRY(read_bytes(f, to, bytes_to_read(f, room, capacity), n, damage, err));
     if (encoding_from_here(f, (struct text){to, *n}) != ENCODING_UTF8) {
-        TRY(begin_decoding(f, to, *n, err));
+        TRY(begin_decoding(f, to, f->at_start && f->keeps_encoding ? cut_mark(to, *n) : *n, err));
         return read_decoded(f, to, capacity, n, damage, err);
     }
     if (f->at_start && *n) {

@@ -22,6 +22,8 @@ void source_file_close(struct source_file *f);
 /* Lets the reading continue if the file is replaced or deleted. This is for files in the cache,
  * which other jobs may replace but never write to. */
 void source_file_unguard(struct source_file *f);
+/* Reads even valid UTF-8 in the configured encoding, if that has one byte for each letter. Call it before reading. */
+void source_file_keep_encoding(struct source_file *f);
 
 /* Up to `capacity` (>= 2) bytes; *n = 0 at the end. Where a compressed stream is
  * damaged *damage gives the reason (valid until close) and *n = 0. */

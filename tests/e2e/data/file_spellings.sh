@@ -97,4 +97,41 @@ same_bytes "lists with commas score as those with bars" <("$MTPS" predict -q com
 sed 's/0,5 1,/0.5 1./' commas.csv >points.csv
 train points --set data.train=points.csv --set "$(lists ,)"
 scores "lists and vectors beside decimal commas" points points.csv commas.csv
+
+# A model may have learnt ids with commas, or UTF-8 as Latin-1. Its own file must keep those ids under another name.
+rated() { # IDS
+    awk -v ids="$1" 'BEGIN { srand(4); k = split(ids, id, "|"); print "id;price;click"
+        for (n = 0; n < 300; n++) printf "%s;%d,5;%d\n", id[1 + n % k], n % 7, rand() < .5 }'
+}
+of_rated=(--set 'features=[{name: id}, {name: price, kind: dense}]' --set data.train=rated.csv)
+like_its_test() { # NAME IDS OPTION...
+    rated "$2" | tee rated.csv test.csv >copy.csv
+    train "$1" "${of_rated[@]}" --set data.eval=test.csv "${@:3}"
+    same_bytes "  and scores a copy of its test file alike" <("$MTPS" predict -q "$1") <("$MTPS" predict -q "$1" copy.csv)
+}
+like_its_test stars '4,0|4,5|3,0'
+like_its_test by-spelling '4,0|3,0' --set data.match_spelling=true
+like_its_test garbled 'Köln|Ulm' --set data.match_spelling=true --set data.encoding=latin1
+check "  which keeps the configured encoding" grep -q 'KÃ¶ln' <("$MTPS" predict -q garbled copy.csv --keep id)
+printf '\xef\xbb\xbf' | cat - copy.csv >marked.csv
+scores "it after a byte order mark" garbled copy.csv marked.csv
+
+rated '4|4.5|1921|123456' | tr , . >rated.csv
+train halves "${of_rated[@]}"
+rated '4,0|4,5|1921|123456' >sheet.csv
+scores "the id 4,5 as 4.5, with the key," halves rated.csv sheet.csv --set data.decimal=comma
+rated $'4|4.5|1\xc2\xa0921|123\xe2\x80\xaf456' | tr , . >sheet.csv
+scores "ids with no-break spaces between their thousands" halves rated.csv sheet.csv
+
+# The points of one column do not overrule the key while a later row may confirm it.
+placed() { # PRICE
+    awk -v p="$1" 'BEGIN { srand(5); print "lat;price;click"
+        for (n = 0; n < 400; n++) printf "0.%d;%s;%d\n", n % 9, n == 399 ? "2,5" : n % 2 ? p : 7, rand() < .5 }'
+}
+for price in 1.234 1234; do
+    placed $price >placed.csv
+    train "at-$price" --set data.train=placed.csv --set data.decimal=comma \
+        --set 'features=[{names: [lat, price], kind: dense, transform: [log1p]}]'
+done
+same "a late comma keeps 1.234 a thousand" "$(digest at-1234)" "$(digest at-1.234)"
 finish
