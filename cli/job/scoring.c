@@ -340,3 +340,8 @@ void scoring_print_result(const struct common_args *c, const struct settings *s,
     if (results) json_object_set_new(doc, "eval", report_scores_json(s, results));
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
+
+void scoring_keep_empty_rows(struct source_cfg *source)
+{
+    if (source->predicts_empty_rows && !source->where.text) source->skip_empty_rows = false;
+}

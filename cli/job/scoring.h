@@ -56,6 +56,9 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
 struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n,
                                 const char *option);
 
+/* Gives each row of the source a line or a list in the output, even an empty one, unless a condition selects rows. */
+void scoring_keep_empty_rows(struct source_cfg *source);
+
 /* As scoring_files(), for files that take the place of data.eval's, and so have its `missing`. */
 struct source_cfg scoring_test_files(const struct settings *s, const char **files, size_t n, const char *option);
 

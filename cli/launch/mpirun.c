@@ -294,16 +294,17 @@ static const char *hide_users(const char *hosts, struct arena *arena)
     return hidden;
 }
 
-/* A site's defaults may allow one rank on a host, or reserve several cores for each. An empty value means none. */
+/* A site's defaults may allow one rank on a host, or reserve several cores for each. Open MPI 5 crashes on an
+ * empty value of its own parameters, if it starts other hosts. */
 static void ignore_default_mapping(void)
 {
-    static const char *const values[][2] = {{"OMPI_MCA_rmaps", ""},
+    static const char *const values[][2] = {{"OMPI_MCA_rmaps", "round_robin"},
                                             {"OMPI_MCA_rmaps_base_mapping_policy", "slot"},
                                             {"OMPI_MCA_rmaps_base_ranking_policy", "slot"},
                                             {"OMPI_MCA_rmaps_base_no_oversubscribe", "0"},
                                             {"OMPI_MCA_rmaps_base_no_schedule_local", "0"},
                                             {"OMPI_MCA_rmaps_rank_file_path", ""},
-                                            {"PRTE_MCA_rmaps", ""},
+                                            {"PRTE_MCA_rmaps", "round_robin"},
                                             {"PRTE_MCA_rmaps_default_mapping_policy", "slot:OVERSUBSCRIBE"},
                                             {"PRTE_MCA_rmaps_default_ranking_policy", "slot"}};
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) setenv(values[i][0], values[i][1], 1);

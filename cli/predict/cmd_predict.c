@@ -80,19 +80,13 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps predict runs/my new.csv -o scores.csv"};
 
-/* The output's lines must match those of the input, unless a condition selects rows. */
-static void keep_empty_rows(struct source_cfg *source)
-{
-    if (source->predicts_empty_rows && !source->where.text) source->skip_empty_rows = false;
-}
-
 static struct source_cfg input_source(struct args *a, const struct settings *s)
 {
     struct source_cfg source = scoring_files(s, a->input, a->n_input, "--data");
     source.as_listed = true;
     source.where.text = a->where;
     source.where.at = (struct origin){"--where", 1, 1};
-    keep_empty_rows(&source);
+    scoring_keep_empty_rows(&source);
     return source;
 }
 
@@ -194,7 +188,7 @@ static enum status run_bundle(struct args *a, struct error *err)
     unsigned flags = a->precision | (a->mmap ? MTPS_MMAP : 0);
     TRY(from_bundle_open(a->bundle, flags, &a->scoring.common, &model, &settings, err));
     if (!a->n_input) from_bundle_use_test_rows(model, settings);
-    keep_empty_rows(&settings->data.eval);
+    scoring_keep_empty_rows(&settings->data.eval);
     struct source_cfg input = input_source(a, settings);
     struct score_file_spec file;
     const struct from_bundle_spec spec = {.model = model,
@@ -243,7 +237,7 @@ int cmd_predict(int argc, char **argv)
     }
     if (st == ST_OK && !a.n_input && a.vectors == N_SIDES)
         st = scoring_use_first_training(&a.scoring, &path, &settings, &err);
-    if (st == ST_OK) keep_empty_rows(&settings->data.eval);
+    if (st == ST_OK) scoring_keep_empty_rows(&settings->data.eval);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);

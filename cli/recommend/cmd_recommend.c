@@ -251,6 +251,7 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
     struct source_cfg users = scoring_files(s, a->input, a->n_input, "--data");
     struct list_counts counts;
     users.as_listed = true;
+    scoring_keep_empty_rows(&users);
     TRY(idle_keys_warn_in_scoring(s, &a->scoring.common, "data.eval", a->input, a->n_input, err));
     TRY(loaded_catalogue_check(m, err));
     if (!ckpt) TRY(from_bundle_check_commands(m, s, &users, err));

@@ -7,6 +7,7 @@
 enum status import_take_sources(struct guess *g, const struct guess_request *q, struct error *err)
 {
     g->data.values.dates = q->dates;
+    g->data.train.encoding = g->data.eval.encoding = q->encoding;
     return guess_take_files(g, q, err);
 }
 

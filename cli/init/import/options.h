@@ -5,7 +5,7 @@
 
 #include "cli/init/guess.h"
 
-/* Obeys --data, --eval, --command and --dates. The first two replace the files in g->data. */
+/* Obeys --data, --eval, --command, --dates and --encoding. The first two replace the files in g->data. */
 enum status import_take_sources(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
 /* Warns of --label, --each-class, --ids, --columns, --join and --rows. The caller clears those that

@@ -55,7 +55,7 @@ static const struct option reading_rows[] = {
     {"skip_empty_rows", OPTION_BOOL, .def = "auto", AT(source_cfg, skip_empty_rows), .needs = {NEED_CSV_FILES},
      .word = "auto", FLAG(source_cfg, predicts_empty_rows),
      .help = "Skips csv and tsv lines that hold only separators, as spreadsheets save an empty row. "
-             "With auto, `predict` still writes a line for each. With false, they are examples without values."},
+             "With auto, `predict` and `recommend` still answer each. With false, they are examples without values."},
     {"missing", OPTION_STRINGS, .def = "[\"\"]", AT(source_cfg, missing),
      .help = "Strings that count as a missing value. They are compared exactly, after `trim`. "
              "\"NA\" is not missing by default, because it is a real value in some data."},

@@ -116,8 +116,9 @@ static bool is_ours(const char *name)
 {
     const char *hex = "0123456789abcdef";
     if (upgrade_is_cache_file(name)) return true;
-    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents",   ".rows",   ".known",
-                                           ".lists",       ".h5",      ".sample",  ".statistics", ".states", ".sums"};
+    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents", ".rows",
+                                           ".known",       ".lists",   ".h5",      ".sample",   ".statistics",
+                                           ".states",      ".sums",    ".hashes"};
     const char *suffix = name + strspn(name, "0123456789abcdef-");
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
         if (!strcmp(suffix, suffixes[i])) return strspn(name, hex) == CACHE_NAME_HEX;

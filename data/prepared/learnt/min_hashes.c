@@ -111,7 +111,9 @@ static enum status take(const struct dataset *d, struct hashing h, struct error 
 {
     struct buffer message = {0};
     h.out->n = 0;
-    TRY(survey_run(d, &(struct survey){NULL, read_segment, take_segment, &h}, err));
+    struct source_hash key = {1, h.rows}; /* 1 is the version of the results */
+    source_hash_add(&key, h.features, h.n_features * sizeof *h.features);
+    TRY(survey_run_as(d, &(struct survey){h.among ? NULL : &key, read_segment, take_segment, &h}, "hashes", err));
     pack(&message, h.out->v, h.out->n * sizeof *h.out->v);
     const enum status st = team_concatenate(d->spec.team, &message, err);
     struct unpacker u = unpacker_of(&message);

@@ -55,7 +55,7 @@ awk 'BEGIN { print "z,ms,y"; for (z = -1000; z < 1000; z++) print z / 2 ",1e12,"
 cat >gates.yaml <<'YAML'
 version: 2
 data: {train: gates.csv, cache: cache}
-features: [{names: [z, ms], kind: dense}]
+features: [{names: [z, ms], kind: dense, transform: []}]
 tasks: {y: {label: y, loss: mse}}
 model: {type: blocks, blocks: [{name: gated, gate: {by: z, layers: []}, of: ms}], output: gated}
 train: {max_steps: 1, optimizer: {sgd: {lr: 0}}}

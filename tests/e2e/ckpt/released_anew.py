@@ -168,7 +168,8 @@ def chose_smaller_batch(run):
 def check_stored(archive):
     for line in STORED.get(archive) or Path("variants.txt").read_text().splitlines():
         name, *options = line.split()
-        config = ["-c", "config.yaml"] if archive == "2" else []
+        # That release measured a test whose counters began at zero.
+        config = ["-c", "config.yaml", "--set", "data.eval_counters=separate"] if archive == "2" else []
         then = {"exit": 75 if "--until" in options else 0} | outcome_of(Path("runs", name))
         now = {"exit": execute(["train", *config, *options, "--run-dir", f"anew/{name}"], ".")}
         if now["exit"] == then["exit"]:

@@ -117,7 +117,7 @@ LEFT_OUT = {
 # The keys that may stay silent without changing anything: (keys, contexts, reason).
 EXCEPTIONS = [
     ("data.header data.quotes data.backslash data.short_rows data.skip_empty_rows data.values data.hex_ids data.typed_values "
-     "data.match_spelling data.decimal data.dates data.joins.replace", "*", "it applies, but these files read the same with both values"),
+     "data.match_spelling features.keep_missing_items data.decimal data.dates data.joins.replace", "*", "it applies, but these files read the same with both values"),
     ("data.time data.user", "*", "the model keeps it for later hot starts, erasures and requests"),
     ("data.group", "retrieval,follow", "it groups the figures of passes, and is the default of data.user"),
     ("data.eval_counters tasks.retrieve.columns tasks.retrieve.draw_new", "retrieval", "it shapes the lists of a bundle"),

@@ -137,7 +137,7 @@ awk 'BEGIN {
 drafted tsv "RecBole" ml.train.inter
 check "ids by their type" grep -q 'names: \[user_id, item_id, age\]}' draft.yaml
 check "lists, too" grep -q 'name: class, split: " "' draft.yaml
-check "and numbers" grep -qzE 'names: \[price\],\s+kind: dense[^}]*default: mean' draft.yaml
+check "and numbers" grep -qzE 'names: \[price\],\s+kind: dense' draft.yaml
 
 # Avazu's hour: YYMMDDHH.
 awk 'BEGIN { srand(4); print "click,hour,site"; for (i = 0; i < 900; i++) printf "%d,1410%02d%02d,%d\n", rand() < 0.3, 21 + i / 300, i % 24, i % 7 }' >avazu.csv

@@ -9,7 +9,7 @@ awk 'BEGIN { print "user,item,click"; for (i = 0; i < 7000; i++) print (i < 6000
 cat >large.yaml <<'YAML'
 version: 2
 name: large
-data: {train: train.csv, eval: asked.csv}
+data: {train: train.csv}
 features: [{name: user, key: uint64}, {name: item}]
 tables: {user: {dim: 700}}
 tasks: {click: {label: click}}

@@ -54,6 +54,7 @@ done <<'TABLE'
 --eval KIND/other|eval: .*/other|obeyed obeyed obeyed obeyed
 --command ./KIND.sh|command: |obeyed obeyed obeyed obeyed
 --dates day_first|dates: day_first|obeyed obeyed obeyed obeyed
+--encoding cp1252|encoding: cp1252|obeyed obeyed obeyed obeyed
 --join side.csv:f1|side.csv|obeyed obeyed named named
 --columns a,click,b,c,d|columns: .a, click|named obeyed named obeyed
 --label mine=col5>0.5|mine: |named obeyed named obeyed

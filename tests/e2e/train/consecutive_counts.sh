@@ -16,7 +16,7 @@ cat >swing.yaml <<'YAML'
 version: 1
 name: swing
 data: {train: {files: [train.csv]}, valid: {files: [valid.csv]}}
-features: [{name: x, kind: dense}]
+features: [{name: x, kind: dense, transform: []}]
 tasks: {y: {label: y, loss: mse}}
 model: {type: lr}
 train: {batch_size: 8, epochs: 30, eval_every: 1 steps, optimizer: {sgd: {lr: 0.95}},

@@ -57,7 +57,7 @@ check "says at the start what a server needs for messages" \
 # One absurd number: its gradient is a float, but not what an optimiser would make of it.
 awk -F, -v OFS=, 'NR == 1 { print $0, "huge" } NR > 1 { print $0, NR == 1500 ? "1e25" : "" }' train.csv >huge.csv
 huge=(-c small.yaml --run-dir runs/huge --set data.eval=null --set 'data.train={files: [huge.csv]}'
-    --set 'features=[{names: [user, item]}, {name: huge, kind: dense}]')
+    --set 'features=[{names: [user, item]}, {name: huge, kind: dense, transform: []}]')
 expect_exit 0 "a number of 1e25 in one row" "$MTPS" train "${huge[@]}"
 same "costs the step that has it" 1 "$(grep '"kind":"train"' runs/huge/metrics.jsonl | tail -n 1 | json skipped)"
 expect_exit 0 "and no row keeps infinity of it" "$MTPS" ckpt verify runs/huge
