@@ -16,7 +16,7 @@ train: {batch_size: 64}
 YAML
 expect_exit 0 "a base model" "$MTPS" train m.yaml --run-dir base
 cold=("$MTPS" train m.yaml -q --set tasks.like.label=like)
-hot=("${cold[@]}" --set hot_start.from=base --set hot_start.mode=sparse)
+hot=("${cold[@]}" --set hot_start.from=base --set hot_start.mode=sparse --set hot_start.relearn=true)
 expect_exit 0 "a hot start" "${hot[@]}" --run-dir whole
 cp whole/config.yaml finished.yaml
 
