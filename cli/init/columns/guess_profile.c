@@ -242,7 +242,7 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
     const bool has_thousands = r->g->data.values.decimal == DECIMAL_COMMA && spelling_of_number(t) == FORM_POINT_OPEN;
     const bool plain = !has_thousands && text_number(t, &v);
     const enum values_result read = plain ? VALUES_OK : values_number(&r->g->data.values, t, &v);
-    const bool number = plain || (read == VALUES_OK && values_truth(t) < 0);
+    const bool number = plain || (read == VALUES_OK && (has_thousands || values_truth(t) < 0));
     p->unreadable += read != VALUES_OK && read != VALUES_NONE;
     size_t place, token = number ? SIZE_MAX : guess_token(t);
     uint64_t n_before = p->tally.n;

@@ -57,7 +57,8 @@ awk 'BEGIN { srand(1); print "user;day;price;count;click"
         printf "u%d;%d;%d,%02d;%s;%d\n", n % 20, 46023 + rand() * 60, rand() * 90, rand() * 100,
             (k < 1000 ? k : sprintf("%d.%03d", k / 1000, k % 1000)), rand() < .4 } }' >german.csv
 expect_exit 0 "a German sheet" "$MTPS" init --quick --data german.csv --label click
-same "  has counts such as 1.921, which have no long tail" 0 "$(grep -c log1p "$out")"
+check "  has counts such as 1.921, which are numbers" grep -q 'names: .*count.*kind: dense' "$out"
+same "  without a long tail" 0 "$(grep -c log1p "$out")"
 check "  and serial dates, by which the newest rows are held out" grep -q 'newest(day' "$out"
 
 # ---- capitals
