@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "model/assemble/factors.h"
 #include "serve/infer/bundle.h"
 #include "tests/unit/serve/bundle_sample.h"
 
@@ -77,6 +78,25 @@ static void check_bundle(struct page *p, const char *path)
     assert_int_equal(unlink(path), 0);
 }
 
+/* Gives the first task the state that only some tasks have: limits, a funnel's fill and a factor. */
+static void check_optional_state(struct page *p, struct bundle_sample *s, const char *path)
+{
+    struct fit *f = s->fit;
+    struct factors *factors;
+    f->limits[0].label = 100;
+    f->funnel_fills[0] = true;
+    assert_int_equal(fit_list_arrays(f, &s->err), ST_OK);
+    assert_int_equal(factors_read(s->settings, NULL, &factors, &s->err), ST_OK);
+    factors_set(factors, 0, 3);
+    struct named_array *all = arena_take(f->arena, f->n_arrays + 1, sizeof *all);
+    memcpy(all, f->arrays, f->n_arrays * sizeof *all);
+    all[f->n_arrays++] = factors->arrays[0];
+    f->arrays = all;
+    bundle_sample_write(s, path, SECTION_F32);
+    factors_destroy(factors);
+    check_bundle(p, path);
+}
+
 /* Bundles of all kinds of rows, with projected rows and a side table, have no section that
  * the page has not, and the page has none that they have not. */
 static void test_the_page_has_every_section(void **state)
@@ -92,6 +112,7 @@ static void test_the_page_has_every_section(void **state)
     }
     bundle_sample_write_whole(s, path);
     check_bundle(&p, path);
+    check_optional_state(&p, s, path);
     for (size_t j = 0; j < p.n; j++)
         if (!p.met[j]) fail_msg("no bundle has a section %s", p.name[j]);
 }
