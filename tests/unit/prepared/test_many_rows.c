@@ -91,7 +91,7 @@ static void test_more_than_32_bits(void **state)
         const char *const sets[] = {shuffle ? "data.shuffle=true" : "data.shuffle=false", NULL};
         data_sample_train(s,
                           "data: {train: {files: [\"${dir}/a.csv\"]}}\n"
-                          "features: [{name: x, kind: dense}]\n"
+                          "features: [{name: x, kind: dense, transform: []}]\n"
                           "tasks: {click: {label: click}}\n",
                           sets);
         repeat_segment(s);

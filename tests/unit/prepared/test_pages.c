@@ -340,7 +340,7 @@ static void test_vectors_of_a_side_table(void **state)
     data_sample_train(s,
                       "data: {train: {files: [\"${dir}/a.csv\"]},\n"
                       "       joins: [{files: [\"${dir}/side.csv\"], key: id}]}\n"
-                      "features: [{name: v, kind: dense, width: 37}, {name: x, kind: dense},\n"
+                      "features: [{name: v, kind: dense, width: 37}, {name: x, kind: dense, transform: []},\n"
                       "  {name: w, kind: dense, width: 37, transform: [{clip: [0, 3000]}]}]\n" TASKS,
                       NULL);
     expect_ok(s, scan_open(s->data, s->fit, 0, SIDE_ROWS, SIDE_ROWS, &scan, &s->err));

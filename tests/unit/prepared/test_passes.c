@@ -8,7 +8,7 @@
 /* The first dense column identifies a row. */
 #define BODY                                                                                                           \
     "data: {train: {files: [\"${dir}/day*\"]}, group: user, shuffle_window: 64}\n"                                     \
-    "features: [{name: row, kind: dense}, {names: [user, item]}, "                                                     \
+    "features: [{name: row, kind: dense, transform: []}, {names: [user, item]}, "                                      \
     "{name: tags, split: ' '}, {name: price, kind: dense, transform: [standardize]}, "                                 \
     "{name: level, column: item, kind: one_hot}, {name: bucket, column: price, "                                       \
     "bucketize: 4}]\ntasks: {click: {label: click}}\n"
@@ -253,7 +253,7 @@ static void test_one_pass_counts_bad_rows(void **state)
     struct data_sample *s = *state;
     const char *body = "data: {train: {files: [\"${dir}/long.csv\"]}, one_pass: true, "
                        "shuffle: false, shuffle_window: 16, bad_rows: {max: 2}}\n"
-                       "features: [{name: x, kind: dense}]\ntasks: {click: {label: click}}\n";
+                       "features: [{name: x, kind: dense, transform: []}]\ntasks: {click: {label: click}}\n";
     struct job *j = job_new(s, 0, JOB_STEPS);
     j->from = (struct pass_position){.pass = 9, .n_good = 1 << 17, .next = 1, .n_open = 1, .open = {{0, 1 << 17}}};
     write_long_file(s, "3,1\nbad,0\n4\n5,0\n");

@@ -271,7 +271,7 @@ static void test_joins(void **state)
                       "data: {train: {files: [\"${dir}/a.csv\"]}, "
                       "joins: [{files: [\"${dir}/users.csv\"], key: user}]}\n"
                       "features: [{names: [user, city]}, {name: seen, split: ' '}, "
-                      "{name: age, kind: dense, default: -1}, "
+                      "{name: age, kind: dense, default: -1, transform: []}, "
                       "{name: both, cross: [user, city]}]\n" TASKS,
                       NULL);
     struct scan *scan;

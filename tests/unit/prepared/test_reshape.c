@@ -7,7 +7,7 @@
 
 #define BODY                                                                                                           \
     "data: {train: {files: [\"${dir}/a.csv\"]}, group: list, shuffle_window: 700}\n"                                   \
-    "features: [{name: row, kind: dense}]\n"                                                                           \
+    "features: [{name: row, kind: dense, transform: []}]\n"                                                            \
     "tasks: {click: {label: click}}\n"
 
 enum { ROWS = 9001, SHAPES = 6, MOST_STEPS = 12, MOST_LANES = 16, EPOCHS = 3, DRAWS = 4 };

@@ -73,8 +73,8 @@ static void test_expressions_by_column(void **state)
     data_sample_file(s, "a.csv", text);
     data_sample_train(s,
                       "data: {train: \"${dir}/a.csv\", bad_rows: {max: 1000}}\n"
-                      "features: [{name: f, kind: dense, expr: 'log1p(a)'},\n"
-                      "           {name: g, kind: dense, expr: 'a * coalesce(b, -1)'}]\n"
+                      "features: [{name: f, kind: dense, transform: [], expr: 'log1p(a)'},\n"
+                      "           {name: g, kind: dense, transform: [], expr: 'a * coalesce(b, -1)'}]\n"
                       "tasks: {click: {label: click}}\n",
                       NULL);
     struct scan *scan;

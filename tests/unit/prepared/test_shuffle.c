@@ -5,7 +5,7 @@
 
 #define BODY                                                                                                           \
     "data: {train: {files: [\"${dir}/a.csv\"]}, group: list}\n"                                                        \
-    "features: [{name: row, kind: dense}]\n"                                                                           \
+    "features: [{name: row, kind: dense, transform: []}]\n"                                                            \
     "tasks: {click: {label: click, list_weight: 1}}\n"
 
 /* The lists take turns among a few groups, so that a plain shuffle would often join two. */
