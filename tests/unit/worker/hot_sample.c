@@ -44,11 +44,11 @@ void hot_sample_data(struct tmpdir *dir)
     char text[16384];
     size_t n = 0;
     tmpdir_create(dir);
-    n += (size_t)snprintf(text, sizeof text, "user,item,seen,age,phone,click,like,buy\n");
+    n += (size_t)snprintf(text, sizeof text, "user,item,seen,age,phone,click,like,buy,seconds\n");
     for (unsigned i = 0; i < HOT_DATA_ROWS; i++)
-        n += (size_t)snprintf(text + n, sizeof text - n, "u%u,i%u,i%u i%u,%u,p%u,%d,%d,%d\n",
+        n += (size_t)snprintf(text + n, sizeof text - n, "u%u,i%u,i%u i%u,%u,p%u,%d,%d,%d,%u\n",
                               i % HOT_DATA_USERS, i % HOT_DATA_ITEMS, i % 5, i % 11, 18 + i % 40, i % 3, i % 3 == 0,
-                              i % 7 == 0, i % 5 == 0);
+                              i % 7 == 0, i % 5 == 0, 18 + i * 7 % 40);
     tmpdir_write(dir, "rows.csv", text);
 }
 

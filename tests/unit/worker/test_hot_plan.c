@@ -435,12 +435,12 @@ static void another_label_restarts_an_output(void **state)
     is(&p, "tower/like/layer1/w", HOT_INITIALISED, "its task has changed");
     assert_true(find(&p, "tower/like/layer0/w")->keep_state);
     pair_close(&p);
-    pair_open(&p, SETS("tasks.like={label: age, loss: mse, weight: 1000, standardize: false}"),
-              SETS(ALL, "tasks.like={label: age, loss: log_mse}"));
+    pair_open(&p, SETS("tasks.like={label: seconds, loss: mse, weight: 1000, standardize: false}"),
+              SETS(ALL, "tasks.like={label: seconds, loss: log_mse}"));
     is(&p, "tower/click/layer1/w", HOT_INITIALISED, "it was fitted to large labels");
     pair_close(&p);
-    pair_open(&p, SETS("tasks.like={label: age, loss: mse, weight: 0.01}"),
-              SETS(ALL, "tasks.like={label: age, loss: log_mse}"));
+    pair_open(&p, SETS("tasks.like={label: seconds, loss: mse, weight: 0.01}"),
+              SETS(ALL, "tasks.like={label: seconds, loss: log_mse}"));
     is(&p, "tower/like/layer0/w", HOT_INITIALISED, "its task has changed");
     is(&p, "tower/click/layer1/w", HOT_LOADED, "");
     assert_false(find(&p, "tower/click/layer1/w")->keep_state || find(&p, "table/user")->keep_state);

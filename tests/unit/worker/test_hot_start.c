@@ -171,6 +171,7 @@ static uint64_t n_rows(const struct started *s)
 
 #define FROM "hot_start.from=x"
 #define ALL FROM, "hot_start.mode=all"
+#define SPARSE FROM, "hot_start.mode=sparse"
 enum { TABLES = 2 };
 
 /* Mode all: values and state are those of the checkpoint, counters begin anew and know the
@@ -201,13 +202,13 @@ static void sparse_leaves_tensors_fresh(void **state)
 {
     (void)state;
     struct started s;
-    start(&s, SETS(FROM));
+    start(&s, SETS(SPARSE));
     assert_memory_equal(s.now.params, s.fresh.params, s.now.n * sizeof(float));
     for (size_t i = 0; i < s.now.n; i++) assert_true(s.now.slots[0][i] == 0);
     assert_int_equal(s.state.past.sparse_updates, 90 + HOT_UPDATES);
     assert_int_equal(s.state.past.dense_updates, 0);
     release(&s);
-    start(&s, SETS(FROM, "hot_start.state.sparse=reset"));
+    start(&s, SETS(SPARSE, "hot_start.state.sparse=reset"));
     assert_int_equal(s.state.past.sparse_updates, 0);
     assert_int_equal(s.state.past.steps, 100 + HOT_STEP);
     release(&s);
@@ -258,7 +259,7 @@ static void padding_keeps_the_old_part(void **state)
     row(&s, 0, hot_sample_key(3), w);
     for (size_t j = 0; j < 6; j++) assert_true(w[j] == (j < 4 ? hot_sample_row(3, j) : 0.5f));
     release(&s);
-    start(&s, SETS(FROM, "tables.default.dim=2", "hot_start.resize=cut"));
+    start(&s, SETS(SPARSE, "tables.default.dim=2", "hot_start.resize=cut"));
     row(&s, 0, hot_sample_key(3), w);
     assert_true(w[0] == hot_sample_row(3, 0) && w[1] == hot_sample_row(3, 1));
     release(&s);
@@ -289,7 +290,7 @@ static void rows_are_filtered(void **state)
     (void)state;
     struct started s;
     float w[4];
-    start(&s, SETS(FROM, "hot_start.rows.min_count=11"));
+    start(&s, SETS(SPARSE, "hot_start.rows.min_count=11"));
     assert_int_equal(n_rows(&s), TABLES * (HOT_ROWS - 10));
     row(&s, 0, hot_sample_key(9), w);
     assert_true(w[0] == 0.5f); /* its first value */
@@ -297,7 +298,7 @@ static void rows_are_filtered(void **state)
     assert_true(w[0] == hot_sample_row(10, 0));
     release(&s);
     /* Now is step 150 of all runs; the rows' last steps are 0 to 39. */
-    start(&s, SETS(FROM, "hot_start.rows.max_age=115"));
+    start(&s, SETS(SPARSE, "hot_start.rows.max_age=115"));
     assert_int_equal(n_rows(&s), TABLES * (HOT_ROWS - 35));
     release(&s);
 }
@@ -313,12 +314,12 @@ static void unseen_rows_are_evicted(void **state)
     for (size_t days = 1; days <= 5; days++) {
         char set[64];
         snprintf(set, sizeof set, "tables.user.evict.unseen_days=%zu", days);
-        start(&s, SETS(FROM, set));
+        start(&s, SETS(SPARSE, set));
         assert_int_equal(n_rows(&s), kept[days - 1] + HOT_ROWS);
         assert_true(s.state.n_days == 3 && s.state.days[0] == 20 && s.state.days[2] == 100);
         release(&s);
     }
-    start(&s, SETS(FROM, "tables.user.evict.unseen_days=2", "hot_start.rows.max_age=115"));
+    start(&s, SETS(SPARSE, "tables.user.evict.unseen_days=2", "hot_start.rows.max_age=115"));
     assert_int_equal(n_rows(&s), HOT_ROWS - 35 + HOT_ROWS - 35); /* the stricter one counts */
     row(&s, 0, hot_sample_key(34), w);
     assert_true(w[0] == 0.5f);
@@ -430,7 +431,7 @@ static void statistics_are_kept_or_fitted(void **state)
     start(&s, SETS(ALL, where, "hot_start.statistics=fit"));
     assert_false(same_statistics(&s, "fit/feature/age/statistics"));
     release(&s);
-    start(&s, SETS(FROM, where));
+    start(&s, SETS(SPARSE, where));
     assert_false(same_statistics(&s, "fit/feature/age/statistics"));
     release(&s);
     start(&s, SETS(ALL, where, "features.age.transform=[minmax]"));
@@ -491,7 +492,7 @@ static void a_constant_input_has_no_weights(void **state)
 {
     (void)state;
     struct started s;
-    start(&s, SETS(FROM, "features.age.expr=0 * age + 7"));
+    start(&s, SETS(SPARSE, "features.age.expr=0 * age + 7"));
     struct named_array w = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/age");
     struct named_array other = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/phone");
     for (size_t j = 0; j < w.cols; j++) assert_true(at(&w, 0, j) == 0 && at(&other, 0, j) != 0);
@@ -753,7 +754,7 @@ static void sparse_reads_no_tensors(UNUSED void **state)
     char file[1024], aside[1024];
     snprintf(file, sizeof file, "%s/dense.h5", path);
     snprintf(aside, sizeof aside, "%s/aside", path);
-    plan_start(&s, SETS(FROM));
+    plan_start(&s, SETS(SPARSE));
     assert_true(s.hot.plan->n_loaded > 0);
     assert_int_equal(rename(file, aside), 0);
     uint64_t bytes;
