@@ -37,16 +37,21 @@ static bool suggests_other_decimal(const struct data_cfg *d, const char *delimit
 {
     if (!delimiter || !d->train.delimiter) return false;
     const bool is_new = strcmp(delimiter, d->train.delimiter) != 0, has_semicolons = !strcmp(delimiter, ";");
+    if (d->values.decimal == DECIMAL_OPEN) return is_new && strcmp(d->train.delimiter, ";") != 0;
     if (d->values.decimal == DECIMAL_POINT) return is_new && has_semicolons;
-    return d->values.decimal == DECIMAL_COMMA && !has_semicolons && (is_new || !strcmp(delimiter, ","));
+    return !has_semicolons && (is_new || !strcmp(delimiter, ","));
 }
 
 void named_files_describe(const struct settings *s, struct source_cfg *source)
 {
     const struct data_cfg *d = &s->data;
-    source->named = (struct named_files){.given = true, .decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
-    source->named.doubts_decimal = suggests_other_decimal(d, source->delimiter) && !count_common(source, &d->train) &&
-                                   !count_common(source, &d->eval);
+    const size_t n_trained = count_common(source, &d->train), n_tested = count_common(source, &d->eval);
+    const size_t n_own = n_trained > n_tested ? n_trained : n_tested;
+    source->named = (struct named_files){.decimal = d->eval.named.decimal, .dates = d->eval.named.dates};
+    /* The model's own files are read as in training. */
+    source->named.given = d->eval.named.given || !n_own || n_own < count_common(source, source);
+    source->named.doubts_decimal =
+        !n_own && !is_set_by_command(s, "data.decimal") && suggests_other_decimal(d, source->delimiter);
 }
 
 static bool are_same(const struct list_cfg *a, const struct list_cfg *b)

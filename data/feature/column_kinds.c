@@ -27,6 +27,7 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     s->kinds[i].number |= kind.number;
     s->kinds[i].time |= kind.time;
     s->kinds[i].is_cut |= kind.is_cut;
+    s->kinds[i].has_comma_items |= kind.has_comma_items;
     if (kind.list) s->kinds[i].list = kind.list;
     return i;
 }
@@ -43,6 +44,8 @@ static void note_expression(struct survey *s, const struct text_cfg *text, struc
     struct column_kind of_text = hands_on ? result : an_id;
     of_text.is_cut = !expr_is_column(e) && expr_may_read_lists(e);
     for (size_t i = 0; i < expr_n_columns(e); i++) {
+        const struct text split = expr_column_split(e, i);
+        note(s, expr_column(e, i), (struct column_kind){.has_comma_items = split.s && memchr(split.s, ',', split.n)});
         if (expr_is_column(e) || expr_column_is_string(e, i))
             note(s, expr_column(e, i), of_text);
         else
@@ -55,7 +58,9 @@ static struct column_kind kind_of(const struct feature_cfg *f)
 {
     const bool is_number = f->kind == FEATURE_DENSE || f->bucketize;
     const bool is_list = f->split || f->weight_split || f->width > 1;
-    return (struct column_kind){.id = !is_number, .number = is_number, .list = is_list ? f : NULL};
+    const bool has_commas = f->split ? strchr(f->split, ',') != NULL : f->width > 1;
+    return (struct column_kind){
+        .id = !is_number, .number = is_number, .has_comma_items = has_commas, .list = is_list ? f : NULL};
 }
 
 static void note_feature(struct survey *s, const char *name, const struct feature_cfg *f)

@@ -11,6 +11,7 @@
 struct column_kind {
     bool id, number, time;          /* of the cell, or of the items of its list */
     bool is_cut;                    /* an expression takes its text apart */
+    bool has_comma_items;           /* commas separate the items of its list */
     const struct feature_cfg *list; /* reads it as a list or a vector, or NULL */
 };
 

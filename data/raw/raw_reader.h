@@ -11,6 +11,7 @@
 #define MTPS_DATA_RAW_READER_H
 
 #include "data/feature/column_kinds.h"
+#include "data/feature/values/spelling.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
@@ -44,12 +45,28 @@ static inline bool raw_wanted_is_numeric(const struct raw_wanted *want, size_t i
     return want->kinds && column_kind_is_numeric(&want->kinds[i]);
 }
 
+/* Whether a comma in column i separates items, although it is the decimal sign elsewhere. */
+static inline bool raw_wanted_has_comma_items(const struct raw_wanted *want, size_t i)
+{
+    return want->kinds && want->kinds[i].has_comma_items && want->source->values->decimal == DECIMAL_COMMA;
+}
+
 /* Trims a text of wanted column i, and returns whether it is a value. */
 static inline bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t)
 {
     const struct list_cfg *own = want->missing ? want->missing[i] : NULL;
-    return values_present_as(want->source->values, own ? own : &want->source->missing, own != NULL,
-                             raw_wanted_is_numeric(want, i), t);
+    const struct list_cfg *missing = own ? own : &want->source->missing;
+    if (raw_wanted_has_comma_items(want, i))
+        return spelling_present_as_list(want->source->values, missing, own != NULL, t);
+    return values_present_as(want->source->values, missing, own != NULL, raw_wanted_is_numeric(want, i), t);
+}
+
+/* The same for a column without its own markers, by the source's screen. */
+static inline bool raw_wanted_screen(const struct raw_wanted *want, size_t i, const struct values_screen *screen,
+                                     struct text *t)
+{
+    if (!t->n) return screen->empty;
+    return !values_screen_doubts(screen, *t) || raw_wanted_present(want, i, t);
 }
 
 enum raw_parsed { PARSED_ROW, PARSED_BLANK, PARSED_BAD };

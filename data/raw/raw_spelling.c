@@ -6,6 +6,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/source_settings.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/values/spelling.h"
 #include "data/raw/format/plain_row.h"
@@ -24,7 +25,9 @@ enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
-    bool has_fraction_as_id; /* such as 4,5 */
+    bool has_fraction_as_id, has_whole_as_id; /* such as 4,5 and 4,0 */
+    /* Whether a column with numbers such as 2.375 also has one that proves a sign, or a whole one such as 7. */
+    bool has_proof_beside_open, has_small_beside_open;
 };
 
 struct raw_spelling {
@@ -33,6 +36,7 @@ struct raw_spelling {
     const struct values_cfg *configured;
     struct values_cfg of_file;
     enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
+    bool keeps_points;      /* numbers without a comma are not translated */
     size_t *times, n_times; /* the columns of times */
     /* A translated row; each is [want->n]. */
     struct raw_field *fields;
@@ -103,11 +107,11 @@ static struct text comma_id(struct text t, char *buf)
     return has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
-static bool is_fraction_as_id(struct text t)
+static void add_id(struct text t, struct evidence *e)
 {
     char buf[VALUES_ID];
     const struct text id = comma_id(t, buf);
-    return id.s != t.s && has_any(id, ".");
+    if (id.s != t.s) *(has_any(id, ".") ? &e->has_fraction_as_id : &e->has_whole_as_id) = true;
 }
 
 static struct cell_parts parts_of(const struct column_kind *kind, struct text cell)
@@ -154,7 +158,16 @@ static bool is_probed(const struct column_kind *kind, enum aspect aspect)
     return aspect == IDS ? has_ids(kind) : aspect == DATES ? kind->time : has_numbers(kind);
 }
 
-static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row,
+/* `of_column` has the forms of the number's column so far. */
+static void add_number(enum number_form form, bool *of_column, struct evidence *e)
+{
+    e->forms[form] = of_column[form] = true;
+    e->has_proof_beside_open |= of_column[FORM_POINT_OPEN] && (of_column[FORM_POINT] || of_column[FORM_COMMA]);
+    e->has_small_beside_open |= of_column[FORM_POINT_OPEN] && of_column[FORM_SMALL];
+}
+
+/* `forms` is [want->n][N_FORMS]. */
+static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row, bool *forms,
                          struct evidence *e)
 {
     for (size_t i = 0; i < want->n; i++) {
@@ -165,8 +178,8 @@ static void add_evidence(const struct raw_wanted *want, enum aspect aspect, cons
         }
         struct cell_parts parts = parts_of(&want->kinds[i], cell_of(row, i));
         for (struct text t; next_part(&parts, &t);) {
-            if (aspect == IDS) e->has_fraction_as_id |= is_fraction_as_id(t);
-            if (aspect == DECIMALS) e->forms[spelling_of_number(t)] = true;
+            if (aspect == IDS) add_id(t, e);
+            if (aspect == DECIMALS) add_number(spelling_of_number(t), &forms[i * N_FORMS], e);
         }
     }
 }
@@ -192,14 +205,17 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     const struct raw_range whole = {.end = UINT64_MAX};
     struct raw_row row = {0};
     void *rows = NULL;
+    bool *forms = mem_zeroed(spec->want->n, N_FORMS * sizeof *forms);
+    if (!forms) return mem_error(err, "columns", spec->want->n);
     enum status st = kind->create(spec, &rows, err);
     if (st == ST_OK) st = kind->take(rows, spec->files[0], &whole, err);
     for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
         st = kind->next(rows, &row, err);
         if (st != ST_OK || !row.fields) break;
-        add_evidence(spec->want, aspect, &row, out);
+        add_evidence(spec->want, aspect, &row, forms, out);
     }
     if (rows) kind->destroy(rows);
+    mem_free(forms);
     return st;
 }
 
@@ -270,17 +286,62 @@ static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, con
     return st;
 }
 
-static enum status settle_decimal(struct raw_spelling *s, const char *path, const bool *forms, struct error *err)
+/* Whether commas separate the cells of this file, but not those of the training files. */
+static bool looks_foreign(const struct source_cfg *source)
 {
-    if (forms[FORM_COMMA] != forms[FORM_POINT]) s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
+    const struct settings *cfg = source_settings(source);
+    return source->named.doubts_decimal && cfg && !strcmp(source->delimiter, ",") &&
+           strcmp(cfg->data.train.delimiter, ",") != 0;
+}
+
+static enum status refuse_commas(const char *path, const char *values, struct error *err)
+{
+    error_set(err, ST_DATA, "%s: it has decimal commas and %s, which the model may have learnt as they are written",
+              path, values);
+    return error_hint(err, ST_DATA,
+                      "add --set data.decimal=comma if the training files had decimal points, "
+                      "or --set data.decimal=open if they were written like this one");
+}
+
+/* Without data.decimal, training reads 1.234 and the id 4,0 as they are, even beside 1,5. So they stay, unless the file
+ * has a number such as 1,234, which training rejects. Another delimiter than the configured one leaves a doubt, since
+ * training may have detected it too. */
+static enum status settle_open_decimal(struct raw_spelling *s, const char *path, const bool *forms, struct error *err)
+{
+    if (forms[FORM_COMMA] == forms[FORM_POINT] || (forms[FORM_POINT] && !forms[FORM_COMMA_OPEN])) return ST_OK;
+    s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
+    s->keeps_points = !forms[FORM_COMMA_OPEN];
+    if (!s->keeps_points) return ST_OK;
+    if (s->want->source->named.doubts_decimal && !s->configured->matches_spelling)
+        return forms[FORM_POINT_OPEN] ? refuse_commas(path, "numbers such as 1.234", err) : ST_OK;
+    s->stage[IDS] = AS_CONFIGURED;
+    return ST_OK;
+}
+
+/* A file in doubt is refused, but a model that matches by spelling reads it by its key. */
+static enum status settle_decimal(struct raw_spelling *s, const char *path, const struct evidence *e, struct error *err)
+{
+    const struct source_cfg *source = s->want->source;
+    const bool *forms = e->forms;
     const bool has_comma = s->configured->decimal == DECIMAL_COMMA;
-    const bool only_other_sign = forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma;
-    if (forms[FORM_COMMA] || forms[FORM_POINT] || !only_other_sign || !s->want->source->named.doubts_decimal)
-        return ST_OK;
+    bool is_in_doubt = false;
+    if (s->configured->decimal == DECIMAL_OPEN) return settle_open_decimal(s, path, forms, err);
+    if (forms[FORM_COMMA] == forms[FORM_POINT]) {
+        const bool only_other_sign = forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma;
+        is_in_doubt = !forms[FORM_COMMA] && only_other_sign && source->named.doubts_decimal;
+    } else if (has_comma && forms[FORM_POINT] && forms[FORM_POINT_OPEN] && !e->has_proof_beside_open &&
+               !looks_foreign(source)) {
+        /* Files with thousands often have points in another column, such as a latitude. */
+        is_in_doubt = source->named.given && !e->has_small_beside_open;
+    } else {
+        s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
+    }
+    if (!is_in_doubt || s->configured->matches_spelling) return ST_OK;
     error_set(err, ST_DATA,
               "%s: a number such as 2%c375 may have decimals or thousands; "
-              "the model's files have a decimal %s, but this file's delimiter suggests the other sign",
-              path, has_comma ? '.' : ',', has_comma ? "comma" : "point");
+              "the model's files have a decimal %s, but %s the other sign",
+              path, has_comma ? '.' : ',', has_comma ? "comma" : "point",
+              forms[FORM_POINT] ? "another column of this file has" : "this file's delimiter suggests");
     return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
 }
 
@@ -289,18 +350,17 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     struct evidence e;
     TRY(find_evidence(s, aspect, row, &e, err));
     if (aspect == IDS) {
-        s->stage[IDS] = e.has_fraction_as_id ? AS_CONFIGURED : TRANSLATED;
+        if (s->keeps_points && e.has_whole_as_id && !e.has_fraction_as_id)
+            return refuse_commas(row->file, "ids such as 4,0", err);
+        s->stage[IDS] = e.has_fraction_as_id || s->keeps_points ? AS_CONFIGURED : TRANSLATED;
         return ST_OK;
     }
-    if (aspect == DECIMALS) TRY(settle_decimal(s, row->file, e.forms, err));
+    if (aspect == DECIMALS) TRY(settle_decimal(s, row->file, &e, err));
     if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
         s->of_file.dates = e.orders[DATES_DAY_FIRST] ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
-    /* An open key reads points as they are, unless commas separate thousands. */
-    const bool is_usual = s->configured->decimal == DECIMAL_OPEN && s->of_file.decimal == DECIMAL_POINT;
     const bool differs =
         aspect == DATES ? s->of_file.dates != s->configured->dates : s->of_file.decimal != s->configured->decimal;
-    s->stage[aspect] =
-        differs && !(aspect == DECIMALS && is_usual && !e.forms[FORM_COMMA_OPEN]) ? TRANSLATED : AS_CONFIGURED;
+    s->stage[aspect] = differs ? TRANSLATED : AS_CONFIGURED;
     return ST_OK;
 }
 
@@ -312,7 +372,8 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     /* The elements of a vector have a point unless the key says comma. */
     struct values_cfg to = *s->configured;
     if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
-    const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
+    const bool may_change = has_numbers(kind) && (!s->keeps_points || has_any(t, ","));
+    const struct text number = may_change ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     /* As 2.3750 a number keeps its point for `predict --keep`, but would be another id. */
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
     return has_ids(kind) && s->stage[IDS] == TRANSLATED && s->of_file.decimal == DECIMAL_COMMA ? comma_id(t, buf) : t;
@@ -373,6 +434,7 @@ void raw_spelling_begin(struct raw_spelling *s)
 {
     const struct named_files *named = &s->want->source->named;
     s->of_file = *s->configured;
+    s->keeps_points = false;
     if (named->decimal != DECIMAL_OPEN) s->of_file.decimal = named->decimal;
     if (named->dates != DATES_OPEN) s->of_file.dates = named->dates;
     memcpy(s->stage, s->first_stage, sizeof s->stage);

@@ -2,7 +2,8 @@
  *
  * Features read all texts by data.decimal and data.dates. So if a file proves another spelling, and nowhere the
  * configured one, its numbers and times are translated into the configured one. A key that is open stays so, except
- * in files that a command names (struct named_files). Decimal signs are looked for in CSV and TSV only.
+ * in files that a command names (struct named_files), and that training could not have read. Decimal signs are looked
+ * for in CSV and TSV only.
  *
  * Nothing is read twice until a row has a value that a spelling could change. The file is then probed from its start,
  * so the result depends neither on ranges nor on threads. */

@@ -8,6 +8,7 @@
 
 #include "data/counters/arithmetic/cell.h"
 #include "data/feature/feature_uses.h"
+#include "data/feature/values/spelling.h"
 #include "serve/infer/chunk.h"
 #include "serve/infer/meter.h"
 #include "serve/infer/row_history.h"
@@ -93,6 +94,8 @@ static inline bool row_text_is_missing(const struct loaded_column *c, struct tex
 {
     if (!t->s) return true;
     if (c->trim) *t = raw_text_trim(*t);
+    if (c->values->decimal == DECIMAL_COMMA && c->joint && !c->is_numeric && strchr(c->joint, ','))
+        return !spelling_present_as_list(c->values, c->missing, c->alone, t);
     return !values_present_as(c->values, c->missing, c->alone, c->is_numeric, t);
 }
 /* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */

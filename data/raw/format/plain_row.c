@@ -11,6 +11,7 @@
 #include "data/raw/format/find_byte.h"
 #include "data/raw/format/plain_row_avx512.h"
 #include "data/raw/io/source_lines.h"
+#include "data/raw/raw_reader.h"
 
 enum { BLOCK = 64, AT_ONCE = 8, SHORT = sizeof(uint64_t) };
 _Static_assert((int)BLOCK <= (int)SOURCE_LINE_PADDING, "a block may end after the line");
@@ -81,9 +82,8 @@ void plain_row_set_field(const struct plain_row *r, size_t column)
 {
     struct text *t = &r->texts[column];
     *t = text_of(r, column);
-    r->fields[column].n = r->missing[column] == r->screen->missing
-                              ? values_screen_present(r->screen, r->is_numeric[column], t)
-                              : values_present_as(r->screen->cfg, r->missing[column], true, r->is_numeric[column], t);
+    r->fields[column].n = r->missing[column] == r->screen->missing ? raw_wanted_screen(r->want, column, r->screen, t)
+                                                                   : raw_wanted_present(r->want, column, t);
 }
 
 /* ---- values ---- */

@@ -15,17 +15,19 @@ enum {
     PLAIN_ROW_SPARE = 80    /* entries of `starts` beyond the cells */
 };
 
+struct raw_wanted;
+
 struct plain_row {
     const char *line; /* SOURCE_LINE_PADDING bytes after it can be read */
     size_t length;
     char delimiter;
     uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
-    /* These five have an entry for each wanted column. */
+    /* These four have an entry for each wanted column. */
     const uint32_t *cell;
     const struct list_cfg *const *missing;
-    const bool *is_numeric; /* as in values_present_as() */
     struct text *texts;
     struct raw_field *fields;
+    const struct raw_wanted *want;
     const struct values_screen *screen; /* of the source */
     struct values_screen strict;        /* its list, with normalized values */
     uint64_t missing_key;

@@ -35,7 +35,6 @@ struct raw_csv {
     uint32_t *place;        /* [n] wanted column -> cell, or SET_NONE */
     bool lacks_columns;     /* some place is SET_NONE */
     const struct list_cfg **missing; /* [n] */
-    bool *is_numeric;                /* [n] */
     struct values_screen screen;     /* for the source's list */
     struct text *texts;              /* [n] */
     struct raw_field *fields;        /* [n] */
@@ -65,7 +64,6 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
     values_screen_init(&c->screen, want->source->values, &want->source->missing);
     ARENA_ARRAY(&c->arena, c->place, n);
     ARENA_ARRAY(&c->arena, c->missing, n);
-    ARENA_ARRAY(&c->arena, c->is_numeric, n);
     ARENA_ARRAY(&c->arena, c->texts, n);
     ARENA_ARRAY(&c->arena, c->fields, n);
     enum status st = arena_status(&c->arena, "csv columns", err);
@@ -76,14 +74,13 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
     }
     for (size_t i = 0; i < n; i++) {
         c->fields[i].v = &c->texts[i];
-        c->is_numeric[i] = raw_wanted_is_numeric(want, i);
         c->missing[i] =
             want->missing && want->missing[i] ? want->missing[i] : &want->source->missing;
     }
     c->want.plain &= c->split.n_delimiter == 1 && !c->split.trim && !c->split.backslash;
     c->plain = (struct plain_row){.cell = c->place,
                                   .missing = c->missing,
-                                  .is_numeric = c->is_numeric,
+                                  .want = &c->want,
                                   .texts = c->texts,
                                   .fields = c->fields,
                                   .screen = &c->screen};
@@ -612,7 +609,7 @@ static void set_fields(struct raw_csv *c, struct text record)
         else
             *t = cell_text(c, cell, (char *)record.s, compose);
         c->fields[i].n = LIKELY(c->missing[i] == screen->missing)
-                             ? values_screen_present(screen, c->is_numeric[i], t)
+                             ? raw_wanted_screen(&c->want, i, screen, t)
                              : raw_wanted_present(&c->want, i, t);
     }
 }

@@ -254,11 +254,14 @@ static bool is_text(const struct text_rows *r, struct text t)
     return raw_text_is_ascii(t) || raw_text_is_utf8(t);
 }
 
-static void describe_encoding(struct text record, struct raw_fault *fault)
+static void describe_encoding(enum encoding configured, struct text record, struct raw_fault *fault)
 {
     struct text rest = record;
     for (size_t n; (n = raw_text_character(rest)); rest.n -= n) rest.s += n;
-    snprintf(fault->why, sizeof fault->why, "the line is not valid UTF-8: set data.encoding, such as cp1252 or gbk");
+    snprintf(fault->why, sizeof fault->why, "%s",
+             configured == ENCODING_UTF8
+                 ? "the line is not valid UTF-8: set data.encoding, such as cp1252 or gbk"
+                 : "the line has another encoding than earlier lines or data.encoding: save the whole file as UTF-8");
     fault->offset = (size_t)(rest.s - record.s);
     fault->excerpt = record;
 }
@@ -270,7 +273,7 @@ static enum status parse(struct text_rows *r, enum raw_parsed *parsed, struct er
     const char *zero = plain ? NULL : memchr(r->record.s, '\0', r->record.n);
     if (UNLIKELY(!plain && !is_text(r, r->record))) {
         *parsed = PARSED_BAD;
-        describe_encoding(r->record, &fault);
+        describe_encoding(r->source->encoding, r->record, &fault);
     } else if (zero) {
         *parsed = PARSED_BAD;
         snprintf(fault.why, sizeof fault.why, "the line contains a zero byte (binary data)");

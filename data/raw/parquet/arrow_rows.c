@@ -351,7 +351,7 @@ static bool add_plain(struct arrow_rows *r, size_t index)
     const struct arrow_column *c = cell->column;
     size_t i = r->cells.first[index];
     if (!c || c->parent->parent || c->parent->valid || r->cells.next[i] != RAW_NO_COLUMN ||
-        own_missing(&r->cells.want, i))
+        own_missing(&r->cells.want, i) || raw_wanted_has_comma_items(&r->cells.want, i))
         return false;
     bool coded = c->type == ARROW_DICTIONARY && c->width == 4 && !c->children->valid;
     const struct arrow_column *of = coded ? c->children : c;
@@ -597,9 +597,8 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
             continue;
         }
         cells->texts[i] = t;
-        bool present = own_missing(&cells->want, i)
-                           ? raw_wanted_present(&cells->want, i, &cells->texts[i])
-                           : values_screen_present(&r->screen, cell->is_numeric, &cells->texts[i]);
+        bool present = own_missing(&cells->want, i) ? raw_wanted_present(&cells->want, i, &cells->texts[i])
+                                                    : raw_wanted_screen(&cells->want, i, &r->screen, &cells->texts[i]);
         cells->fields[i] = (struct raw_field){.v = &cells->texts[i], .n = present};
     }
 }

@@ -111,10 +111,39 @@ like_its_test() { # NAME IDS OPTION...
 }
 like_its_test stars '4,0|4,5|3,0'
 like_its_test by-spelling '4,0|3,0' --set data.match_spelling=true
+like_its_test whole '4,0|3,0' --set 'data.delimiter=;'
 like_its_test garbled 'Köln|Ulm' --set data.match_spelling=true --set data.encoding=latin1
 check "  which keeps the configured encoding" grep -q 'KÃ¶ln' <("$MTPS" predict -q garbled copy.csv --keep id)
 printf '\xef\xbb\xbf' | cat - copy.csv >marked.csv
 scores "it after a byte order mark" garbled copy.csv marked.csv
+
+# Nothing tells whether a model without data.decimal has learnt 4,0 or 1.234 from a file with decimal commas.
+in_doubt() { # NAME IDS OPTION...
+    rated "$2" | tee rated.csv test.csv >copy.csv
+    train "$1" "${of_rated[@]}" --set data.eval=test.csv "${@:3}"
+    same_bytes "  and scores its test file alike by name" <("$MTPS" predict -q "$1") <("$MTPS" predict -q "$1" test.csv)
+    expect_error 65 'decimal commas' "  but refuses a copy" "$MTPS" predict "$1" copy.csv -o got.csv
+    scores "the copy with the key" "$1" test.csv copy.csv --set data.decimal=open
+}
+two_numbers=(--set 'features=[{names: [id, price], kind: dense}]')
+in_doubt doubted-ids '4,0|3,0'
+in_doubt doubted-numbers '1.234|2.500' "${two_numbers[@]}"
+like_its_test fractions '1.234|2.500' "${two_numbers[@]}" --set 'data.delimiter=;'
+like_its_test stored-fractions '1.234|2.500' "${two_numbers[@]}" --set data.match_spelling=true
+
+# With a decimal comma, -1,0 is the marker -1 only where it is one value.
+marked=(--set data.decimal=comma --set 'data.missing=["", "-1"]')
+rated '-1,0|-1|2,3' >rated.csv
+sed 's/^-1,0/0,-1/' rated.csv >turned.csv
+train marked-list "${of_rated[@]}" "${marked[@]}" --set 'features=[{name: id, split: ","}]'
+scores "the list -1,0 as two items," marked-list turned.csv rated.csv
+sed 's/^-1,0//' rated.csv >gap.csv
+train marked-id "${of_rated[@]}" "${marked[@]}"
+scores "the id -1,0 as missing," marked-id gap.csv rated.csv
+
+{ rated Köln && seq -f '%g;1,5;0' 10000 && rated Köln | sed 1d | windows; } >two-encodings.csv
+expect_error 65 'save the whole file as UTF-8' "a file of two encodings is refused" "$MTPS" train job.yaml \
+    --run-dir two "${of_rated[@]}" --set data.train=two-encodings.csv --set data.encoding=latin1
 
 rated '4|4.5|1921|123456' | tr , . >rated.csv
 train halves "${of_rated[@]}"
@@ -134,4 +163,16 @@ for price in 1.234 1234; do
         --set 'features=[{names: [lat, price], kind: dense, transform: [log1p]}]'
 done
 same "a late comma keeps 1.234 a thousand" "$(digest at-1234)" "$(digest at-1.234)"
+sed -i '$d' placed.csv
+sed 's/;1234;/;1.234;/' placed.csv >grouped.csv
+sed 's/;7;/;7.000;/' grouped.csv >doubtful.csv
+sed 's/;7;/;7000;/' placed.csv >large.csv
+scores "thousands beside points, without any comma," at-1234 placed.csv grouped.csv
+expect_error 65 'another column' "but not if all could be fractions" "$MTPS" predict at-1234 doubtful.csv -o got.csv
+train stored --set data.train=placed.csv --set data.decimal=comma --set data.match_spelling=true \
+    --set 'features=[{names: [lat, price], kind: dense, transform: [log1p]}]'
+scores "those by its key" stored large.csv doubtful.csv
+tr ';' , <doubtful.csv | cut -d, -f2,3 | sed -e '1s/^/lat,/' -e '2,$s/^/0,/' >bare.csv
+tr -d . <bare.csv >whole.csv
+scores "a file that proves no sign by its key" stored whole.csv bare.csv
 finish
