@@ -32,7 +32,7 @@ debian_build=(
     dpkg-dev file # cpack
 )
 debian_test=(
-    hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl iproute2 g++ make git
+    hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl jq iproute2 g++ make git
     python3 python3-numpy python3-pandas python3-zstandard python3-pip python3-setuptools python3-wheel
     python3-h5py python3-matplotlib python3-venv pipx
 )
@@ -44,10 +44,10 @@ debian_extended=(
 )
 # Elsewhere the tests' tools go into an environment of their own, build/tools, so that they cannot
 # change the libraries of a build.
-test_programs=(zstd lz4 xz bzip2 pgrep strace curl python3)
+test_programs=(zstd lz4 xz bzip2 pgrep strace curl jq python3)
 test_modules=(numpy pandas zstandard h5py matplotlib pyarrow)
 conda_test=(
-    zstd lz4-c xz bzip2 procps-ng strace curl
+    zstd lz4-c xz bzip2 procps-ng strace curl jq
     python numpy pandas zstandard h5py matplotlib-base pyarrow pip setuptools
 )
 # An S3 server and its client. Debian has no SeaweedFS, and its rclone is too old.

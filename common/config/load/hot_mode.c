@@ -1,8 +1,12 @@
 #include "common/config/load/hot_mode.h"
 
+#include <string.h>
+
 #include "common/config/check/check_hot_start.h"
 #include "common/config/config.h"
 #include "common/config/print/diff.h"
+#include "common/config/same_meaning.h"
+#include "common/config/shape.h"
 
 static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode, struct error *err)
 {
@@ -24,12 +28,35 @@ enum status hot_mode_network_fits(const struct settings *s, const char *config, 
     return st;
 }
 
+static bool has_task(const struct settings *s, const char *name)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!strcmp(s->tasks[k].name, name)) return true;
+    return false;
+}
+
+/* Under a loaded network, an added task memorises its rows in the second epoch. A fresh network takes longer to. */
+static bool repeats_added_task(const struct settings *s, const char *config)
+{
+    struct settings *then = NULL;
+    if (shape_counted_epochs(s, false) <= 1 ||
+        settings_parse(config, "checkpoint", NULL, 0, &then, &(struct error){0}) != ST_OK)
+        return false;
+    bool adds = false;
+    for (size_t k = 0; k < s->n_ranking_tasks && !adds; k++) {
+        const char *renamed = rename_old_name(&s->hot_start, &then->hot_start, "task/", s->tasks[k].name);
+        adds = !has_task(then, renamed ? renamed : s->tasks[k].name);
+    }
+    settings_destroy(then);
+    return adds;
+}
+
 enum status hot_mode_choose(struct settings *s, const char *config, struct error *err)
 {
     bool fits = false;
     if (!hot_mode_is_open(s)) return ST_OK;
     TRY(hot_mode_network_fits(s, config, &fits, err));
-    return set_for_both_trainings(s, fits ? HOT_ALL : HOT_SPARSE, err);
+    return set_for_both_trainings(s, fits && !repeats_added_task(s, config) ? HOT_ALL : HOT_SPARSE, err);
 }
 
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err)

@@ -150,6 +150,14 @@ same "  to the same model" "$(digest whole-log)" "$(digest replayed)"
 train relearning "${followed[@]}" --set hot_start.relearn=true
 same "  unless it is told to learn both" "$((2 * $(steps only-new)))" "$(steps relearning)"
 
+# ---- several epochs, in which an added task would overfit under a loaded network ----
+
+for epochs in 1:all 3:sparse; do
+    train "epochs-$epochs" job.yaml --set hot_start.from=base --set data.train=2.csv --set tasks.like=like \
+        --set "train.epochs=${epochs%:*}"
+    same "  has its mode" "\"${epochs#*:}\"" "$("$MTPS" config get "epochs-$epochs/config.yaml" hot_start.mode)"
+done
+
 # ---- buckets ----
 
 for move in 1.3:loaded 20:initialised; do
