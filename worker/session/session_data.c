@@ -455,12 +455,15 @@ enum status session_open_data(struct session *s, struct error *err)
 
 /* ---- names of the data ---- */
 
+static const char *digest_or_none(const struct dataset *d)
+{
+    return d ? dataset_digest(d) : "";
+}
+
 void session_data_name(const struct session *s, char out[SESSION_DATA_NAME])
 {
-    const struct dataset *const sets[] = {s->train, s->valid, s->eval};
-    size_t n = 0;
-    for (size_t i = 0; i < sizeof sets / sizeof *sets; i++)
-        n += (size_t)snprintf(out + n, SESSION_DATA_NAME - n, "%s ", sets[i] ? dataset_digest(sets[i]) : "");
+    snprintf(out, SESSION_DATA_NAME, "%s %s %s ", digest_or_none(s->train), digest_or_none(s->valid),
+             digest_or_none(s->eval));
 }
 
 /* ---- resuming ---- */

@@ -41,7 +41,7 @@ void user_environment_take_from(long pid)
         kept = entries;
         return;
     }
-    while (n) free((void *)entries[--n]);
+    while (entries && n) free((void *)entries[--n]);
     mem_free(entries);
 }
 
