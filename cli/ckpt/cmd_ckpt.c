@@ -37,14 +37,34 @@ static enum status check_options(struct cli_parser *p)
     return a->verb && !strcmp(a->verb, "dump") ? output_options_check(p, &a->table.dump) : ST_OK;
 }
 
+/* A second value would replace the first, whose vectors would then be missing from the result. */
+static enum status store_once(struct cli_parser *p, const char *option, const char **field, const char *value)
+{
+    if (*field)
+        return cli_refuse(p, "%s: given twice; run one command for each table, and give an import the previous "
+                             "one's result as PATH", option);
+    *field = value;
+    return ST_OK;
+}
+
+static enum status read_table(struct cli_parser *p, char *value)
+{
+    return store_once(p, "--table", &((struct args *)p->args)->table.table, value);
+}
+
+static enum status read_csv(struct cli_parser *p, char *value)
+{
+    return store_once(p, "--csv", &((struct args *)p->args)->table.csv, value);
+}
+
 static const struct cli_option options[] = {
-    {"table", 't', "T", AS_TEXT(table.table), .help = "dump, import: name of the embedding table"},
+    {"table", 't', "T", AS_CUSTOM(read_table), .help = "dump, import: name of the embedding table"},
     {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
     NO_ESCAPE_FORMULAS_OPTION(table.dump),
     {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
      .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
     {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in this CSV file, in its order"},
-    {"csv", 'F', "FILE", AS_TEXT(table.csv),
+    {"csv", 'F', "FILE", AS_CUSTOM(read_csv),
      .help = "import: CSV file of embedding rows, with a header line such as id,w0,w1 or key,w0,w1"},
     {"output", 'o', "PATH", AS_TEXT(table.output),
      .help = "dump: file to write, " OUTPUT_FORMATS_HELP " (default: CSV on standard output); "

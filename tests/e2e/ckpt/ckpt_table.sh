@@ -87,5 +87,9 @@ bad 65 "'18446744073709551616' is not a valid key" "a key of 65 bits" 'key,a\n18
 bad 78 'dim is 8 in the checkpoint, 1 in the csv' "another dim" 'id,a\nx,1\n' runs/old
 expect_error 73 'already contains checkpoints' "a run directory in use" "$MTPS" ckpt import --table user --csv pretrained.csv -o runs/old
 expect_error 66 'none.csv' "no file" "$MTPS" ckpt import --table user --csv none.csv -o runs/bad-import
+expect_error 64 'table: given twice' "two tables" "$MTPS" ckpt import --table user --csv user.csv --table item --csv user.csv -o runs/two
+expect_error 64 'csv: given twice' "two files" "$MTPS" ckpt import --table user --csv user.csv --csv pretrained.csv -o runs/two
+check "  write nothing" test ! -e runs/two
+expect_error 64 'table: given twice' "a dump of two tables" "$MTPS" ckpt dump --table user --table item runs/old
 expect_error 64 'csv is missing' "no csv" "$MTPS" ckpt import --table user -o runs/bad-import
 finish
