@@ -44,7 +44,7 @@ add_dependencies(mtps_retrain mtps_build_id)
 # "./" tells data/ and launch/ here from the folders at the top of the tree.
 add_executable(mtps
   main.c hangup.c
-  ckpt/ckpt_diff.c ckpt/ckpt_table.c ckpt/cmd_ckpt.c ckpt/table_ids.c
+  ckpt/ckpt_diff.c ckpt/ckpt_table.c ckpt/cmd_ckpt.c ckpt/table_ids.c ckpt/table_origin.c
   cmd/cmd_bench.c cmd/cmd_calibrate.c cmd/cmd_eval.c cmd/cmd_export.c cmd/cmd_hotstart.c cmd/cmd_importance.c
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library

@@ -6,6 +6,7 @@
 
 #include "build_id.h"
 #include "cli/ckpt/table_ids.h"
+#include "cli/ckpt/table_origin.h"
 #include "cli/cli.h"
 #include "cli/job/scoring.h"
 #include "common/base/log.h"
@@ -43,20 +44,22 @@ static enum status find_table(const struct ckpt *c, const char *name, size_t *ou
 static enum status search_data(struct ckpt_table_args *a, const struct table_model *m, struct ckpt *c, size_t table,
                                struct keyed_ids *out, struct error *err)
 {
+    if (!a->n_data) {
+        if (m->settings)
+            TRY(scoring_check_output(a->output, a->common, m->settings, &m->settings->data.train, ckpt_path(c), err));
+        const enum status st = table_ids_find(m, NULL, c, table, out, err);
+        if (st != ST_NOINPUT) return st;
+        return error_hint(err, st, "name the training data with --data FILE, or list the ids with --ids FILE");
+    }
     if (m->table == SIZE_MAX) {
         error_set(err, ST_USAGE, "ckpt dump: no feature of the checkpoint's model reads table '%s'", a->table);
         return error_hint(err, ST_USAGE, "list its ids with --ids FILE, or name a model that reads it with -c FILE");
     }
     struct settings of_training = *m->settings;
     of_training.data.eval.files.n = 0;
-    const struct source_cfg source =
-        a->n_data ? scoring_files(&of_training, a->data, a->n_data, "--data") : m->settings->data.train;
+    const struct source_cfg source = scoring_files(&of_training, a->data, a->n_data, "--data");
     TRY(scoring_check_output(a->output, a->common, m->settings, &source, ckpt_path(c), err));
-    bool was_piped = !a->n_data && !source.command.n && source.files.n && !strcmp(source.files.v[0], SOURCE_STREAM);
-    enum status st = was_piped ? error_set(err, ST_NOINPUT, "ckpt dump: the run was trained from standard input")
-                               : table_ids_find(m, &source, c, table, out, err);
-    if (st != ST_NOINPUT || a->n_data) return st;
-    return error_hint(err, st, "name the training data with --data FILE, or list the ids with --ids FILE");
+    return table_ids_find(m, &source, c, table, out, err);
 }
 
 static enum status find_ids(struct ckpt_table_args *a, struct ckpt *c, size_t table, struct keyed_ids *out,
@@ -192,9 +195,10 @@ static enum status import_into(void *arg, struct ckpt *base, struct error *err)
     const struct ckpt_import spec = {g->args->table, &g->rows, base, g->args->output, MTPS_BUILD_ID, g->members};
     char *path;
     TRY(ckpt_import(&spec, &path, err));
-    print_import(g->args, &g->rows, path);
+    const enum status st = table_origin_note(g->args->output, g->args->csv, base, err);
+    if (st == ST_OK) print_import(g->args, &g->rows, path);
     mem_free(path);
-    return ST_OK;
+    return st;
 }
 
 enum status ckpt_table_import(const struct ckpt_table_args *a, struct error *err)

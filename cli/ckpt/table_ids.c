@@ -2,11 +2,14 @@
 
 #include <math.h>
 
+#include "cli/ckpt/table_origin.h"
+#include "cli/job/run_files.h"
 #include "cli/job/stored/run_home.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_imported.h"
+#include "common/store/ckpt/ckpt_peek.h"
 #include "data/feature/feature.h"
 #include "data/raw/listing/present_paths.h"
 #include "data/raw/raw.h"
@@ -77,6 +80,9 @@ struct search {
     struct feature_scratch *scratch;
     struct buffer pair;
     struct keyed_ids *out;
+    const char *table;
+    struct id_rule rule; /* of the dumped model */
+    struct error loss;   /* the first reason why files could not be searched; else its text is empty */
     struct arena arena;
 };
 
@@ -198,9 +204,11 @@ static enum status search_source(struct search *s, const struct source_cfg *sour
         names[i] = s->schema->plan->columns[s->columns[i]].name;
         missing[i] = s->schema->plan->columns[s->columns[i]].missing;
     }
-    TRY(feature_scratch_create(s->schema, &s->scratch, err));
     TRY(raw_open(&s->model->settings->data, source, names, missing, s->n_columns, &ignored, &raw, err));
-    enum status st = search_rows(s, raw, err);
+    s->scratch = NULL;
+    enum status st = feature_scratch_create(s->schema, &s->scratch, err);
+    if (st == ST_OK) st = search_rows(s, raw, err);
+    feature_scratch_destroy(s->scratch);
     raw_close(raw);
     return st;
 }
@@ -216,9 +224,12 @@ static enum status name_buckets(struct search *s, struct error *err)
     return ST_OK;
 }
 
-static enum status search(struct search *s, const struct source_cfg *source, struct error *err)
+static enum status search(struct search *s, const struct table_model *m, const struct source_cfg *source,
+                          struct error *err)
 {
-    ARENA_ARRAY(&s->arena, s->is_named, s->stored.n + 1);
+    s->model = m;
+    s->schema = m->schema;
+    s->n_features = s->n_columns = 0;
     ARENA_ARRAY(&s->arena, s->features, s->schema->n_features);
     ARENA_ARRAY(&s->arena, s->columns, s->schema->plan->n_columns);
     ARENA_ARRAY(&s->arena, s->fields, s->schema->plan->n_columns);
@@ -230,13 +241,102 @@ static enum status search(struct search *s, const struct source_cfg *source, str
     return s->n_features ? search_source(s, source, err) : name_buckets(s, err);
 }
 
+/* ---- ids in all that a checkpoint descends from ---- */
+
+static bool lacks_ids(const struct search *s)
+{
+    return s->out->ids.n < s->stored.n;
+}
+
+static enum status search_training(struct search *s, const struct table_model *m, struct error *err)
+{
+    if (m->table == SIZE_MAX) return ST_OK;
+    const struct source_cfg *train = &m->settings->data.train;
+    if (!train->command.n && train->files.n && !strcmp(train->files.v[0], SOURCE_STREAM))
+        return error_set(err, ST_NOINPUT, "the run was trained from standard input");
+    return search(s, m, train, err);
+}
+
+/* A folder or a pattern may still be there, and yet have lost files. */
+static enum status check_files(const struct table_model *m, struct ckpt *c, struct error *err)
+{
+    struct run_files files = {0};
+    enum status st = run_files_open(m->settings, c, &files, err);
+    if (st == ST_OK && run_files_lack_recorded(&files))
+        st = error_set(err, ST_NOINPUT, "training files of %s are gone or have changed", ckpt_path(c));
+    run_files_close(&files);
+    return st;
+}
+
+static enum status search_vectors(struct search *s, const char *path, struct error *err)
+{
+    struct keyed_ids list = {0};
+    enum status st = keyed_ids_read(path, "id", s->rule, &list, err);
+    if (st == ST_OK && list.column_is_unnamed) st = error_set(err, ST_NOINPUT, "%s has no column 'id'", path);
+    for (size_t i = 0; st == ST_OK && i < list.ids.n; i++)
+        st = name_key(s, list.keys[i], text_set_get(&list.ids, i), err);
+    keyed_ids_close(&list);
+    return st;
+}
+
+/* Other files may have the same ids, so a failure counts only if some are missing in the end. */
+static void note_loss(struct search *s, enum status st, const struct error *why)
+{
+    if (st != ST_OK && !*s->loss.text) s->loss = *why;
+}
+
+/* Searches what the checkpoint's own run has read, and finds its origin. */
+static void search_run(struct search *s, struct ckpt *c, bool is_searched, struct table_origin *origin)
+{
+    struct table_model m;
+    struct error why;
+    *origin->earlier = *origin->vectors = '\0';
+    enum status st = table_model_open(&(struct common_args){0}, c, s->table, &m, &why);
+    if (st == ST_OK) st = table_origin_find(c, m.settings, origin, &why);
+    note_loss(s, st, &why);
+    if (st == ST_OK && *origin->vectors) {
+        note_loss(s, search_vectors(s, origin->vectors, &why), &why);
+    } else if (st == ST_OK && !m.schema) {
+        note_loss(s, error_set(&why, ST_NOINPUT, "the file of the import %s is unknown", ckpt_path(c)), &why);
+    } else if (st == ST_OK && m.table != SIZE_MAX) {
+        if (!is_searched) note_loss(s, search_training(s, &m, &why), &why);
+        if (lacks_ids(s)) note_loss(s, check_files(&m, c, &why), &why);
+    }
+    table_model_close(&m);
+}
+
+static enum status search_origins(struct search *s, struct ckpt *c, struct error *err)
+{
+    struct table_origin origin;
+    struct text_set seen = {0}; /* a source's folder may have got a later run since */
+    search_run(s, c, true, &origin);
+    while (lacks_ids(s) && *origin.earlier) {
+        struct ckpt *earlier;
+        struct error why;
+        const size_t n_seen = seen.n;
+        text_set_add(&seen, raw_text_of(origin.earlier));
+        const enum status st = seen.n > n_seen ? ckpt_peek_state(origin.earlier, &earlier, &why)
+                                               : error_set(&why, ST_NOINPUT, "%s has been replaced", origin.earlier);
+        note_loss(s, st, &why);
+        if (st != ST_OK) break;
+        search_run(s, earlier, false, &origin);
+        ckpt_close(earlier);
+    }
+    text_set_close(&seen);
+    if (!lacks_ids(s) || !*s->loss.text) return ST_OK;
+    return error_set(err, ST_NOINPUT, "ckpt dump: the ids of %zu of the %zu rows of table %s cannot be found: %s",
+                     s->stored.n - s->out->ids.n, s->stored.n, s->table, s->loss.text);
+}
+
 enum status table_ids_find(const struct table_model *m, const struct source_cfg *source, struct ckpt *c, size_t table,
                            struct keyed_ids *out, struct error *err)
 {
-    struct search s = {.model = m, .schema = m->schema, .out = out};
+    struct search s = {.out = out, .table = ckpt_table(c, table)->name, .rule = m->rule};
     enum status st = read_keys(&s, c, table, err);
-    if (st == ST_OK) st = search(&s, source, err);
-    feature_scratch_destroy(s.scratch);
+    ARENA_ARRAY(&s.arena, s.is_named, s.stored.n + 1);
+    if (st == ST_OK) st = arena_status(&s.arena, "ids", err);
+    if (st == ST_OK) st = source ? search(&s, m, source, err) : search_training(&s, m, err);
+    if (st == ST_OK && !source && lacks_ids(&s)) st = search_origins(&s, c, err);
     buffer_close(&s.pair);
     key_set_close(&s.stored);
     arena_close(&s.arena);

@@ -21,7 +21,8 @@ enum status table_model_open(const struct common_args *common, struct ckpt *c, c
 void table_model_close(struct table_model *m);
 
 /* Adds one id for each row of the checkpoint's table whose key occurs in the source, in the order of
- * their first occurrence. */
+ * their first occurrence. Without a source, it searches the model's training data, and then all that the checkpoint
+ * descends from (table_origin.h). That gives ST_NOINPUT if ids are missing, and some of those files are gone. */
 enum status table_ids_find(const struct table_model *m, const struct source_cfg *source, struct ckpt *c, size_t table,
                            struct keyed_ids *out, struct error *err) MUST_USE;
 

@@ -68,6 +68,28 @@ expect_error 73 overwrite "the data is never overwritten" dump old item --with-i
 expect_error 66 gone.csv "lost data" dump old item --with-ids --set data.train.files=gone.csv
 check "  names the other ways" grep -q '^hint: .*--data.*--ids' "$err"
 
+# ---- out, after hot starts and imports
+ids() { dump "$1" "${2:-item}" --with-ids | cut -d, -f1 | sort; }
+with_old() { { ids old && printf '%s\n' "$@"; } | sort; }
+for day in 1 2; do rows $((day + 1)) 200 | sed "1!s/,i[0-9]*/,700$day/" >day$day.csv; done
+run train day1 --set hot_start.from=old --set data.train=day1.csv
+run train day2 --set hot_start.from=day1 --set data.train=day2.csv
+same "the ids of all earlier runs are found" "$(with_old 7001 7002)" "$(ids day2)"
+same "  also from another folder" "$(ids day2)" "$(cd day1 && ids ../day2)"
+printf 'id,a,b\n8001,1,2\n' >brought.csv
+run import item brought.csv brought
+same "so are those of an import" 8001 "$(ids brought)"
+run train from-brought --set hot_start.from=brought
+same "  of its hot start" "$(with_old 8001)" "$(ids from-brought)"
+run import item brought.csv into-day1 day1
+same "  and of an import into a run" "$(with_old 7001 8001)" "$(ids into-day1)"
+rm day1.csv brought.csv
+for lost in day2:day1.csv from-brought:brought.csv; do
+    expect_error 66 "ids of 1 of the .*${lost#*:}" "a dump without ${lost#*:}" dump "${lost%:*}" item --with-ids -o part.csv
+    check "  names the other ways" grep -q '^hint: .*--data.*--ids' "$err"
+    check "  and leaves no file" test ! -e part.csv
+done
+
 # ---- in
 printf 'id,a,b\n105.0,1,2\n9999.0,3,4\n' >floats.csv
 printf '105\n9999\n' >two.txt
