@@ -27,7 +27,7 @@ mtps_library(worker
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_blocks.c hot/plan/hot_changes.c hot/plan/hot_changes_tasks.c hot/plan/hot_names.c hot/plan/hot_plan.c
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
-    hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_idle.c hot/plan/hot_plan_sampled.c hot/plan/hot_source.c
+    hot/plan/hot_plan_pad.c hot/plan/hot_plan_scale.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_idle.c hot/plan/hot_plan_sampled.c hot/plan/hot_source.c
     hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c hot/plan/hot_plan_funnel.c
     hot/plan/hot_plan_freeze.c hot/plan/rates.c
     judge/arrival.c judge/evidence.c judge/judge.c judge/sample.c

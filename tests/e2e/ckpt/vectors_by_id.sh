@@ -105,6 +105,17 @@ same "each member gets the vector" "1,2,1,2 3,4,3,4" "$(vectors members)"
 run import number floats.csv members2 members
 same "  also within a checkpoint" "1,2,1,2 3,4,3,4" "$(vectors members2 number)"
 
+# The root mean square of 1, 2, 3 and 4 is 2.7386, and no row has item 9999.
+printf 'id,a,b\n105.0,1024,2048\n9999.0,3072,4096\n' >large.csv
+run import item large.csv large
+for start in floats large; do run train "from-$start" --set hot_start.from=$start; done
+check "a hot start logs the factor of vectors that it trains" grep -q 'scaled by 0.1095' from-floats/logs/*.log
+same "  which brings them to 0.3" "0.3286 0.4382" "$(vectors from-floats | awk -F'[, ]' '{ printf "%.4f %.4f", $3, $4 }')"
+same "  so that their unit does not matter" "$(dump from-floats item)" "$(dump from-large item)"
+run import item floats.csv within old
+run train from-within --set hot_start.from=within --set data.train=day2.csv
+same "a trained network gets them as they are" "1,2 3,4" "$(vectors from-within)"
+
 sed 's/^[0-9]/v&/' floats.csv >other.csv
 run import item other.csv other old
 check "an import that meets no id warns" grep -q 'none of the 2 ids' "$err"

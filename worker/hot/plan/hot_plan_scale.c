@@ -1,0 +1,52 @@
+/* Brings imported vectors to the size at which a table learns well. The optimiser's first step would overwrite
+ * small ones, and could not move large ones. The network is fresh, so nothing depends on their unit. */
+#include <math.h>
+#include <string.h>
+
+#include "common/store/ckpt/ckpt_imported.h"
+#include "worker/hot/plan/hot_plan_impl.h"
+#include "worker/hot/plan/rates.h"
+
+static const double WANTED_SIZE = 0.3; /* three times the default rate of a table */
+enum { SAMPLE_ROWS = 1 << 16 };        /* rows are in the order of their hashes, so the first ones are a fair sample */
+
+/* The root mean square of the table's weights. */
+static enum status measure(struct ckpt *c, size_t table, double *out, struct error *err)
+{
+    const size_t dim = ckpt_table(c, table)->dim;
+    struct ckpt_walk *walk = NULL;
+    struct ckpt_rows rows;
+    double squares = 0;
+    size_t n = 0;
+    TRY(ckpt_walk_open(c, table, (struct range){0, N_BUCKETS}, false, &walk, err));
+    enum status st = ST_OK;
+    while (n < SAMPLE_ROWS * dim && (st = ckpt_walk_next(walk, &rows, err)) == ST_OK && rows.n)
+        for (size_t i = 0; i < rows.n * dim && n < SAMPLE_ROWS * dim; i++, n++)
+            squares += (double)rows.weights[i] * (double)rows.weights[i];
+    ckpt_walk_close(walk);
+    *out = n ? sqrt(squares / (double)n) : 0;
+    return st;
+}
+
+/* The weights of a linear block are logits, which do have a unit. */
+static bool is_scaled(const struct planning *pl, const struct hot_target *t)
+{
+    return t->action == HOT_LOADED && !t->holds_vectors && t->optimizer.lr > 0 && !rates_keep_rows(pl->p, t) &&
+           !hot_is_by_task(&pl->now, t->name) && ckpt_table_is_imported(pl->ckpt, ckpt_table(pl->ckpt, t->place)->name);
+}
+
+enum status hot_scale_imported(struct planning *pl)
+{
+    if (pl->is_trial || strcmp(ckpt_meta(pl->ckpt)->run_uuid, CKPT_IMPORT_UUID) != 0) return ST_OK;
+    if (pl->p->settings->train.has_max_steps && !pl->p->settings->train.max_steps) return ST_OK;
+    for (size_t i = 0; i < pl->p->n_tables; i++) {
+        struct hot_target *t = &pl->p->targets[i];
+        double size = 0;
+        if (is_scaled(pl, t)) TRY(measure(pl->ckpt, t->place, &size, pl->err));
+        if (size == 0) continue;
+        t->shrink *= WANTED_SIZE / size;
+        t->reason = hot_text(pl, "%s%simported vectors are scaled by %.4g", t->reason, *t->reason ? "; " : "",
+                             WANTED_SIZE / size);
+    }
+    return ST_OK;
+}
