@@ -12,7 +12,6 @@
 #include "model/assemble/own_label.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
-#include "worker/learnt/learners.h"
 #include "worker/session/data_warnings.h"
 #include "worker/session/label_decisions.h"
 #include "worker/session/session.h"
@@ -94,7 +93,6 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     struct fit_source tasks = {hot_past_task, &past};
     TRY(fit_compute(s->train, session_lane_rows(settings), from ? &tasks : NULL, &s->fit, err));
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
-    if (from) TRY(learners_check_first_pass(s, err));
     if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.untaught);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
     if (!from) TRY(check_new_model(s, err));

@@ -27,7 +27,8 @@ plan=("$MTPS" plan job.yaml --cores 1)
 (log 0 3000 && log 0 500 | tail -n +2) >old.csv
 log 2800 3100 >day.csv
 expect_exit 0 "(the old model)" "$MTPS" train job.yaml --run-dir old
-added=(--set hot_start.from=old --set tasks.like=like --set data.train=day.csv --set run_dir=added)
+added=(--set hot_start.from=old --set tasks.like=like --set data.train=day.csv --set run_dir=added
+    --set hot_start.relearn=true)
 has_rows "the plan of a hot start" 3100 "${plan[@]}" "${added[@]}"
 has_rows "its dry run" 3100 "$MTPS" train job.yaml --dry-run "${added[@]}"
 has_rows "a hot start with a filter" 800 "${plan[@]}" "${added[@]}" --set hot_start.rows.min_count=2
