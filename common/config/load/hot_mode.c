@@ -35,7 +35,16 @@ static bool has_task(const struct settings *s, const char *name)
     return false;
 }
 
-/* Under a loaded network, an added task memorises its rows in the second epoch. A fresh network takes longer to. */
+static bool share_a_file(const struct list_cfg *a, const struct list_cfg *b)
+{
+    for (size_t i = 0; i < a->n; i++)
+        for (size_t j = 0; j < b->n; j++)
+            if (!strcmp(a->v[i], b->v[j])) return true;
+    return false;
+}
+
+/* Under a loaded network, an added task memorises its rows in the second epoch. A fresh network takes longer to, but
+ * only on new files, which the embeddings have not learnt. */
 static bool repeats_added_task(const struct settings *s, const char *config)
 {
     struct settings *then = NULL;
@@ -47,6 +56,7 @@ static bool repeats_added_task(const struct settings *s, const char *config)
         const char *renamed = rename_old_name(&s->hot_start, &then->hot_start, "task/", s->tasks[k].name);
         adds = !has_task(then, renamed ? renamed : s->tasks[k].name);
     }
+    adds = adds && !share_a_file(&s->data.train.files, &then->data.train.files);
     settings_destroy(then);
     return adds;
 }

@@ -1,5 +1,5 @@
 /* The default of hot_start.mode. With hot_start.from it is `all`, unless the checkpoint's network does not fit the
- * model, or a task is added in several epochs that nothing keeps from overfitting. `config` is the checkpoint's configuration. */
+ * model, or a task is added on other files in several epochs that nothing keeps from overfitting. `config` is the checkpoint's configuration. */
 #ifndef MTPS_CONFIG_LOAD_HOT_MODE_H
 #define MTPS_CONFIG_LOAD_HOT_MODE_H
 

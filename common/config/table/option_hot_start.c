@@ -86,7 +86,7 @@ static const struct option hot_start_rows[] = {
      .help = "The checkpoint to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = modes, AT(hot_start_cfg, mode),
-     .def_text = "all, but sparse if the network of `from` does not fit, or a task is added in several epochs",
+     .def_text = "all, but sparse if the network of `from` does not fit, or a task is added in several epochs on other files",
      .help = "Which parameters are loaded. cold: none. sparse: the embedding tables, and the "
              "weights of model.interactions. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "

@@ -157,6 +157,8 @@ for epochs in 1:all 3:sparse; do
         --set "train.epochs=${epochs%:*}"
     same "  has its mode" "\"${epochs#*:}\"" "$("$MTPS" config get "epochs-$epochs/config.yaml" hot_start.mode)"
 done
+train epochs-on-old-rows job.yaml --set hot_start.from=base --set tasks.like=like --set train.epochs=3
+keeps_click epochs-on-old-rows base
 
 # ---- buckets ----
 
