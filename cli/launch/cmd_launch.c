@@ -213,6 +213,8 @@ static enum status find_hosts(struct launch *l, struct error *err)
         used += host->reachable;
         if (!host->reachable) log_line(LOG_WARN, "launch", "the job runs without %s: %s", host->name, host->reason);
     }
+    if (l->hosts.remote && (l->mpirun.kind == LAUNCHER_HYDRA || remote_shell_is_srun()))
+        rank_variables_drop_unused_keys();
     rank_variables_set_plan((struct planned_hosts){l->hosts.remote ? wanted : 0, l->args.per_host});
     return ST_OK;
 }
@@ -352,10 +354,7 @@ static enum status choose_variables(const struct launch *l, struct error *err)
         runs_command |= source->command.n > 0;
         for (size_t k = 0; k < source->files.n; k++) rank_variables_use_place(source->files.v[k]);
     }
-    if (runs_command) return rank_variables_send_all(err);
-    if (l->hosts.remote && (l->mpirun.kind == LAUNCHER_HYDRA || remote_shell_is_srun()))
-        rank_variables_drop_unused_keys();
-    return ST_OK;
+    return runs_command ? rank_variables_send_all(err) : ST_OK;
 }
 
 static enum status make_watch(struct launch *l, struct error *err)
