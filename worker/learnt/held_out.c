@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 
 #include "common/base/log.h"
@@ -399,7 +400,12 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     if (positives->n) state_arrays_copy(out, &hashes, 1);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
-    if (learnt_times(state->session->learnt, times)) state_arrays_copy(out, &range, 1);
+    /* Before its first learnt pass, a followed job has the times of its hot start. An erasure needs them. */
+    const struct learnt *learnt = state->session->learnt;
+    const bool awaits_pass =
+        session_follows(state->session) &&
+        (learnt->n_samples == learnt->n_earlier_samples || isnan(learnt->samples[learnt->n_earlier_samples].head.last));
+    if (learnt_times(learnt, times) || (awaits_pass && !isnan(times[1]))) state_arrays_copy(out, &range, 1);
     return st;
 }
 
