@@ -24,7 +24,7 @@ measure() {
     "$mtps" train -q --run-dir "$name/run" "${@:3}" >"$name.log" 2>&1 || { cat "$name.log" >&2; exit 1; }
     "$mtps" export -q "$name/run" -o "$name/ids" --with-joins --with-counters >/dev/null
     "$mtps" export -q "$name/run" -o "$name/sent" --with-joins >/dev/null
-    awk -F, -v OFS=, 'FNR == 1 { for (i = 1; i <= NF; i++) if ($i == "time_ms") t = i; if (NR == 1) print; next }
+    awk -F, -v OFS=, 'BEGIN { srand(1) } FNR == 1 { for (i = 1; i <= NF; i++) if ($i == "time_ms") t = i; if (NR == 1) print; next }
         NR == FNR { n++; if ($t > end) end = $t; next }
         rand() * n < 60000 { $t = sprintf("%.0f", end + 60000 + FNR); print }' "$log" "$log" >"$name/rows.csv"
     "$bench" "$name/ids" 200 f32 video_id "$name/sent" <"$name/rows.csv" | awk -F'[:,"]+' -v name="$name" '
@@ -57,7 +57,7 @@ features: [{names: [user_id, video_id]}]
 tasks: {click: {label: is_click}}
 model: {type: dnn, bottom: {layers: [128, 64]}}
 YAML
-awk -v n="$rows" 'BEGIN { print "user_id,video_id,time_ms,is_click"
+awk -v n="$rows" 'BEGIN { srand(1); print "user_id,video_id,time_ms,is_click"
     for (i = 0; i < n; i++) printf "%d,%d,%.0f,%d\n", rand() * n / 50, rand() ^ 3 * n / 5, 1.7e12 + i * 3e8 / n, rand() < 0.3 }' >synthetic.csv
 zstd -dc datasets/kuairand-pure/log_standard*.zst >kuairand.csv
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Finds comparisons in test scripts that pass when both sides fail, and pipes that fail by chance.
+"""Finds comparisons in test scripts that pass when both sides fail, and pipes and draws that fail by chance.
 
     tests/lint/comparisons.py FILE-OR-FOLDER...
 
@@ -27,6 +27,14 @@ RULES = [
 # End-to-end scripts run with pipefail, unlike the shells that they start with `bash -c`.
 EARLY_END = re.compile(r"(?<!\|)\|\s*(grep -\w*[qm]|head (?!-[nc] -))")
 EARLY_END_ADVICE = "if the reader ends first, SIGPIPE fails the pipeline; use contains, sed -n 1p or head <(...)"
+AWK = re.compile(r"""\bawk\b(?:'[^']*'|"(?:\\.|[^"\\])*"|\\\n|[^\n'"|;])*""")
+UNSEEDED_ADVICE = "awk may seed rand() with the time, so each run has other rows; begin with srand(1)"
+
+
+def unseeded(script):
+    """Returns the first line of each awk program that draws numbers without a fixed seed."""
+    return [script.count("\n", 0, call.start()) + 1 for call in AWK.finditer(script)
+            if re.search(r"\brand\(\)", call[0]) and not re.search(r"srand\([^)]", call[0])]
 
 
 def commands(script):
@@ -61,10 +69,12 @@ def main(paths):
     verdict = 0
     for path in map(Path, paths):
         for script in sorted(path.rglob("*.sh")) if path.is_dir() else [path]:
-            for number, command in commands(script.read_text(encoding="utf-8", errors="replace")):
-                for advice in complaints(command, "e2e" in script.parts):
-                    print(f"{script}:{number}: {advice}")
-                    verdict = 1
+            text = script.read_text(encoding="utf-8", errors="replace")
+            found = [(number, advice) for number, command in commands(text)
+                     for advice in complaints(command, "e2e" in script.parts)]
+            for number, advice in found + [(number, UNSEEDED_ADVICE) for number in unseeded(text)]:
+                print(f"{script}:{number}: {advice}")
+                verdict = 1
     return verdict
 
 

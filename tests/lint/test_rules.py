@@ -72,6 +72,10 @@ class Comparisons(unittest.TestCase):
                 self.assertEqual(findings("comparisons.py", "e2e/t.sh", f"a | {whole}\na | {early}\n"), [2])
         self.assertFalse(passes("a | contains x", "seq 3", "false"))
 
+    def test_draws_without_a_fixed_seed_are_refused(self):
+        draws = [f"awk 'BEGIN {{ {seed}\n    print rand() }}' >a.csv\n" for seed in ("srand(1)", "", "srand()")]
+        self.assertEqual(findings("comparisons.py", "t.sh", "".join(draws)), [3, 5])
+
     def test_helpers_comments_and_files_are_allowed(self):
         others = ["# cmp <(a) <(b)", "cmp a.csv b.csv", "paste <(a) <(b)", '[ "$(a)" = 3 ]', "a || sha256sum -c sums"]
         self.assertEqual(findings("comparisons.py", "t.sh", "\n".join(SOUND + others)), [])

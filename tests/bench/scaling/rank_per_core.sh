@@ -9,7 +9,7 @@ MTPS=$(realpath "${MTPS:-$TOP/build/release/bin/mtps}")
 . "$TOP/tests/e2e/lib.sh"
 . "$TOP/tests/lib/hosts.sh"
 cc -D_GNU_SOURCE -shared -fPIC -o more_cores.so "$TOP/tests/bench/scaling/more_cores.c"
-awk 'BEGIN {
+awk 'BEGIN { srand(1)
     n = split("200000 400000 50000 40000 3000 400 300 4", ids)
     print "a,b,c,d,e,f,g,h,click,like"
     for (row = 0; row < 60000; row++) {

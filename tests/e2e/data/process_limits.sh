@@ -49,7 +49,7 @@ run "$MTPS" train small.yaml --run-dir all
 same "  with the same model" "$(digest all)" "$(digest few)"
 expect_exit 0 "  which is exported" login_node export few -o bundle
 same "  and scores" "$("$MTPS" predict bundle eval.csv)" "$(login_node predict bundle eval.csv)"
-awk 'BEGIN { print "user,price,click"; for (n = 0; n < 30000; n++) print "u" n % 97 "," rand() "," (rand() < .3) }' >log.csv
+awk 'BEGIN { srand(1); print "user,price,click"; for (n = 0; n < 30000; n++) print "u" n % 97 "," rand() "," (rand() < .3) }' >log.csv
 draft=(init --quick --data log.csv --label click)
 same "a draft is the same" "$("$MTPS" "${draft[@]}")" "$(login_node "${draft[@]}")"
 expect_error 71 'cannot start a compute thread' "threads that the user has asked for must all start" \

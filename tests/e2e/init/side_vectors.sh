@@ -4,11 +4,11 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 
 videos() { # ROWS WIDTH [AWK]: the statement may change x, the k-th number of video v
-    awk -v N="$1" -v W="$2" 'BEGIN { print "video_id,emb"; for (v = 0; v < N; v++) { printf "v%d,", v
+    awk -v N="$1" -v W="$2" 'BEGIN { srand(N + W); print "video_id,emb"; for (v = 0; v < N; v++) { printf "v%d,", v
         for (k = 0; k < W; k++) { x = rand(); '"${3:-}"'; printf "%s%s", k ? " " : "", x }
         print "" } }' >videos.csv
 }
-awk 'BEGIN { print "user_id,video_id,click"; for (n = 0; n < 600; n++) { v = int(1200 * rand())
+awk 'BEGIN { srand(1); print "user_id,video_id,click"; for (n = 0; n < 600; n++) { v = int(1200 * rand())
     print "u" n % 30 ",v" v "," (rand() < 0.05 + 0.9 * (v % 2)) } }' >shown.csv
 init() { "$MTPS" init --quick --force -o draft.yaml --join videos.csv:video_id "$@"; }
 # shellcheck disable=SC2120 # expect_exit passes the arguments
@@ -60,7 +60,7 @@ videos 300 8
 expect_exit 0 "--ids may name a column of vectors" rank --ids emb
 same "  which is then no table" 0 "$(grep -c 'vectors: emb' draft.yaml)"
 
-awk 'BEGIN { print "user_id,video_id,time"; for (n = 0; n < 1000; n++) print "u" int(50 * rand()) ",v" n % 100 "," 1700000000 + 900 * n }' >views.csv
+awk 'BEGIN { srand(2); print "user_id,video_id,time"; for (n = 0; n < 1000; n++) print "u" int(50 * rand()) ",v" n % 100 "," 1700000000 + 900 * n }' >views.csv
 expect_exit 0 "a feed whose table has all videos" init --data views.csv
 same "  gets no warning about them" 0 "$(grep -c 'ids alone' "$err")"
 check "  but one about its 200 videos without a view" grep -q 'warning: most items of the side table' "$err"
@@ -74,7 +74,7 @@ expect_exit 0 "  with the table alone as its catalogue" train --set train.max_st
 check "  its evaluation blames the table" grep -q 'not in the catalogue.*side table.*catalogue: both' "$err"
 
 # A new video comes every 20 views. Odd ones get most views, and only the first vectors tell them apart.
-awk 'BEGIN { print "user_id,video_id,time"; for (n = 0; n < 6000; n++)
+awk 'BEGIN { srand(3); print "user_id,video_id,time"; for (n = 0; n < 6000; n++)
     print "u" int(50 * rand()) ",v" 2 * int(n / 40 + 3 * rand()) + (rand() < 0.8) "," 1700000000 + 900 * n }' >views.csv
 popularity() { init --data views.csv 2>"$err" && grep -c '^ *popularity: ' draft.yaml; }
 videos 310 16 'if (k == 0) x = v % 2'

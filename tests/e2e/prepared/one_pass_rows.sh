@@ -36,7 +36,7 @@ trains_once filtered 'row < 500 || (row > 9000 && row < 15000 && user < 100)'
 expect_error 65 'no row is left' "a filter that selects nothing" "${train[@]}" --run-dir none --set 'data.train.where=row < 0'
 
 # The sample has only the long rows at the start, so the pass is longer than its estimate.
-awk 'BEGIN { print "row,click,pad"
+awk 'BEGIN { srand(1); print "row,click,pad"
     for (i = 1; i <= 200000; i++) printf "%d,%d,%s\n", i, (i % 7 < 2), (i < 135000 ? rand() rand() : "") }' | gzip -1 >long.gz
 on_any_layout "more rows than estimated" long --set data.train=long.gz --set 'features=[{name: row, key: uint64}]' \
     --set 'model={type: lr}' --set train.batch_size=4096 --set data.shuffle_window=16384 --set 'train.schedule.decay={cosine: {}}'

@@ -77,7 +77,7 @@ check "the report has the result" grep -q '"columns":\[{"column":' runs/small/re
 expect_exit 0 "a model that reads one column in four ways" "$MTPS" train -c small.yaml --run-dir runs/ways \
     --set 'features=[{names: [a, b, noise]}, {name: copy, column: a}, {name: odd, expr: "a % 2"}, {name: both, cross: [a, copy]}]' --json
 auc=$(json auc <"$out")
-awk -F, -v OFS=, 'NR > 1 { $1 = int(23 * rand()) } 1' eval.csv >shuffled.csv
+awk -F, -v OFS=, 'BEGIN { srand(1) } NR > 1 { $1 = int(23 * rand()) } 1' eval.csv >shuffled.csv
 worth=$("$MTPS" eval runs/ways shuffled.csv --json 2>/dev/null | json auc | awk -v whole="$auc" '{ print whole - $1 }')
 expect_exit 0 "its importance" "$MTPS" importance runs/ways --json
 drop=$(drop_of column:a click) columns=$(grep -o '"columns".*' "$out")
