@@ -242,8 +242,9 @@ static enum status open_parsers(struct pass_maker *m, const struct log_file *f, 
     TRY(joiner_prepare(m->spec.joiner, &m->layout, f, m->files.n, err));
     if (m->spec.joiner) TRY(log_file_check(f, err));
     const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
-    /* The file's own header may lack a label that the log got later. */
-    if (!joins && m->source.settings) {
+    /* The schema knows the columns: the file's own header may lack a label that the log got later, and finding
+     * optional columns again would list the whole log. */
+    if (!joins) {
         m->unjoined = (struct raw_followed){.data = &m->spec.settings->data, .columns = schema_columns(m->schema)};
         joins = &m->unjoined;
     }
