@@ -17,6 +17,8 @@ endif()
 if(NOT CMAKE_INSTALL_PREFIX STREQUAL /usr)
   set_target_properties(mtps PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
 endif()
+# Otherwise CMake ends the built program's search path with an empty entry, which means the current folder.
+set_target_properties(mtps PROPERTIES BUILD_WITH_INSTALL_RPATH ON)
 install(TARGETS mtps RUNTIME COMPONENT mtps)
 install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT mtps)
 install(FILES cli/install/completion.bash RENAME mtps
