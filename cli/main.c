@@ -12,6 +12,7 @@
 #include "cli/launch/container.h"
 #include "cli/launch/rank_variables.h"
 #include "cli/plan/memory_notice.h"
+#include "common/base/os/fork_server.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/mapped_file.h"
 #include "common/base/os/memory_use.h"
@@ -137,6 +138,7 @@ static void allow_many_files(void)
 
 int main(int argc, char **argv)
 {
+    fork_server_serve_if_asked(&argc, &argv);
     hangup_keep_ignored();
     hold_standard_streams();
     container_leave_process_1();

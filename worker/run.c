@@ -211,6 +211,7 @@ static enum status validate_and_save(struct train_run *r, uint32_t requests, str
     bool is_last = r->state.step == r->total_steps, stops = requests & WIRE_STOP;
     r->looked = run_is_due(r, &r->settings->train.eval_every) || requests & WIRE_VALIDATE;
     if (r->spec->session->valid && r->looked) TRY(validate(r, err));
+    if (r->spec->is_trial && is_last && r->looked) return error_set(err, ST_STOPPED, "the trial has ended");
     bool is_due = run_is_due(r, &r->settings->checkpoint.every) || requests & WIRE_CHECKPOINT;
     bool must = is_last || stops || r->state.stopped_early;
     r->hurries = stops && !is_last && !paused(r);

@@ -13,6 +13,7 @@
 #include "cli/job/stored/run_home.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/scratch.h"
 #include "common/base/os/terminal.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
@@ -224,6 +225,7 @@ int cmd_export(int argc, char **argv)
     struct export_result result = {0};
     struct error err;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    if (st == ST_OK && a.is_scratch) scratch_declare(a.spec.dir);
     if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
     if (st == ST_OK) st = run_home_of_checkpoint(a.spec.ckpt, home, &err);
     if (st == ST_OK)

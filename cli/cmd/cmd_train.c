@@ -17,6 +17,7 @@
 #include "cli/job/workers.h"
 #include "common/base/mem.h"
 #include "common/base/os/launcher.h"
+#include "common/base/os/scratch.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/earlier_run.h"
 #include "common/store/lock.h"
@@ -147,6 +148,8 @@ static const struct cli_option options[] = {
     {"restarted", AS_FLAG(run.is_restart)}, /* for mtps launch: see mirror_spec.yields */
     {"without-eval",
      AS_FLAG(run.skips_eval)}, /* for mtps init: see run_spec.skips_eval */
+    {"trial", AS_FLAG(run.is_trial)},     /* for mtps init */
+    {"scratch", AS_FLAG(run.is_scratch)}, /* for mtps init and Python's Estimator */
     {"pause-fd", 0, "FD",
      AS_WHOLE(run.pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(run.resume), .choices = "auto|require|never",
@@ -297,6 +300,7 @@ int cmd_train(int argc, char **argv)
     if (st == ST_OK) st = derive_config(&a, launcher_rank() == 0, &err);
     if (st == ST_OK) st = enter_home(&a, &err);
     if (st == ST_OK) st = cli_settings(&a.config, &settings, &err);
+    if (st == ST_OK && a.run.is_scratch) scratch_declare(settings->run_dir);
     if (st == ST_OK && launcher_rank() == 0) st = check_run_dir(&a, settings, &err);
     st = job_open_training(&job, settings, a.servers, st, &err);
     a.run.json = a.common.json;

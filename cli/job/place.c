@@ -165,7 +165,7 @@ void place_leave(const struct training_options *a, const struct job *j, struct p
     publisher_close(p->publisher);
     mirror_close(p->mirror);
     if (st != ST_OK) record_end(j, p, st, *err);
-    if (st == ST_OK && p->report && !p->is_skipped) write_page(a, j->settings->run_dir);
+    if (st == ST_OK && p->report && !p->is_skipped && !a->is_scratch) write_page(a, j->settings->run_dir);
     report_close(p->report);
     decide_close(&p->start);
     if (p->lock) hot_start_discard_fetched(j->settings->run_dir);

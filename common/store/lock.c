@@ -28,6 +28,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/work.h"
 
@@ -209,7 +210,7 @@ static enum status write_record(struct lock *l, struct error *err)
                      (uint64_t)file.st_ino);
     ssize_t done = pwrite(l->fd, l->record, (size_t)n, 0);
     if (done >= 0 && done != n) errno = ENOSPC;
-    if (done != n || ftruncate(l->fd, n) || fsync(l->fd))
+    if (done != n || ftruncate(l->fd, n) || !scratch_sync_unless_declared(l->fd, l->path))
         return error_set(err, ST_CANTCREATE, "%s: cannot write it: %s", l->path,
                          strerror(errno));
     return ST_OK;

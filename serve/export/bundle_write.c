@@ -11,6 +11,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 #include "common/config/tree/flow.h"
 #include "common/base/os/file.h"
@@ -295,7 +296,7 @@ static enum status finish(struct bundle_writer *w, char id[BUNDLE_ID], struct er
     enum status st = write_at(w, BUNDLE_PREFIX, text, w->header_bytes, err);
     mem_free(text);
     if (st == ST_OK) st = write_at(w, 0, &p, sizeof p, err);
-    if (st == ST_OK && fsync(w->fd)) st = failed(w, "sync", err);
+    if (st == ST_OK && !scratch_sync_unless_declared(w->fd, w->path)) st = failed(w, "sync", err);
     return st;
 }
 

@@ -9,14 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/times/times.h"
 #include "common/base/hash.h"
-#include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/base/os/fork_server.h"
 #include "common/base/os/scratch.h"
 #include "common/base/text/csv_quote.h"
 #include "common/math/fmath.h"
@@ -34,7 +33,7 @@ static volatile sig_atomic_t stopped;
 
 struct fold_run {
     const char *dir; /* NULL if the fold was not reached */
-    pid_t pid;       /* 0 if no child is running */
+    struct fork_server *server;
     bool is_staged;
     size_t n_scores; /* that were taken from it */
 };
@@ -44,41 +43,35 @@ struct trial_runner {
     char dir[PATH];
     struct sigaction before[N_SIGNALS];
     size_t n_runs;
+    struct fork_server servers[TRIAL_FOLDS];
     struct fold_run staged;
     const char *input; /* the saved copy of streamed rows, or NULL */
 };
 
 /* ---- a child ---- */
 
-static enum status start_child(const struct trial_runner *r, const char **argv, const char *output, pid_t *pid,
-                               struct error *err)
+static enum status start_child(const struct trial_runner *r, struct fork_server *server, const char **argv,
+                               const char *output, struct error *err)
 {
-    const struct child_spec spec = {.argv = argv,
-                                    .program = CHILD_SELF,
-                                    .in = {.path = r->input ? r->input : "/dev/null"},
-                                    .out = {.path = output},
-                                    .errors = {.path = "/dev/null"},
-                                    .death_signal = SIGTERM};
     struct error why;
-    if (child_start(&spec, pid, &why) == ST_OK) return ST_OK;
+    if (fork_server_begin(server, argv, r->input ? r->input : "/dev/null", output, &why) == ST_OK) return ST_OK;
     /* Without /proc there are no trials, but the draft is still useful. */
     if (errno != EAGAIN && errno != ENOMEM) return ST_OK;
     return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
 
 /* Kills the child when this process has got a signal. */
-static void wait_a_moment(pid_t pid)
+static void wait_a_moment(struct fork_server *server)
 {
-    if (stopped) kill(pid, SIGKILL);
-    nanosleep(&(struct timespec){0, 10000000}, NULL);
+    if (stopped) fork_server_stop(server);
+    fork_server_wait(server, 10);
 }
 
 /* Returns whether the child has succeeded. */
-static bool wait_for(pid_t pid)
+static bool wait_for(struct fork_server *server)
 {
-    struct child_exit end;
-    while (!child_poll(pid, &end)) wait_a_moment(pid);
-    return end.code == 0;
+    while (server->is_busy) wait_a_moment(server);
+    return server->code == 0;
 }
 
 /* ---- its score ---- */
@@ -176,10 +169,12 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold, 
     const char *period = guess_print(g, "--set=train.eval_every=%.10g epochs", share * strtod(g->plan.epochs, NULL));
     TRY(guess_status(g, ST_OK, err));
     run->dir = dir;
+    run->server = &r->servers[index];
     TRY(write_config(r, fold, config, err));
     const char *argv[] = {"mtps",
                           "train",
                           "-q",
+                          "--scratch",
                           "-c",
                           config,
                           "--run-dir",
@@ -188,8 +183,9 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold, 
                           "--set=cluster.threads=1",
                           "--set=data.bad_rows.max=100%",
                           validates ? period : "--without-eval",
+                          g->retrieval ? NULL : "--trial",
                           NULL};
-    return start_child(r, argv, "/dev/null", &run->pid, err);
+    return start_child(r, run->server, argv, "/dev/null", err);
 }
 
 static enum status check_stopped(struct error *err)
@@ -203,27 +199,23 @@ static struct trial_result result_of(const struct trial_runner *r, struct fold_r
 {
     const struct trial_result failure = {.auc = NAN, .loss = NAN, .recall = NAN};
     const char *path = guess_print(r->g, "%s/%s", run->dir, RUN_LOG_METRICS);
-    for (off_t n_bytes = 0;; wait_a_moment(run->pid)) {
-        struct child_exit end = {0};
+    const struct fork_server *child = run->server;
+    if (!run->is_staged) wait_for(run->server);
+    for (off_t n_bytes = 0;; wait_a_moment(run->server)) {
         struct stat now;
-        if (run->pid && child_poll(run->pid, &end)) run->pid = 0;
-        if (run->pid && (stat(path, &now) != 0 || now.st_size == n_bytes)) continue;
-        if (run->pid) n_bytes = now.st_size;
+        if (child->is_busy && (stat(path, &now) != 0 || now.st_size == n_bytes)) continue;
+        if (child->is_busy) n_bytes = now.st_size;
         struct score_reader s = {r->g, .n_wanted = n_wanted, .result = failure};
         run_log_read(run->dir, RUN_LOG_METRICS, 0, read_line, &s);
         if (s.n_read == n_wanted) return s.result;
-        if (!run->pid) return n_wanted == ALL_VALIDATIONS && !end.code ? s.result : failure;
+        if (!child->is_busy) return n_wanted == ALL_VALIDATIONS && !child->code ? s.result : failure;
     }
 }
 
-/* Nothing needs the checkpoint and the report, which can take a fifth of a trial's time. */
 static void end_run(struct fold_run *run)
 {
     struct error ignored;
-    if (run->pid) {
-        kill(run->pid, SIGKILL);
-        child_wait(run->pid);
-    }
+    if (run->server && run->server->is_busy) fork_server_stop(run->server);
     if (run->dir) (void)!file_remove_tree(run->dir, &ignored);
     *run = (struct fold_run){0};
 }
@@ -248,7 +240,7 @@ void trial_runner_end(struct trial_runner *r)
 enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds, size_t n,
                                struct trial_result *out, struct error *err)
 {
-    struct fold_run runs[TRIAL_FOLDS] = {{.pid = 0}};
+    struct fold_run runs[TRIAL_FOLDS] = {{.dir = NULL}};
     enum status st = ST_OK;
     *out = (struct trial_result){0};
     for (size_t i = 0; i < n && st == ST_OK; i++) st = start(r, &folds[i], i, &runs[i], err);
@@ -269,12 +261,11 @@ enum status trial_runner_fit_weights(struct trial_runner *r, json_t **out, struc
 {
     const char *result = guess_print(r->g, "%s/weights.json", r->dir);
     struct fold_run run = {0};
-    pid_t pid = 0;
     *out = NULL;
     TRY(start(r, &(struct trial_fold){0}, 0, &run, err));
     const char *argv[] = {"mtps", "weights", "-q", "--json", run.dir, NULL};
-    if (run.pid && wait_for(run.pid)) TRY(start_child(r, argv, result, &pid, err));
-    bool is_fitted = pid && wait_for(pid);
+    if (wait_for(run.server)) TRY(start_child(r, run.server, argv, result, err));
+    const bool is_fitted = wait_for(run.server);
     TRY(check_stopped(err));
     if (is_fitted) *out = json_load_file(result, 0, NULL);
     return ST_OK;
@@ -395,6 +386,7 @@ enum status trial_runner_open(struct guess *g, struct trial_runner **out, struct
         mem_free(r);
         return st;
     }
+    scratch_declare(r->dir);
     const struct sigaction catch = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
     stopped = 0;
     for (size_t i = 0; i < N_SIGNALS; i++) {
@@ -408,7 +400,7 @@ enum status trial_runner_open(struct guess *g, struct trial_runner **out, struct
 void trial_runner_close(struct trial_runner *r)
 {
     struct error ignored;
-    end_run(&r->staged);
+    for (size_t i = 0; i < TRIAL_FOLDS; i++) fork_server_stop(&r->servers[i]);
     (void)!file_remove_tree(r->dir, &ignored);
     for (size_t i = 0; i < N_SIGNALS; i++) sigaction(stop_signals[i], &r->before[i], NULL);
     mem_free(r);

@@ -1,4 +1,4 @@
-/* Runs short trainings of a draft as child processes (/proc/self/exe), in a temporary folder
+/* Runs short trainings of a draft as child processes (common/base/os/fork_server.h), in a temporary folder
  * under TMPDIR. SIGINT, SIGTERM and SIGHUP take effect when trial_runner_close() has removed
  * that folder.
  * Not thread-safe. */

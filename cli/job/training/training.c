@@ -295,6 +295,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                             .held_out = p->held_out,
                             .until = step_to_stop(j, a->until, start.step),
                             .skips_eval = a->skips_eval,
+                            .is_trial = a->is_trial && !a->is_earlier,
                             .publish = j->settings->follow.publish && !a->is_earlier ? publish_result : NULL,
                             .publish_arg = p,
                             .sequel = a->sequel,

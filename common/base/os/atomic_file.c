@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/upgrade/state.h"
@@ -93,7 +94,8 @@ void atomic_file_discard(struct atomic_file *f)
 
 static enum status flush_and_rename(const struct atomic_file *f, enum atomic_sync sync, struct error *err)
 {
-    if (sync != ATOMIC_SYNC_NONE && fsync(f->fd)) return file_error(ST_IO, err, "cannot flush it to disk", f->path);
+    if (sync != ATOMIC_SYNC_NONE && !scratch_sync_unless_declared(f->fd, f->path))
+        return file_error(ST_IO, err, "cannot flush it to disk", f->path);
     /* NFS reports failed writes at close(). Closing a copy asks for them and keeps the
      * lock until the file has its name. */
     int copy = fcntl(f->fd, F_DUPFD_CLOEXEC, 0);

@@ -17,6 +17,7 @@
 #include "common/base/os/full_io.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/privacy.h"
+#include "common/base/os/scratch.h"
 #include "common/base/os/shared_file.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
@@ -136,7 +137,7 @@ enum status file_fsync(const char *path, struct error *err)
 {
     int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return file_error(ST_IO, err, "cannot open it", path);
-    enum status st = fsync(fd) ? file_error(ST_IO, err, "cannot flush it to disk", path) : ST_OK;
+    enum status st = scratch_sync_unless_declared(fd, path) ? ST_OK : file_error(ST_IO, err, "cannot flush it to disk", path);
     close(fd);
     return st;
 }

@@ -58,3 +58,17 @@ enum status scratch_folder(const char *word, char *out, size_t size, struct erro
     error_set(err, ST_CANTCREATE, "%s: cannot make a temporary folder: %s", dir, strerror(errno));
     return error_hint(err, ST_CANTCREATE, "set TMPDIR to a writable folder with room");
 }
+
+static char declared[PATH_MAX];
+
+void scratch_declare(const char *folder)
+{
+    snprintf(declared, sizeof declared, "%s", folder);
+}
+
+bool scratch_sync_unless_declared(int fd, const char *path)
+{
+    const size_t n = strlen(declared);
+    const bool is_inside = n && !strncmp(path, declared, n) && (!path[n] || path[n] == '/');
+    return is_inside || fsync(fd) == 0;
+}

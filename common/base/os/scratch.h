@@ -2,6 +2,7 @@
 #ifndef MTPS_BASE_OS_SCRATCH_H
 #define MTPS_BASE_OS_SCRATCH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,5 +21,11 @@ uint64_t scratch_peak_bytes(void);
 /* Creates the private folder mtps-WORD-XXXXXX in $TMPDIR or /tmp, which the caller removes.
  * ST_CANTCREATE leaves `out` empty. */
 enum status scratch_folder(const char *word, char *out, size_t size, struct error *err) MUST_USE;
+
+/* Declares that nothing in this folder has to survive a crash, so that its files are not flushed to disk. A process has
+ * one such folder, and names it before it starts threads that write. */
+void scratch_declare(const char *folder);
+/* Calls fsync() on the open file `path`, unless the path begins with that folder. False sets errno. */
+bool scratch_sync_unless_declared(int fd, const char *path) MUST_USE;
 
 #endif

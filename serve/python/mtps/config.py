@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Optional, Union
 
-from mtps import advice, frames, notices, tables, upgrade
+from mtps import advice, frames, notices, per_call, tables, upgrade
 from mtps.program import Error, Reword, absolute, call, without_warnings
 from mtps_infer import _foreign
 
@@ -167,7 +167,7 @@ def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
     if tables.is_table(data):
         if not len(data):
             raise Error("the table has no rows", "pass a table with at least one row", 66)
-        return [frames.write(data, left_out)]
+        return [_stored(data, left_out)]
     if isinstance(data, (str, os.PathLike)):
         return [os.fspath(data)]
     if not isinstance(data, Iterable):
@@ -175,6 +175,13 @@ def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
     items = [tables.as_table(item) for item in _grouped(list(data))]
     filled = [item for item in items if not tables.is_table(item) or len(item)]
     return [path for item in filled or items for path in paths(item, left_out)]
+
+
+def _stored(table: Data, left_out: Optional[list[str]]) -> str:
+    """frames.write(), once for a table in each call. The call holds the table, so that no other one gets its id."""
+    if left_out is not None:
+        return frames.write(table, left_out)
+    return per_call.value(("table", id(table)), lambda: (frames.write(table), table))[0]
 
 
 def _grouped(items: list[Data]) -> list[Data]:
@@ -288,6 +295,9 @@ def arguments(config: ConfigLike, changes: Optional[Mapping[str, Any]], sources:
 
 def settings_of(config: ConfigLike, *options: str) -> Any:
     """The keys as a dict, for reading: a number such as 4M becomes a text, which mtps would not take back."""
+    if isinstance(config, Config):  # unlike a file, a text cannot change during a call
+        key = ("settings", config.name, config.text, options)
+        return per_call.value(key, lambda: _get_quietly(*options, "-c", file_of(config)))
     return _get_quietly(*options, "-c", file_of(config))
 
 

@@ -14,7 +14,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
-from mtps import advice, drafts, hot, inputs, kept_drafts, labels, models, saving, sides, splits
+from mtps import advice, drafts, hot, importance, inputs, kept_drafts, labels, models, saving, sides, splits
 from mtps import notices, tables, unused, upgrade, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
 from mtps.config import arguments, assign, draft, find, joined, overridden, settings_of, with_changes, with_files
@@ -293,12 +293,14 @@ class Estimator(Routing, Shorthands):
         split, workers = splits.for_estimator(setup, keeps_run=bool(run_dir)), self._shorthand("workers")
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
-            run = train_in(folder, setup, self.progress, advice.for_fitting, split=split, workers=workers)
+            is_scratch = not run_dir and workers is None  # several ranks must be stopped in order
+            run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole
             settings = settings_of(whole)
-            self._findings = validation.findings(run, plan, settings, self.progress)
-            self._checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
+            checkpoint = saving.read_folder(models.checkpoint_of(run.folder))
+            self._findings = validation.findings(run, checkpoint, plan, settings, self.progress)
+            self._checkpoint = checkpoint
         self.model_, self.config_ = model, whole
         self._row_weights = own_weights  # the tasks' row_weight without sample_weight, if the training had that
         self._learnt_files: list[str] = vectors.training_files(settings)
@@ -457,7 +459,7 @@ class Estimator(Routing, Shorthands):
 
         if (drops := self._found().drops) is None:
             raise AttributeError("feature_importances_ needs a ranking model straight from fit(X, y, eval_set=[(X2, y2)])")
-        return np.array(validation.importances(drops, self._columns), dtype=float)
+        return np.array(importance.of_columns(drops, self._columns), dtype=float)
 
     def _found(self) -> validation.Findings:
         if not self.__sklearn_is_fitted__():  # hasattr() expects this kind of error

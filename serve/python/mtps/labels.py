@@ -44,7 +44,10 @@ def split(y: Any) -> tuple[Optional[list[str]], list[list[Any]]]:
 
 def _values(column: Any) -> list[Any]:
     is_typed = hasattr(column, "to_list") or hasattr(column, "to_pylist")
-    values = _foreign._column_values(column) if is_typed else map(_foreign._python, column)
+    values = _foreign._column_values(column) if is_typed else list(column)
+    if {*map(type, values)} <= {bool, int, float, str, type(None)}:
+        return [value if value == value else None for value in values]  # noqa: PLR0124 (NaN)
+    values = values if is_typed else list(map(_foreign._python, values))
     return [None if _foreign._is_missing(value) else value for value in map(_unwrapped, values)]
 
 
@@ -79,7 +82,7 @@ def column_of(label: Optional[str]) -> Optional[str]:
 
 def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
     """The negative and the positive class, or None for a regression task."""
-    found = {value for value in values if value is not None} - _INFINITE
+    found = {*values} - {None, *_INFINITE}
     if not found:
         raise ValueError(f"y: the label {name} has no values")
     if found <= {0, 1}:
@@ -97,9 +100,9 @@ def classes_of(name: str, values: Sequence[Any]) -> Optional[list[Any]]:
 
 
 def _without_infinite(name: str, values: Sequence[Any]) -> Sequence[Any]:
-    rows = [row for row, value in enumerate(values) if value in _INFINITE]
-    if not rows:
+    if _INFINITE.isdisjoint(values):
         return values
+    rows = [row for row, value in enumerate(values) if value in _INFINITE]
     text = f"y: row {rows[0]}: the label {name} is infinite"
     if len(rows) == len(values):
         raise ValueError(f"{text}, as in all other rows")
@@ -109,14 +112,16 @@ def _without_infinite(name: str, values: Sequence[Any]) -> Sequence[Any]:
 
 def encode(name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:
     """A column of floats, with NaN for a missing label."""
+    import numpy as np
+
     values = _without_infinite(name, values)
     if classes is not None:
         codes = {None: None, classes[0]: 0, classes[1]: 1}
-        for row, value in enumerate(values):
-            if value not in codes:
-                raise ValueError(f"y: row {row}: the label {name} is {value!r}, but its classes are {list(classes)}")
-        values = [codes[value] for value in values]
-    return import_pandas().Series(values, dtype=float)
+        if others := {*values} - codes.keys():
+            row, value = next((row, value) for row, value in enumerate(values) if value in others)
+            raise ValueError(f"y: row {row}: the label {name} is {value!r}, but its classes are {list(classes)}")
+        values = list(map(codes.__getitem__, values))
+    return import_pandas().Series(np.array(values, dtype=float))
 
 
 def _encode_for(rows: Table, name: str, values: Sequence[Any], classes: Optional[Sequence[Any]]) -> Any:

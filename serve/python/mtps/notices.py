@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
-import contextvars
 import fnmatch
 import inspect
 import re
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Optional
+
+from mtps import per_call
 
 # A warning about a key begins with its place. Only the caller's own file is worth naming.
 _PLACE = re.compile(r"^(--set|.*?:\d+:\d+): ")
@@ -30,21 +30,11 @@ class _Call:
     rewords_errors: bool = False
 
 
-_current: contextvars.ContextVar[Optional[_Call]] = contextvars.ContextVar("call", default=None)
-
-
 def _call() -> _Call:
-    return _current.get() or _Call()
+    return per_call.value("notices", _Call)
 
 
-@contextlib.contextmanager
-def once() -> Iterator[None]:
-    """Marks one call, as a block or a decorator. A call within another is a part of that one."""
-    token = _current.set(_call())
-    try:
-        yield
-    finally:
-        _current.reset(token)
+once = per_call.scope  # as a block or a decorator
 
 
 def expect(*causes: str, subject: str = "*") -> None:

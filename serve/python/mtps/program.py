@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
 import shutil
 import signal
-import subprocess
 import sys
-import tempfile
-from collections.abc import Callable, Sequence
-from typing import IO, Any, Optional
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Optional
 
-from mtps import notices
+from mtps import notices, processes
 from mtps.progress import Progress, open_progress
 
-_STOP_S = 60  # time for a stopped run to save its checkpoint
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
 _ENTRY = re.compile(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)")  # of the log: level, topic and text
 
@@ -95,35 +93,15 @@ def call(
 
     An interrupt (Ctrl-C, the stop button) sends SIGTERM: the program saves a checkpoint, from
     which the same call later resumes. A second interrupt kills it."""
+    environment = {**program_environment(), "MTPS_PROGRESS": "json", "MTPS_CAUSES": "json"}
     command = [os.path.abspath(find()), *words]
-    if shutil.which("setpriv"):  # training must not outlive a killed notebook kernel
-        command = ["setpriv", "--pdeathsig", "TERM", *command]
-    shown = open_progress(progress is not False)
-    with tempfile.TemporaryFile() as output:
-        # In its own session, the child gets a Ctrl-C only through _stop.
-        child = subprocess.Popen(
-            command,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=subprocess.PIPE,
-            env={**program_environment(), "MTPS_PROGRESS": "json", "MTPS_CAUSES": "json"},
-            cwd=home,
-            start_new_session=True,
-        )
-        assert child.stderr
-        try:
-            messages, errors = _read_log(child.stderr, shown, reword)
-            code = child.wait()
-        except BaseException:
-            _stop(child)
-            raise
-        finally:
-            child.stderr.close()
-            shown.close()
-        if code:
-            raise _error(errors, messages, code, reword)
-        output.seek(0)
-        return output.read().decode("utf-8", "surrogateescape")
+    with contextlib.closing(open_progress(progress is not False)) as shown:
+        with processes.running(command, environment, home) as process:
+            messages, errors = _read_log(process.log(), shown, reword)
+            code, output = process.code, process.output()
+    if code:
+        raise _error(errors, messages, code, reword)
+    return output
 
 
 def _share(line: str) -> Optional[float]:
@@ -144,7 +122,7 @@ def _record(line: str) -> _Record:
     return record if isinstance(record, dict) and "text" in record else {}
 
 
-def _read_log(stderr: IO[bytes], shown: Progress, reword: Reword) -> tuple[list[str], list[_Record]]:
+def _read_log(stderr: Iterable[bytes], shown: Progress, reword: Reword) -> tuple[list[str], list[_Record]]:
     """Shows the log. Returns the lines without a timestamp, and the errors."""
     messages, errors = [], []
     announced: Optional[float] = None  # the share of the work that the next line reports
@@ -178,16 +156,6 @@ def _show(shown: Progress, level: str, topic: str, text: str, share: Optional[fl
         notices.say(text)
     else:
         shown.add(level, topic, text, share)
-
-
-def _stop(child: subprocess.Popen[bytes]) -> None:
-    """Asks the child to stop. A second interrupt while it saves its checkpoint kills it."""
-    child.send_signal(signal.SIGTERM)
-    try:
-        child.communicate(timeout=_STOP_S)  # keeps reading, as a full pipe would block it
-    except (KeyboardInterrupt, subprocess.TimeoutExpired):
-        child.kill()
-        child.wait()
 
 
 def _error(errors: list[_Record], messages: list[str], code: int, reword: Reword) -> Error:

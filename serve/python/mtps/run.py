@@ -94,9 +94,9 @@ def train(
 
 def train_in(
     folder: Union[str, os.PathLike[str]], setup: Setup, progress: Optional[bool], reword: Reword, fresh: bool = False,
-    split: Optional[Mapping[str, Any]] = None, workers: Optional[int] = None,
+    split: Optional[Mapping[str, Any]] = None, workers: Optional[int] = None, is_scratch: bool = False,
 ) -> Run:
-    words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh]
+    words = ["train", "--json", *setup.words, *setup.frequent_logs(), *["--fresh"] * fresh, *["--scratch"] * is_scratch]
     words += [] if workers is None else [f"--workers={workers}"]
     words += splits.for_run(setup, os.fspath(folder), fresh, split)
     call([*words, f"--run-dir={os.fspath(folder)}"], progress, reword=reword)

@@ -8,7 +8,7 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
-from mtps import inputs, labels, notices
+from mtps import importance, inputs, labels, notices
 from mtps.config import ConfigLike, Data, arguments, assign, find, paths, source_keys
 from mtps.program import call, without_warnings
 from mtps.run import Run
@@ -36,12 +36,12 @@ class Plan(NamedTuple):
 
 
 class Findings(NamedTuple):
-    """What the validation rows have shown, by their name. It holds none of the rows."""
+    """What the validation rows have shown, by their name."""
 
     curves: dict[str, dict[str, list[float]]]
     best: dict[str, dict[str, float]]
     best_iteration: int = 0
-    drops: Optional[dict[str, float]] = None  # the importance of each column
+    drops: Optional[Mapping[str, float]] = None  # the importance of each column
     has_eval_set: bool = False
 
 
@@ -191,7 +191,9 @@ def _flat(tasks: Keys, statistics: Sequence[Keys] = ()) -> dict[str, float]:
     }
 
 
-def findings(run: Run, used: Optional[Plan], settings: Keys, progress: Optional[bool]) -> Findings:
+def findings(
+    run: Run, checkpoint: Mapping[str, bytes], used: Optional[Plan], settings: Keys, progress: Optional[bool]
+) -> Findings:
     """Without an eval_set, this only reads the log of the run, which may have validation rows of its own."""
     result, name = run._read("result.json"), used.name if used else "valid_0"
     lines = {line["step"]: line for line in run._lines() if line["kind"] == "valid"}  # a resumed run repeats steps
@@ -203,27 +205,8 @@ def findings(run: Run, used: Optional[Plan], settings: Keys, progress: Optional[
     kept = steps.index(result["best_step"] if result.get("best_step") in lines else steps[-1])
     line = lines[steps[kept]]
     best = {"epoch": curves["epoch"][kept], **_flat(line["tasks"], line.get("task_statistics", ()))}
-    tasks = list(ranking_tasks(settings))
-    drops = _drops(run, used.files, tasks, progress) if used and tasks else None
-    return Findings({name: curves}, {name: best}, kept + 1, drops, bool(used))
-
-
-def _drops(run: Run, files: list[str], tasks: Sequence[str], progress: Optional[bool]) -> dict[str, float]:
-    """Each column's mean importance over the tasks. A task whose rows have one class has no AUC, and does not count."""
-    keys = {"data.holdout": None, "data.eval": None, **source_keys("data.eval", files)}
-    words = ["importance", "--columns", "--json", f"--ckpt={run.folder}", *WITHOUT_ROWS]
-    words += [word for key, value in keys.items() for word in assign(key, value)]
-    measured = json.loads(call(words, progress, reword=without_warnings))  # the training has warned of these rows
-    if unmeasured := [task for task in tasks if not measured["eval"].get(task, True)]:
+    tasks = list(ranking_tasks(settings)) if used else []
+    if unmeasured := [task for task in tasks if not line["tasks"].get(task, {}).keys() & {"auc", "xauc"}]:
         notices.say(f"eval_set: no two labels of {', '.join(unmeasured)} differ, so they give no AUC and no importances")
-    drops = {}
-    for entry in measured["columns"]:
-        known = [own["drop"] for task, own in entry["tasks"].items() if task in tasks and "drop" in own]
-        drops[entry["column"]] = sum(known) / len(known) if known else math.nan
-    return drops
-
-
-def importances(drops: Mapping[str, float], columns: Sequence[str]) -> list[float]:
-    """A struct gets the sum over its members, and a column that the model does not read gets 0."""
-    members = [name for name in drops if name not in columns]
-    return [drops.get(column, 0) + sum(drops[x] for x in members if inputs.holds(column, x)) for column in columns]
+    drops = importance.Drops(checkpoint, WITHOUT_ROWS, used.files, settings, tasks, progress) if used and tasks else None
+    return Findings({name: curves}, {name: best}, kept + 1, drops, bool(used))

@@ -1,0 +1,175 @@
+#include "common/base/os/fork_server.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/mem.h"
+#include "common/base/os/child.h"
+#include "common/base/os/full_io.h"
+
+static const char option[] = "--fork-server", end_mark[] = "exit ";
+/* The fields of a request, after the number of its words. */
+enum { FOLDER, STREAMS, WORDS = STREAMS + 3 };
+enum { MOST_WORDS = 1 << 20 };
+
+/* ---- the server ---- */
+
+static _Noreturn void fail(enum status st, const char *what)
+{
+    fprintf(stderr, "error: %s: %s\n", what, strerror(errno));
+    _exit(status_exit_code(st));
+}
+
+/* Ends the process when the client has no more requests. The caller frees the result with free(). */
+static char *read_field(FILE *requests)
+{
+    char *text = NULL;
+    size_t capacity = 0;
+    const ssize_t n = getdelim(&text, &capacity, '\0', requests);
+    if (n <= 0 || text[n - 1]) _exit(0);
+    return text;
+}
+
+/* The fields end with NULL. */
+static char **read_request(FILE *requests, int *n_words)
+{
+    char *count = read_field(requests);
+    const long n = strtol(count, NULL, 10);
+    free(count);
+    errno = EINVAL;
+    char **fields = n > 0 && n <= MOST_WORDS ? mem_zeroed(WORDS + (size_t)n + 1, sizeof *fields) : NULL;
+    if (!fields) fail(ST_USAGE, "a request to the fork server cannot be read");
+    for (long i = 0; i < WORDS + n; i++) fields[i] = read_field(requests);
+    *n_words = (int)n;
+    return fields;
+}
+
+/* Gives the copy its working directory and its streams, and ties it to the server. */
+static void enter_command(char *const *fields, pid_t server)
+{
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != server) _exit(status_exit_code(ST_STOPPED));
+    if (*fields[FOLDER] && chdir(fields[FOLDER])) fail(ST_NOINPUT, fields[FOLDER]);
+    for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; stream++) {
+        const char *path = fields[STREAMS + stream];
+        if (!*path) continue;
+        const int fd = open(path, stream == STDIN_FILENO ? O_RDONLY : O_WRONLY | O_CREAT | O_TRUNC, 0666);
+        if (fd < 0 || dup2(fd, stream) < 0) fail(ST_IO, path);
+        if (fd != stream) close(fd);
+    }
+}
+
+/* Reports the command's end. `watched` are SIGCHLD and SIGTERM, which are blocked. */
+static void see_to_end(pid_t pid, const sigset_t *watched)
+{
+    struct child_exit end;
+    while (!child_poll(pid, &end)) {
+        if (sigwaitinfo(watched, NULL) != SIGTERM) continue;
+        kill(pid, SIGKILL);
+        child_wait(pid);
+        _exit(128 + SIGTERM);
+    }
+    dprintf(STDERR_FILENO, "%c%s%d\n", '\0', end_mark, end.signal ? -end.signal : end.code);
+}
+
+void fork_server_serve_if_asked(int *argc, char ***argv)
+{
+    if (*argc != 2 || strcmp((*argv)[1], option) != 0) return;
+    FILE *requests = fdopen(dup(STDIN_FILENO), "r");
+    if (!requests) fail(ST_IO, "standard input");
+    const pid_t server = getpid();
+    sigset_t watched, usual;
+    sigemptyset(&watched);
+    sigaddset(&watched, SIGCHLD);
+    sigaddset(&watched, SIGTERM);
+    signal(SIGCHLD, SIG_DFL); /* if the client ignores it, no command would have an exit code */
+    for (;;) {
+        char **fields = read_request(requests, argc);
+        sigprocmask(SIG_BLOCK, &watched, &usual);
+        const pid_t pid = fork();
+        if (pid < 0) fail(ST_NOMEM, "cannot start a process");
+        if (pid) see_to_end(pid, &watched);
+        sigprocmask(SIG_SETMASK, &usual, NULL);
+        if (!pid) {
+            fclose(requests);
+            enter_command(fields, server);
+            *argv = fields + WORDS;
+            return;
+        }
+        for (char **field = fields; *field; field++) free(*field);
+        mem_free(fields);
+    }
+}
+
+/* ---- a client ---- */
+
+static enum status start_server(struct fork_server *s, struct error *err)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
+        return error_set(err, ST_NOINPUT, "cannot make a socket: %s", strerror(errno));
+    const struct child_spec spec = {.argv = (const char *const[]){"mtps", option, NULL},
+                                    .program = CHILD_SELF,
+                                    .in = {.fd = ends[1]},
+                                    .errors = {.fd = ends[1]},
+                                    .death_signal = SIGTERM,
+                                    .restored = SIGTERM};
+    const enum status st = child_start(&spec, &s->pid, err);
+    const int why = errno;
+    close(ends[1]);
+    s->socket = ends[0];
+    if (st != ST_OK) close(ends[0]);
+    errno = why;
+    return st;
+}
+
+enum status fork_server_begin(struct fork_server *s, const char *const *argv, const char *input, const char *output,
+                              struct error *err)
+{
+    struct buffer request = {0};
+    size_t n = 0;
+    s->code = status_exit_code(ST_INTERNAL);
+    if (!s->pid) TRY(start_server(s, err));
+    while (argv[n]) n++;
+    const char *const fields[WORDS] = {"", input, output, "/dev/null"};
+    buffer_printf(&request, "%zu", n);
+    buffer_add(&request, "", 1);
+    for (size_t i = 0; i < WORDS + n; i++) {
+        const char *field = i < WORDS ? fields[i] : argv[i - WORDS];
+        buffer_add(&request, field, strlen(field) + 1);
+    }
+    s->is_busy = !request.failed && full_write(s->socket, request.text, request.n, FULL_IO_NEXT) == request.n;
+    buffer_close(&request);
+    if (!s->is_busy) fork_server_stop(s); /* the command counts as failed */
+    return ST_OK;
+}
+
+void fork_server_wait(struct fork_server *s, int milliseconds)
+{
+    char answer[32] = "";
+    if (!s->is_busy || poll(&(struct pollfd){.fd = s->socket, .events = POLLIN}, 1, milliseconds) <= 0) return;
+    const ssize_t n = read(s->socket, answer, sizeof answer - 1);
+    s->is_busy = false;
+    if (n > (ssize_t)sizeof end_mark && !answer[0])
+        s->code = (int)strtol(answer + sizeof end_mark, NULL, 10);
+    else
+        fork_server_stop(s); /* it has died, or has said why it must */
+}
+
+void fork_server_stop(struct fork_server *s)
+{
+    if (!s->pid) return;
+    kill(s->pid, SIGTERM);
+    close(s->socket);
+    child_wait(s->pid);
+    *s = (struct fork_server){.code = s->code};
+}
