@@ -249,12 +249,7 @@ static void run_swapped_slices(const struct gemm *g, const struct lists *l, size
                             .ld_start = LIST_N};
     if (start != NULL) transpose(LIST_N, g->m, start, part.ldc, l->c, LIST_N);
     run_slices(g, l, j, &to);
-    /* Eight rows of c at a time, because more may not fit in their sets of the cache. */
-    for (size_t i = 0; i < LIST_N; i += 8) {
-        struct prefetch_rows rows = rows_at(part.c + i * part.ldc, part.ldc, 8, g->m);
-        prefetch_some(&rows, 8);
-        transpose(g->m, 8, l->c + i, LIST_N, part.c + i * part.ldc, part.ldc);
-    }
+    transpose_out(l->c, LIST_N, &part);
 }
 
 /* Lists as many slices as fit, multiplies them by all columns of b, and repeats. */

@@ -314,6 +314,18 @@ static size_t next_columns(size_t left)
     return left < MOST + GROUP * VW ? MOST - GROUP * VW : MOST;
 }
 
+/* Writes c^T = from[g->n, g->m] to g's c, which is seldom in the cache. It fills eight rows at a time,
+ * because more may not fit in their sets of the cache. */
+static void transpose_out(const float *from, size_t ld, const struct gemm *g)
+{
+    for (size_t i = 0; i < g->m; i += 8) {
+        const size_t m = smaller(8, g->m - i);
+        struct prefetch_rows rows = rows_at(g->c + i * g->ldc, g->ldc, m, g->n);
+        prefetch_some(&rows, m);
+        transpose(g->n, m, from + i, ld, g->c + i * g->ldc, g->ldc);
+    }
+}
+
 NEVER_INLINE void swap_and_skip(const struct gemm *g)
 {
     enum { LD = SWAPPED_N + LINE };
@@ -330,7 +342,7 @@ NEVER_INLINE void swap_and_skip(const struct gemm *g)
                 t.start = c;
             }
             transpose_and_skip(&t, g->n - j - part.n);
-            transpose(t.m, t.n, c, LD, part.c, part.ldc);
+            transpose_out(c, LD, &part);
         }
 }
 
