@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "common/base/compiler.h"
+#include "common/base/smaller.h"
 
 enum { HALF = 4, VECTOR = 8, PIECE = 2 * VECTOR, MAX_LEVELS = 32 };
 
@@ -21,9 +22,11 @@ ALWAYS_INLINE void round_if(bool bf16, floats *x)
 }
 
 /* The floats [first, first + width) go up the tree together, in registers. The width is a constant:
- * PIECE, VECTOR, HALF or 1. */
-ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t first, size_t width, bool bf16, float *out)
+ * PIECE, VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors that overlap. */
+ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t dim, size_t first, size_t width, bool bf16,
+                             float *out)
 {
+    const size_t second = width == PIECE ? smaller(VECTOR, dim - first - VECTOR) : 0;
     floats stack[MAX_LEVELS][2], low, high = {0};
     uint64_t meets[MAX_LEVELS];
     for (size_t i = 0, top = 0;; i++) {
@@ -35,7 +38,7 @@ ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t fir
         } else {
             low = width == 1 ? (floats){*grad} : *(const floats *)grad;
         }
-        if (width == PIECE) high = *(const floats *)(grad + VECTOR);
+        if (width == PIECE) high = *(const floats *)(grad + second);
         for (;; top--) {
             round_if(bf16, &low);
             round_if(bf16 && width == PIECE, &high);
@@ -52,16 +55,16 @@ ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t fir
     if (width == 1) out[first] = low[0];
     if (width == HALF) *(half *)(out + first) = (half){low[0], low[1], low[2], low[3]};
     if (width > HALF) *(floats *)(out + first) = low;
-    if (width == PIECE) *(floats *)(out + first + VECTOR) = high;
+    if (width == PIECE) *(floats *)(out + first + second) = high;
 }
 
 ALWAYS_INLINE void sum_pieces(const struct lane_term *terms, size_t n, size_t dim, bool bf16, float *out)
 {
     size_t at = 0;
-    for (; at + PIECE <= dim; at += PIECE) sum_piece(terms, n, at, PIECE, bf16, out);
-    for (; at + VECTOR <= dim; at += VECTOR) sum_piece(terms, n, at, VECTOR, bf16, out);
-    for (; at + HALF <= dim; at += HALF) sum_piece(terms, n, at, HALF, bf16, out);
-    for (; at < dim; at++) sum_piece(terms, n, at, 1, bf16, out);
+    for (; at + VECTOR < dim; at += PIECE) sum_piece(terms, n, dim, at, PIECE, bf16, out);
+    for (; at + VECTOR <= dim; at += VECTOR) sum_piece(terms, n, dim, at, VECTOR, bf16, out);
+    for (; at + HALF <= dim; at += HALF) sum_piece(terms, n, dim, at, HALF, bf16, out);
+    for (; at < dim; at++) sum_piece(terms, n, dim, at, 1, bf16, out);
 }
 
 VECTOR_CLONES

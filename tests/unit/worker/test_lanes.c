@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/base/rng.h"
+#include "common/net/lane_sum.h"
 #include "worker/step/dense_sums.h"
 #include "worker/step/lanes.h"
 
@@ -134,8 +135,8 @@ static void check_format(size_t n_lanes, size_t first, size_t end, uint32_t empt
     const struct wire_part *parts = lanes_parts(l, 1, grad, row_grad, &n_parts);
     assert_int_equal(mem_calls(), allocations);
 
-    struct wire_step message = {.n_parts = n_parts, .n_tables = 1, .n_dense = N_PARAMS,
-                                .parts = parts, .pulls = lanes_pull(l, 1)};
+    struct wire_step message = {
+        .n_parts = n_parts, .n_tables = 1, .n_dense = N_PARAMS, .parts = parts, .pulls = lanes_pull(l, 1)};
     struct wire_pieces pieces = {0};
     assert_int_equal(wire_encode_step(&message, &dim, &pieces, &err), ST_OK);
     uint64_t bytes = 0, most = lanes_message_bytes(l);
@@ -146,12 +147,10 @@ static void check_format(size_t n_lanes, size_t first, size_t end, uint32_t empt
     wire_pieces_close(&pieces);
 
     const struct wire_keys *pull = lanes_pull(l, 1);
-    for (size_t i = 0; i + 1 < pull->n; i++)
-        assert_true(partition_before(pull->keys[i], pull->keys[i + 1]));
+    for (size_t i = 0; i + 1 < pull->n; i++) assert_true(partition_before(pull->keys[i], pull->keys[i + 1]));
     for (size_t i = 0; i < f->n; i++) {
         const uint32_t *place = lanes_place(l, 1, i)[0];
-        for (size_t k = 0; k < f->tables[i].n; k++)
-            assert_int_equal(pull->keys[place ? place[k] : k], f->keys[i][k]);
+        for (size_t k = 0; k < f->tables[i].n; k++) assert_int_equal(pull->keys[place ? place[k] : k], f->keys[i][k]);
     }
     size_t covered = 0;
     for (size_t p = 0; p < n_parts; p++) {
@@ -261,6 +260,24 @@ static void test_thousands_of_lanes(void **state)
     lanes_destroy(l);
 }
 
+/* Lanes 2 and 3 meet before lane 0 joins them. Rows have their exact size, so that a sanitizer sees a read past them. */
+static void test_rows_of_every_width_are_summed(void **state)
+{
+    (void)state;
+    enum { WIDEST = 40, TERMS = 3 };
+    for (size_t dim = 1; dim <= WIDEST; dim++) {
+        float *grads = mem_array(TERMS * dim, sizeof *grads), out[WIDEST + 1];
+        assert_non_null(grads);
+        for (size_t i = 0; i < TERMS * dim; i++) grads[i] = 1 / (float)(i + 3);
+        const struct lane_term terms[TERMS] = {{0, grads}, {2, grads + dim}, {3, grads + 2 * dim}};
+        out[dim] = -1;
+        lane_sum(terms, TERMS, dim, false, out);
+        for (size_t d = 0; d < dim; d++) assert_true(out[d] == grads[d] + (grads[dim + d] + grads[2 * dim + d]));
+        assert_true(out[dim] == -1);
+        mem_free(grads);
+    }
+}
+
 /* Every failing allocation of lanes_create is reported and leaks nothing. */
 static void test_create_survives_failing_allocations(void **state)
 {
@@ -292,6 +309,7 @@ int main(void)
         cmocka_unit_test(test_parts_are_tree_sums),
         cmocka_unit_test(test_empty_lanes_pass_through),
         cmocka_unit_test(test_thousands_of_lanes),
+        cmocka_unit_test(test_rows_of_every_width_are_summed),
         cmocka_unit_test(test_create_survives_failing_allocations),
     };
     return cmocka_run_group_tests(tests, start_pools, stop_pools);
