@@ -15,8 +15,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing
+from functools import partial
 from pathlib import Path
 from statistics import mean, median, quantiles
 from typing import NamedTuple
@@ -40,6 +41,7 @@ STEPS = "worker-0.jsonl"  # the file in which MTPS_PROFILE puts a line for each 
 WARM_UP_ROUNDS, TURN_SECONDS, POLL_SECONDS = 3, 0.1, 0.005
 IDS_A_FEATURE = 2000  # so few that mtps soon has all embedding rows, as the peers do from the start
 Step = dict[str, float]  # the seconds of each phase
+Command = Callable[[Path], list[str | Path]]  # a program's words, given a folder for its files
 
 
 class Program(NamedTuple):
@@ -72,12 +74,12 @@ def parse_step(line: str) -> Step:
     return {phase["name"]: phase["total_us"] / 1e6 for phase in step["phases"]} | {"serial": step["serial_us"] / 1e6}
 
 
-def turns(program: Program, workload: str, data: Path) -> Generator[Step, None, None]:
+def turns(words_for: Command, workload: str, data: Path) -> Generator[Step, None, None]:
     """Lets a program take at least one more step, stops it, and yields the mean of those steps."""
     with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+") as messages:
         log, seen = Path(folder, STEPS), 0
         variables = os.environ | {"MTPS_PROFILE": folder} | (ONLY_AVX2 if workload.endswith("-avx2") else {})
-        words = command(program, workload, data, Path(folder))
+        words = words_for(Path(folder))
         process = subprocess.Popen(words, cwd=data, env=variables, stdout=messages, stderr=messages)
         try:
             while True:
@@ -86,7 +88,7 @@ def turns(program: Program, workload: str, data: Path) -> Generator[Step, None, 
                 while not log.exists() or not (lines := log.read_text().split("\n")[seen:-1]):
                     if process.poll() is not None:
                         messages.seek(0)
-                        sys.exit(f"error: {program.name} ended with code {process.returncode}:\n{messages.read()}")
+                        sys.exit(f"error: {words[0]} ended with code {process.returncode}:\n{messages.read()}")
                     time.sleep(POLL_SECONDS)
                 process.send_signal(signal.SIGSTOP)
                 seen += len(lines)
@@ -97,10 +99,10 @@ def turns(program: Program, workload: str, data: Path) -> Generator[Step, None, 
             process.wait()
 
 
-def measure(programs: list[Program], workload: str, data: Path, rounds: int) -> list[list[Step]]:
+def measure(commands: list[Command], workload: str, data: Path, rounds: int) -> list[list[Step]]:
     """Returns each program's step in each round."""
     with ExitStack() as stack:
-        running = [stack.enter_context(closing(turns(program, workload, data))) for program in programs]
+        running = [stack.enter_context(closing(turns(words_for, workload, data))) for words_for in commands]
         taken = [[next(program) for program in running] for _ in range(WARM_UP_ROUNDS + rounds)]
     return [list(steps) for steps in zip(*taken[WARM_UP_ROUNDS:], strict=True)]
 
@@ -150,7 +152,7 @@ def main() -> None:
         # XLA's matrix products use AVX-512 in spite of --xla_cpu_max_isa.
         peers = [peer for peer in args.peers if peer != "JAX" or not workload.endswith("-avx2")]
         programs = [Program(args.mtps, "f32") if name == "f32" else Program(name, args.precision) for name in [args.mtps, *peers]]
-        own, *others = measure(programs, workload, data, args.rounds)
+        own, *others = measure([partial(command, program, workload, data) for program in programs], workload, data, args.rounds)
         ratios = {peer: speedup(own, other) for peer, other in zip(peers, others, strict=True)}
         rate = round(BATCH / median(sum(step.values()) for step in own))
         print(f"| {workload}", rate, *(ratios.get(peer, "") for peer in args.peers), f"{profile(own)} |", sep=" | ", flush=True)

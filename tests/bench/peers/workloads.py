@@ -147,6 +147,14 @@ def write_generated(folder: Path, name: str, n_features: int, n_tasks: int, hist
     np.savez(folder / f"{name}.npz", ids=ids, labels=labels.astype("f4"), present=np.ones(labels.shape, "f4"))
 
 
+def write_models(folder: Path) -> None:
+    write_generated(folder, "deep", 17, 2, 0, DEEP)
+    write_generated(folder, "attention", 8, 1, HISTORY, ATTENTION)
+    write_generated(folder, "blocks", 16, 2, HISTORY, BLOCKS)
+    for name, graph in GRAPHS.items():
+        (folder / f"{name}.yaml").write_text(f"version: 1\ninclude: blocks.yaml\nmodel:\n  blocks:{graph}")
+
+
 def write_click(folder: Path) -> None:
     rng = np.random.default_rng(0)
     features = np.arange(len(DISTINCT_IDS))
@@ -166,11 +174,7 @@ def main() -> None:
         sys.exit(__doc__)
     folder = Path(sys.argv[1])
     folder.mkdir(parents=True, exist_ok=True)
-    write_generated(folder, "deep", 17, 2, 0, DEEP)
-    write_generated(folder, "attention", 8, 1, HISTORY, ATTENTION)
-    write_generated(folder, "blocks", 16, 2, HISTORY, BLOCKS)
-    for name, graph in GRAPHS.items():
-        (folder / f"{name}.yaml").write_text(f"version: 1\ninclude: blocks.yaml\nmodel:\n  blocks:{graph}")
+    write_models(folder)
     write_w2(folder)
     write_click(folder)
 
