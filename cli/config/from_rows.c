@@ -23,6 +23,7 @@
 #include "data/feature/vector_tables.h"
 #include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
+#include "data/raw/raw_spelling.h"
 #include "data/raw/schema_check.h"
 
 /* Every start of a job reads the sample, so it has few rows, and fewer if they are wide. */
@@ -431,10 +432,24 @@ static enum status settle(struct settling *x, struct error *err)
     return st == ST_OK ? settings_inherit(x->s, NULL, INHERIT_RUN, err) : st;
 }
 
+/* Gives the model the decimal comma of its files, so that it also reads requests and short files, which prove no sign,
+ * as it has learnt them. Whatever reads the data next reports a file that cannot be read. */
+static enum status settle_decimal(struct settings *s, bool tells, struct error *err)
+{
+    struct error why;
+    bool needs_comma = false;
+    if (!open_keys_has_decimal(s) || !schema_can_read_header(s, &s->data.train)) return ST_OK;
+    if (raw_spelling_needs_comma(&s->data.train, &needs_comma, &why) != ST_OK || !needs_comma) return ST_OK;
+    if (tells) log_line(LOG_INFO, "config", "the rows have decimal commas, so a new model gets data.decimal: comma");
+    TRY(open_keys_note_comma(s, err));
+    return settings_inherit(s, NULL, INHERIT_RUN, err);
+}
+
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err)
 {
     if (vector_features_are_open(s) && !s->retrieve) TRY(settle_vectors(s, err));
-    return settle(&(struct settling){.s = s, .tells = tells}, err);
+    TRY(settle(&(struct settling){.s = s, .tells = tells}, err));
+    return settle_decimal(s, tells, err);
 }
 
 enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err)

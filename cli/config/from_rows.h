@@ -5,7 +5,8 @@
 
 #include "common/config/settings.h"
 
-/* Takes settings that were just loaded, and reads nothing if they have no open keys. With `tells`,
+/* Takes settings that were just loaded, and reads only a few rows if they have no other open key
+ * than data.decimal. With `tells`,
  * it logs what it has found and where it is unsure, but leaves the losses of numeric labels to
  * open_keys_tell_losses(). A missing file or column leaves the keys open, and is reported by
  * whatever reads the data next. */

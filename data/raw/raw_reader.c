@@ -135,7 +135,7 @@ enum status raw_reader_take(struct raw_reader *r, const char *path,
     r->range = *range;
     r->row.file = path;
     if (r->paths) raw_path_begin(r->paths, path);
-    if (r->spelling) raw_spelling_begin(r->spelling);
+    if (r->spelling) raw_spelling_begin(r->spelling, r->rows);
     return r->kind->take(r->rows, path, &r->range, err);
 }
 

@@ -99,6 +99,7 @@ size_t raw_csv_number(const struct raw_csv *c);
 enum status raw_csv_skip_quoted(struct raw_csv *c, struct source_lines *lines, size_t limit,
                                 enum raw_split_end *end, struct error *err) MUST_USE;
 const struct raw_field *raw_csv_fields(const struct raw_csv *c);
+const char *raw_csv_delimiter(const struct raw_csv *c);
 /* NULL unless the row just parsed is plain. */
 const struct plain_row *raw_csv_plain(const struct raw_csv *c);
 size_t raw_csv_offset(const struct raw_csv *c, size_t column);

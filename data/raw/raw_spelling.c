@@ -5,11 +5,13 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/hash.h"
-#include "common/base/text/raw_text.h"
+#include "common/base/os/address.h"
+#include "common/config/load/open_keys.h"
 #include "common/config/source_settings.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/values/spelling.h"
 #include "data/raw/format/plain_row.h"
+#include "data/raw/format/raw_text_rows.h"
 
 enum {
     LEAST_ROWS = 256,  /* of a probe for an open key, so that one odd value does not decide */
@@ -17,8 +19,8 @@ enum {
     KNOWN_PROBES = 16
 };
 
-/* Each part of a spelling is found on its own. IDS is whether 17,0 is the id 17 in a file with decimal commas. */
-enum aspect { DECIMALS, DATES, IDS, N_ASPECTS };
+/* Each part of a spelling is found on its own. */
+enum aspect { DECIMALS, DATES, N_ASPECTS };
 enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 
 /* The spellings of the values that a probe has met. */
@@ -26,8 +28,10 @@ struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
     bool has_fraction_as_id, has_whole_as_id; /* such as 4,5 and 4,0 */
-    /* Whether a column with numbers such as 2.375 also has one that proves a sign, or a whole one such as 7. */
-    bool has_proof_beside_open, has_small_beside_open;
+    bool has_semicolons;                      /* between its cells */
+    /* Whether some column with numbers such as 2.375 also has one that proves a sign, and whether some has no such
+     * proof but whole numbers such as 7, as a column with thousands does. */
+    bool has_proof_beside_open, has_thousands;
 };
 
 struct raw_spelling {
@@ -36,7 +40,7 @@ struct raw_spelling {
     const struct values_cfg *configured;
     struct values_cfg of_file;
     enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
-    bool keeps_points;      /* numbers without a comma are not translated */
+    void *rows;             /* the instance that reads the file */
     size_t *times, n_times; /* the columns of times */
     /* A translated row; each is [want->n]. */
     struct raw_field *fields;
@@ -133,7 +137,18 @@ static bool next_part(struct cell_parts *i, struct text *out)
     return true;
 }
 
-/* Whether the row has a value that this aspect could change. */
+static bool is_probed(const struct column_kind *kind, enum aspect aspect)
+{
+    return aspect == DATES ? kind->time : has_numbers(kind) || has_ids(kind);
+}
+
+/* Whether the file is one of a configuration without data.decimal. Most jobs read only such files. */
+static bool is_usual(const struct source_cfg *source)
+{
+    return source->values->decimal == DECIMAL_OPEN && !source->named.given;
+}
+
+/* Whether the row may have a value that this aspect could change. */
 static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row)
 {
     if (aspect == DATES) {
@@ -141,60 +156,74 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
-    if (aspect == IDS && (s->stage[DECIMALS] != TRANSLATED || s->of_file.decimal != DECIMAL_COMMA)) return false;
     if (row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',')) return false;
+    if (is_usual(s->want->source)) return true; /* its probe costs less than looking at every row */
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
-        const char *signs = aspect == DECIMALS && has_numbers(kind) ? ".," : kind->id ? "," : "";
-        if (has_any(cell_of(row, i), signs)) return true;
+        if (is_probed(kind, aspect) && has_any(cell_of(row, i), has_numbers(kind) ? ".," : ",")) return true;
     }
     return false;
 }
 
 /* ---- probes ---- */
 
-static bool is_probed(const struct column_kind *kind, enum aspect aspect)
-{
-    return aspect == IDS ? has_ids(kind) : aspect == DATES ? kind->time : has_numbers(kind);
-}
-
-/* `of_column` has the forms of the number's column so far. */
-static void add_number(enum number_form form, bool *of_column, struct evidence *e)
-{
-    e->forms[form] = of_column[form] = true;
-    e->has_proof_beside_open |= of_column[FORM_POINT_OPEN] && (of_column[FORM_POINT] || of_column[FORM_COMMA]);
-    e->has_small_beside_open |= of_column[FORM_POINT_OPEN] && of_column[FORM_SMALL];
-}
-
 /* `forms` is [want->n][N_FORMS]. */
 static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row, bool *forms,
                          struct evidence *e)
 {
     for (size_t i = 0; i < want->n; i++) {
-        if (!is_probed(&want->kinds[i], aspect)) continue;
+        const struct column_kind *kind = &want->kinds[i];
+        if (!is_probed(kind, aspect)) continue;
         if (aspect == DATES) {
             e->orders[spelling_of_date(cell_of(row, i))] = true;
             continue;
         }
-        struct cell_parts parts = parts_of(&want->kinds[i], cell_of(row, i));
+        struct cell_parts parts = parts_of(kind, cell_of(row, i));
         for (struct text t; next_part(&parts, &t);) {
-            if (aspect == IDS) add_id(t, e);
-            if (aspect == DECIMALS) add_number(spelling_of_number(t), &forms[i * N_FORMS], e);
+            const enum number_form form = has_numbers(kind) ? spelling_of_number(t) : FORM_OTHER;
+            e->forms[form] = forms[i * N_FORMS + form] = true;
+            if (has_ids(kind)) add_id(t, e);
         }
     }
+}
+
+static void add_column(const bool forms[N_FORMS], struct evidence *e)
+{
+    const bool has_proof = forms[FORM_POINT] || forms[FORM_COMMA];
+    e->has_proof_beside_open |= forms[FORM_POINT_OPEN] && has_proof;
+    e->has_thousands |= forms[FORM_POINT_OPEN] && forms[FORM_SMALL] && !has_proof;
+}
+
+/* Whether the probe has met a value that the decimal sign changes. */
+static bool needs_sign(const struct evidence *e)
+{
+    return e->forms[FORM_POINT_OPEN] || e->forms[FORM_COMMA_OPEN] || e->has_fraction_as_id || e->has_whole_as_id;
+}
+
+/* The sign that the file proves, or DECIMAL_OPEN. Ids such as 4,5 may be lists, but not if all end as 4,0 does. */
+static enum decimal_sign proven_sign(const struct evidence *e)
+{
+    if (e->forms[FORM_POINT]) return e->forms[FORM_COMMA] ? DECIMAL_OPEN : DECIMAL_POINT;
+    const bool has_float_ids = e->has_semicolons && e->has_whole_as_id && !e->has_fraction_as_id;
+    return e->forms[FORM_COMMA] || has_float_ids ? DECIMAL_COMMA : DECIMAL_OPEN;
 }
 
 /* How many rows a probe reads, given its evidence so far. A proof against a key waits longer for one in its favour. */
 static uint64_t rows_to_probe(const struct source_cfg *source, enum aspect aspect, const struct evidence *e)
 {
     const struct values_cfg *keys = source->values;
-    if (aspect == IDS) return e->has_fraction_as_id ? 0 : MOST_ROWS;
     const bool first = aspect == DATES ? e->orders[DATES_DAY_FIRST] : e->forms[FORM_COMMA];
     const bool second = aspect == DATES ? e->orders[DATES_MONTH_FIRST] : e->forms[FORM_POINT];
+    if (aspect == DECIMALS && is_usual(source) && !needs_sign(e)) return LEAST_ROWS;
     if (!first && !second) return source->named.given ? UINT64_MAX : MOST_ROWS;
     if (aspect == DATES ? keys->dates == DATES_OPEN : keys->decimal == DECIMAL_OPEN) return LEAST_ROWS;
     const bool wants_first = aspect == DATES ? keys->dates == DATES_DAY_FIRST : keys->decimal == DECIMAL_COMMA;
     return (wants_first ? first : second) ? 0 : MOST_ROWS;
+}
+
+static bool is_separated_by(const struct raw_form *form, const void *rows, const char *delimiter)
+{
+    return is_table(form) && !strcmp(raw_text_rows_delimiter(rows), delimiter);
 }
 
 /* Reads the file from its start, until it has enough evidence. */
@@ -214,6 +243,8 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
         if (st != ST_OK || !row.fields) break;
         add_evidence(spec->want, aspect, &row, forms, out);
     }
+    for (size_t i = 0; i < spec->want->n; i++) add_column(&forms[i * N_FORMS], out);
+    out->has_semicolons = st == ST_OK && is_separated_by(spec->form, rows, ";");
     if (rows) kind->destroy(rows);
     mem_free(forms);
     return st;
@@ -249,13 +280,13 @@ static enum status want_all(const struct raw_names *all, enum aspect aspect, str
 }
 
 /* Probes a file with a reader of its own. Counters and features read other columns of a table, and must agree. */
-static enum status probe(const struct raw_spelling *s, enum aspect aspect, const char *path, struct evidence *out,
+static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, const char *path, struct evidence *out,
                          struct error *err)
 {
     struct bad_rows ignored = {.max = INFINITY};
-    struct raw_wanted want = *s->want;
+    struct raw_wanted want = *of->want;
     const struct raw_kind_spec spec = {
-        .want = &want, .form = s->spec->form, .files = &path, .n_files = 1, .bad = &ignored};
+        .want = &want, .form = of->form, .files = &path, .n_files = 1, .bad = &ignored};
     struct raw_names all = {0};
     struct arena arena = {0};
     *out = (struct evidence){0};
@@ -271,7 +302,7 @@ static enum status probe(const struct raw_spelling *s, enum aspect aspect, const
 static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
                                  struct evidence *out, struct error *err)
 {
-    if (row->range->end == UINT64_MAX) return probe(s, aspect, row->file, out, err);
+    if (row->range->end == UINT64_MAX) return probe(s->spec, aspect, row->file, out, err);
     struct raw_spelling *o = s->origin;
     const uint64_t key = hash_pair(hash_id(row->file, strlen(row->file)), aspect);
     enum status st = ST_OK;
@@ -280,10 +311,41 @@ static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, con
     while (i < KNOWN_PROBES && o->known[i].key != key) i++;
     if (i < KNOWN_PROBES)
         *out = o->known[i].evidence;
-    else if ((st = probe(s, aspect, row->file, out, err)) == ST_OK)
+    else if ((st = probe(s->spec, aspect, row->file, out, err)) == ST_OK)
         o->known[o->n_known++ % KNOWN_PROBES] = (struct known_probe){key, *out};
     pthread_mutex_unlock(&o->lock);
     return st;
+}
+
+enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err)
+{
+    const char **files = NULL;
+    size_t n = 0;
+    struct raw_form form;
+    struct evidence e = {0};
+    *out = false;
+    if (source->items.given || source_names_values(source->format)) return ST_OK;
+    for (size_t i = 0; i < source->files.n; i++)
+        if (address_is(source->files.v[i])) return ST_OK;
+    enum status st = raw_expand(source, &files, &n, err);
+    if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
+    const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
+    if (st == ST_OK && n && is_table(&form)) st = probe(&spec, DECIMALS, form.first, &e, err);
+    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && needs_sign(&e);
+    mem_free(files);
+    return st;
+}
+
+/* ---- the spelling of a file ---- */
+
+/* Whether data.decimal may not describe this file, because nobody has set it for files of its kind. */
+static bool may_differ(const struct raw_spelling *s)
+{
+    const struct source_cfg *source = s->want->source;
+    const struct settings *cfg = source_settings(source);
+    if (!is_table(s->spec->form) && source->named.given) return true;
+    if (source->named.given) return source->named.doubts_decimal;
+    return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
 }
 
 /* Whether commas separate the cells of this file, but not those of the training files. */
@@ -294,73 +356,69 @@ static bool looks_foreign(const struct source_cfg *source)
            strcmp(cfg->data.train.delimiter, ",") != 0;
 }
 
-static enum status refuse_commas(const char *path, const char *values, struct error *err)
+/* Finds the file's sign. Returns NULL, or else why it is in doubt. */
+static const char *find_sign(const struct raw_spelling *s, const struct evidence *e, enum decimal_sign *sign)
 {
-    error_set(err, ST_DATA, "%s: it has decimal commas and %s, which the model may have learnt as they are written",
-              path, values);
-    return error_hint(err, ST_DATA,
-                      "add --set data.decimal=comma if the training files had decimal points, "
-                      "or --set data.decimal=open if they were written like this one");
-}
-
-/* Without data.decimal, training reads 1.234 and the id 4,0 as they are, even beside 1,5. So they stay, unless the file
- * has a number such as 1,234, which training rejects. Another delimiter than the configured one leaves a doubt, since
- * training may have detected it too. */
-static enum status settle_open_decimal(struct raw_spelling *s, const char *path, const bool *forms, struct error *err)
-{
-    if (forms[FORM_COMMA] == forms[FORM_POINT] || (forms[FORM_POINT] && !forms[FORM_COMMA_OPEN])) return ST_OK;
-    s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
-    s->keeps_points = !forms[FORM_COMMA_OPEN];
-    if (!s->keeps_points) return ST_OK;
-    if (s->want->source->named.doubts_decimal && !s->configured->matches_spelling)
-        return forms[FORM_POINT_OPEN] ? refuse_commas(path, "numbers such as 1.234", err) : ST_OK;
-    s->stage[IDS] = AS_CONFIGURED;
-    return ST_OK;
-}
-
-/* A file in doubt is refused, but a model that matches by spelling reads it by its key. */
-static enum status settle_decimal(struct raw_spelling *s, const char *path, const struct evidence *e, struct error *err)
-{
-    const struct source_cfg *source = s->want->source;
-    const bool *forms = e->forms;
-    const bool has_comma = s->configured->decimal == DECIMAL_COMMA;
-    bool is_in_doubt = false;
-    if (s->configured->decimal == DECIMAL_OPEN) return settle_open_decimal(s, path, forms, err);
-    if (forms[FORM_COMMA] == forms[FORM_POINT]) {
-        const bool only_other_sign = forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma;
-        is_in_doubt = !forms[FORM_COMMA] && only_other_sign && source->named.doubts_decimal;
-    } else if (has_comma && forms[FORM_POINT] && forms[FORM_POINT_OPEN] && !e->has_proof_beside_open &&
-               !looks_foreign(source)) {
-        /* Files with thousands often have points in another column, such as a latitude. */
-        is_in_doubt = source->named.given && !e->has_small_beside_open;
-    } else {
-        s->of_file.decimal = forms[FORM_COMMA] ? DECIMAL_COMMA : DECIMAL_POINT;
+    const struct named_files *named = &s->want->source->named;
+    const enum decimal_sign key = s->configured->decimal, proven = proven_sign(e);
+    const bool *forms = e->forms, has_no_proof = proven == DECIMAL_OPEN && !forms[FORM_POINT];
+    *sign = key;
+    if (key == DECIMAL_OPEN) {
+        /* A model that matches by spelling has learnt every file as it is written, unless that has 1,234. */
+        if (forms[FORM_COMMA_OPEN] || (proven == DECIMAL_COMMA && !s->configured->matches_spelling)) *sign = proven;
+        const bool is_new = !named->given || named->doubts_decimal;
+        return has_no_proof && e->has_semicolons && e->has_thousands && is_new
+                   ? "its column also has whole numbers, and semicolons suggest a decimal comma"
+                   : NULL;
     }
-    if (!is_in_doubt || s->configured->matches_spelling) return ST_OK;
-    error_set(err, ST_DATA,
-              "%s: a number such as 2%c375 may have decimals or thousands; "
-              "the model's files have a decimal %s, but %s the other sign",
-              path, has_comma ? '.' : ',', has_comma ? "comma" : "point",
-              forms[FORM_POINT] ? "another column of this file has" : "this file's delimiter suggests");
+    const bool has_comma = key == DECIMAL_COMMA;
+    if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
+        return "the file's delimiter suggests another sign than that of the training files";
+    /* Files with thousands often have points in another column, such as a latitude. */
+    if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s->want->source) &&
+        (e->has_thousands || !e->has_proof_beside_open)) {
+        const bool is_clear = e->has_thousands ? !e->has_proof_beside_open : !named->given && !may_differ(s);
+        return is_clear ? NULL : "the training files have a decimal comma, but another column of this one has points";
+    }
+    if (proven != DECIMAL_OPEN) *sign = proven;
+    return NULL;
+}
+
+static enum status refuse(const struct raw_spelling *s, const char *path, const char *why, struct error *err)
+{
+    error_set(err, ST_DATA, "%s: a number such as 2%c375 may have decimals or thousands; %s", path,
+              s->configured->decimal == DECIMAL_POINT ? ',' : '.', why);
     return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
 }
 
+/* A file in doubt is refused, but a model that matches by spelling reads it by its key. */
 static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
 {
-    struct evidence e;
-    TRY(find_evidence(s, aspect, row, &e, err));
-    if (aspect == IDS) {
-        if (s->keeps_points && e.has_whole_as_id && !e.has_fraction_as_id)
-            return refuse_commas(row->file, "ids such as 4,0", err);
-        s->stage[IDS] = e.has_fraction_as_id || s->keeps_points ? AS_CONFIGURED : TRANSLATED;
-        return ST_OK;
-    }
-    if (aspect == DECIMALS) TRY(settle_decimal(s, row->file, &e, err));
+    struct evidence e = {0};
+    /* Where commas separate the cells, a decimal comma is too rare to probe every training file for it. */
+    if (aspect == DATES || !is_usual(s->want->source) || !is_separated_by(s->spec->form, s->rows, ","))
+        TRY(find_evidence(s, aspect, row, &e, err));
+    const char *doubt = aspect == DECIMALS ? find_sign(s, &e, &s->of_file.decimal) : NULL;
+    if (doubt && !s->configured->matches_spelling) return refuse(s, row->file, doubt, err);
     if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
         s->of_file.dates = e.orders[DATES_DAY_FIRST] ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
     const bool differs =
         aspect == DATES ? s->of_file.dates != s->configured->dates : s->of_file.decimal != s->configured->decimal;
     s->stage[aspect] = differs ? TRANSLATED : AS_CONFIGURED;
+    return ST_OK;
+}
+
+/* Refuses a row of JSON Lines or Parquet with a string that the key would read as thousands. The file's typed numbers
+ * say nothing of its strings, so it is not probed. */
+static enum status check_strings(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
+{
+    for (size_t i = 0; i < s->want->n; i++) {
+        if (!has_numbers(&s->want->kinds[i])) continue;
+        struct cell_parts parts = parts_of(&s->want->kinds[i], cell_of(row, i));
+        for (struct text t; next_part(&parts, &t);)
+            if (spelling_reads_thousands(s->configured, t))
+                return refuse(s, row->file, "it is written as a string", err);
+    }
     return ST_OK;
 }
 
@@ -372,11 +430,14 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     /* The elements of a vector have a point unless the key says comma. */
     struct values_cfg to = *s->configured;
     if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
-    const bool may_change = has_numbers(kind) && (!s->keeps_points || has_any(t, ","));
-    const struct text number = may_change ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
-    /* As 2.3750 a number keeps its point for `predict --keep`, but would be another id. */
+    /* A typed number that has become a text has the configured sign. */
+    if (!is_table(s->spec->form) && !has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
+    const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
-    return has_ids(kind) && s->stage[IDS] == TRANSLATED && s->of_file.decimal == DECIMAL_COMMA ? comma_id(t, buf) : t;
+    /* A model that matches by spelling may have learnt ids with their commas. */
+    const bool keeps_ids = to.matches_spelling && s->configured->decimal == DECIMAL_OPEN &&
+                           s->want->source->named.decimal == DECIMAL_OPEN;
+    return has_ids(kind) && s->of_file.decimal == DECIMAL_COMMA && !keeps_ids ? comma_id(t, buf) : t;
 }
 
 static struct text translate_decimals(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
@@ -412,7 +473,8 @@ static struct text translate_cell(const struct raw_spelling *s, size_t column, s
 
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err)
 {
-    for (enum aspect a = DECIMALS; a < N_ASPECTS; a++)
+    if (s->stage[DECIMALS] == UNSEEN && !is_table(s->spec->form)) TRY(check_strings(s, row, err));
+    for (enum aspect a = is_table(s->spec->form) ? DECIMALS : DATES; a < N_ASPECTS; a++)
         if (s->stage[a] == UNSEEN && depends_on(s, a, row)) TRY(settle(s, a, row, err));
     if (s->stage[DECIMALS] != TRANSLATED && s->stage[DATES] != TRANSLATED) return ST_OK;
     for (size_t i = 0; i < s->want->n; i++) {
@@ -430,29 +492,28 @@ enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, 
 
 /* ---- instances ---- */
 
-void raw_spelling_begin(struct raw_spelling *s)
+void raw_spelling_begin(struct raw_spelling *s, void *rows)
 {
     const struct named_files *named = &s->want->source->named;
     s->of_file = *s->configured;
-    s->keeps_points = false;
+    s->rows = rows;
     if (named->decimal != DECIMAL_OPEN) s->of_file.decimal = named->decimal;
     if (named->dates != DATES_OPEN) s->of_file.dates = named->dates;
     memcpy(s->stage, s->first_stage, sizeof s->stage);
 }
 
 /* `stated` and `configured` are both decimal signs, or both orders of dates; 0 is open. */
-static enum stage first_stage(const struct named_files *named, int stated, int configured)
+static enum stage first_stage(int stated, int configured, bool may_be_other)
 {
     if (stated) return stated == configured ? AS_CONFIGURED : TRANSLATED;
-    return configured || named->given ? UNSEEN : AS_CONFIGURED;
+    return may_be_other ? UNSEEN : AS_CONFIGURED;
 }
 
-/* A model without data.decimal may have learnt ids with their commas. So unless the command states the sign, they
- * stay if the model matches by spelling, or if the file shows that they are no whole numbers. */
-static enum stage first_stage_of_ids(const struct named_files *named, const struct values_cfg *configured)
+static bool may_have_other_sign(const struct raw_spelling *s)
 {
-    if (configured->decimal != DECIMAL_OPEN || named->decimal != DECIMAL_OPEN) return TRANSLATED;
-    return configured->matches_spelling ? AS_CONFIGURED : UNSEEN;
+    const bool is_set = s->configured->decimal != DECIMAL_OPEN, is_by_value = !s->configured->matches_spelling;
+    if (is_table(s->spec->form)) return is_set || is_by_value || s->want->source->named.given;
+    return is_set && is_by_value && may_differ(s);
 }
 
 static enum status plan(struct raw_spelling *s, struct error *err)
@@ -466,10 +527,9 @@ static enum status plan(struct raw_spelling *s, struct error *err)
     TRY(arena_status(&s->arena, "columns", err));
     for (size_t i = 0; i < n; i++)
         if (s->want->kinds[i].time) s->times[s->n_times++] = i;
-    s->first_stage[DECIMALS] =
-        is_table(s->spec->form) ? first_stage(named, named->decimal, s->configured->decimal) : AS_CONFIGURED;
-    s->first_stage[IDS] = first_stage_of_ids(named, s->configured);
-    s->first_stage[DATES] = s->n_times ? first_stage(named, named->dates, s->configured->dates) : AS_CONFIGURED;
+    const enum date_order dates = s->configured->dates;
+    s->first_stage[DECIMALS] = first_stage(named->decimal, s->configured->decimal, may_have_other_sign(s));
+    s->first_stage[DATES] = s->n_times ? first_stage(named->dates, dates, dates || named->given) : AS_CONFIGURED;
     return ST_OK;
 }
 
@@ -479,7 +539,7 @@ enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spell
     const struct source_cfg *source = spec->want->source;
     const struct values_cfg *values = source->values;
     if (!spec->want->n || spec->want->keeps_spelling || !values_normalized(values)) return ST_OK;
-    if (!source->named.given && values->decimal == DECIMAL_OPEN && values->dates == DATES_OPEN) return ST_OK;
+    if (!source_settings(source)) return ST_OK;
     struct raw_spelling *s = *out = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "raw reader", sizeof *s);
     *s = (struct raw_spelling){.spec = spec, .want = spec->want, .configured = values};

@@ -1,9 +1,9 @@
 /* Reads each file by its own decimal sign and order of dates (data/feature/values/spelling.h).
  *
  * Features read all texts by data.decimal and data.dates. So if a file proves another spelling, and nowhere the
- * configured one, its numbers and times are translated into the configured one. A key that is open stays so, except
- * in files that a command names (struct named_files), and that training could not have read. Decimal signs are looked
- * for in CSV and TSV only.
+ * configured one, its numbers and times are translated into the configured one. Training and scoring follow the same
+ * rules, so that a model reads a copy of its training file as it has learnt it. Only files that a command names
+ * (struct named_files) can settle an open order of dates. JSON Lines and Parquet prove no decimal sign.
  *
  * Nothing is read twice until a row has a value that a spelling could change. The file is then probed from its start,
  * so the result depends neither on ranges nor on threads. */
@@ -20,10 +20,14 @@ enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spell
                               struct error *err) MUST_USE;
 void raw_spelling_close(struct raw_spelling *s);
 
-/* Starts a range of a file. */
-void raw_spelling_begin(struct raw_spelling *s);
+/* Starts a range of a file, which the instance `rows` reads. */
+void raw_spelling_begin(struct raw_spelling *s, void *rows);
 /* Translates the row that was just read. Its fields stay valid until the next call. ST_DATA if the file may have
  * another decimal sign, but does not prove it. */
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err) MUST_USE;
+
+/* Finds whether the first rows of the source prove a decimal comma, and have values such as 1.234 or the id 4,0, which
+ * data.decimal would change. It reads only local files, and the source must be no stream. */
+enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
 
 #endif

@@ -114,6 +114,28 @@ bool open_keys_has_repeats(const struct settings *s)
     return leaves_repeats_open(s->tree->written);
 }
 
+static bool has_text(const struct node *map, const char *key, const char *text)
+{
+    const char *value = text_of(child(map, key));
+    return value && !strcmp(value, text);
+}
+
+bool open_keys_has_decimal(const struct settings *s)
+{
+    const struct values_cfg *v = &s->data.values;
+    return s->tree->written && !config_given(s, "data.decimal") && v->reading == READ_NORMALIZED && !v->matches_spelling;
+}
+
+static bool is_finding(const struct node *value)
+{
+    return value && value->at.file && !strcmp(value->at.file, FINDINGS);
+}
+
+bool open_keys_is_found(const struct settings *s, const char *path)
+{
+    return s->tree && is_finding(config_node(s, path));
+}
+
 bool open_keys_are_noted(const struct settings *s)
 {
     const struct node *features = child(s->tree->found, "features"), *tasks = child(s->tree->found, "tasks");
@@ -188,6 +210,13 @@ enum status open_keys_note_number(struct settings *s, const char *name, const ch
     TRY(open_keys_note_feature(s, own, keys, "the column may hold quantities", err));
     const struct node *features = node_get(s->tree->found, "features");
     return derived_put_text(s->arena, features->items[features->n - 1], "column", name, features->at, err);
+}
+
+enum status open_keys_note_comma(struct settings *s, struct error *err)
+{
+    struct node *data;
+    TRY(find_section(s, "data", &data, err));
+    return derived_put_text(s->arena, data, "decimal", "comma", data->at, err);
 }
 
 enum status open_keys_note_repeats(struct settings *s, struct error *err)
@@ -297,8 +326,7 @@ static void tell_loss(const struct settings *s, const char *task, const char *co
     const struct node *loss = child(child(config_node(s, "tasks"), task), "loss");
     const char *warning = text_of(child(found, "warning"));
     const char *text = warning ? warning : text_of(child(found, "remark"));
-    if (text && loss && loss->at.file && !strcmp(loss->at.file, FINDINGS))
-        log_line(warning ? LOG_WARN : LOG_INFO, "config", "%s%s", condition, text);
+    if (text && is_finding(loss)) log_line(warning ? LOG_WARN : LOG_INFO, "config", "%s%s", condition, text);
 }
 
 void open_keys_tell_loss(const struct settings *s, const char *task)
@@ -500,11 +528,21 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
+/* A model that matches by spelling has had no finding. */
+static enum status fill_decimal(const struct filling *f, struct node *data)
+{
+    const struct node *from = child(f->earlier ? f->earlier : f->found, "data");
+    if (!data || data->kind != NODE_MAP || node_get(data, "decimal") || !has_text(from, "decimal", "comma")) return ST_OK;
+    if (has_text(data, "match_spelling", "true")) return ST_OK;
+    return derived_put_text(f->arena, data, "decimal", "comma", (struct origin){FINDINGS, 0, 0}, f->err);
+}
+
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier, struct error *err)
 {
     const struct filling f = {s, s->arena, earlier, s->tree->found, err};
     TRY(fill_features(&f, root));
     TRY(fill_losses(&f, node_get(root, "tasks")));
     TRY(fill_repeats(&f, root));
+    TRY(fill_decimal(&f, node_get(root, "data")));
     return fill_share(&f, root);
 }

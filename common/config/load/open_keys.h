@@ -4,6 +4,7 @@
  *   tasks: [watch_time]   the loss
  *   holdout: 0.2          the condition that chooses the rows; the same for `eval: 0.2`
  *   retrieve: {item: x}   keep_seen
+ *   no data.decimal       whether it is comma, in any file
  *
  * Loading reads no rows, so these have the defaults of the option table at first. A command then
  * notes what it finds in the rows (cli/config/from_rows.h), and settings_inherit() fills it in. The
@@ -26,6 +27,10 @@ bool open_keys_has_repeats(const struct settings *s);
 bool open_keys_are_noted(const struct settings *s);
 /* Whether the model finds its features without naming this one, so that it would also read one that is added. */
 bool open_keys_may_add_number(const struct settings *s, const char *name);
+/* Whether the file leaves out data.decimal, and its model can use a finding. */
+bool open_keys_has_decimal(const struct settings *s);
+/* Whether the key at this path has been filled in for the file. */
+bool open_keys_is_found(const struct settings *s, const char *path);
 /* Where the file asks for a share of test rows, or NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
@@ -34,6 +39,8 @@ enum status open_keys_note_feature(struct settings *s, const char *name, const c
                                    struct error *err) MUST_USE;
 /* Adds the feature NAME_as_number, which reads the same column with these keys. */
 enum status open_keys_note_number(struct settings *s, const char *name, const char *keys, struct error *err) MUST_USE;
+/* Sets data.decimal to comma. */
+enum status open_keys_note_comma(struct settings *s, struct error *err) MUST_USE;
 /* Sets retrieve.keep_seen. */
 enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,

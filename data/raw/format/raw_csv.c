@@ -717,6 +717,11 @@ const struct raw_field *raw_csv_fields(const struct raw_csv *c)
     return c->fields;
 }
 
+const char *raw_csv_delimiter(const struct raw_csv *c)
+{
+    return c->split.delimiter;
+}
+
 const struct plain_row *raw_csv_plain(const struct raw_csv *c)
 {
     return c->is_plain ? &c->plain : NULL;

@@ -527,6 +527,11 @@ struct raw_slot *raw_text_rows_slot(void *self)
     return ((struct text_rows *)self)->slot;
 }
 
+const char *raw_text_rows_delimiter(const void *self)
+{
+    return raw_csv_delimiter(((const struct text_rows *)self)->csv);
+}
+
 const struct raw_kind raw_text_kind = {.split = split,
                                        .expect = expect,
                                        .hash = hash,

@@ -9,5 +9,7 @@ extern const struct raw_kind raw_text_kind;
 
 /* Returns the parser of an instance that reads slot text, or NULL. */
 struct raw_slot *raw_text_rows_slot(void *self);
+/* Returns the delimiter of the file that an instance for CSV or TSV has begun, which it may have detected. */
+const char *raw_text_rows_delimiter(const void *self);
 
 #endif

@@ -109,27 +109,54 @@ like_its_test() { # NAME IDS OPTION...
     train "$1" "${of_rated[@]}" --set data.eval=test.csv "${@:3}"
     same_bytes "  and scores a copy of its test file alike" <("$MTPS" predict -q "$1") <("$MTPS" predict -q "$1" copy.csv)
 }
-like_its_test stars '4,0|4,5|3,0'
 like_its_test by-spelling '4,0|3,0' --set data.match_spelling=true
-like_its_test whole '4,0|3,0' --set 'data.delimiter=;'
 like_its_test garbled 'Köln|Ulm' --set data.match_spelling=true --set data.encoding=latin1
 check "  which keeps the configured encoding" grep -q 'KÃ¶ln' <("$MTPS" predict -q garbled copy.csv --keep id)
 printf '\xef\xbb\xbf' | cat - copy.csv >marked.csv
 scores "it after a byte order mark" garbled copy.csv marked.csv
 
-# Nothing tells whether a model without data.decimal has learnt 4,0 or 1.234 from a file with decimal commas.
-in_doubt() { # NAME IDS OPTION...
-    rated "$2" | tee rated.csv test.csv >copy.csv
-    train "$1" "${of_rated[@]}" --set data.eval=test.csv "${@:3}"
-    same_bytes "  and scores its test file alike by name" <("$MTPS" predict -q "$1") <("$MTPS" predict -q "$1" test.csv)
-    expect_error 65 'decimal commas' "  but refuses a copy" "$MTPS" predict "$1" copy.csv -o got.csv
-    scores "the copy with the key" "$1" test.csv copy.csv --set data.decimal=open
+# A model without data.decimal reads each file by its own sign, in training and in scoring.
+two_numbers=(--set 'features=[{names: [id, price], kind: dense, transform: [log1p]}]')
+like_points() { # NAME IDS-WITH-COMMAS IDS-WITH-POINTS OPTION...
+    like_its_test "$1" "$2" "${@:4}"
+    rated "$3" | tr ',;' '.,' >points.csv
+    train "$1-points" "${of_rated[@]}" --set data.train=points.csv "${@:4}"
+    same_bytes "  as a model of points scores them" <("$MTPS" predict -q "$1-points" points.csv) <("$MTPS" predict -q "$1")
+    scores "commas" "$1-points" points.csv copy.csv
+    sed '2,$s/,5\(;[01]\)$/\1/' copy.csv | head -3 >short.csv
+    sed '2,$s/\.5,\([01]\)$/.0,\1/' points.csv | head -3 >short-points.csv
+    scores "a few rows that prove no sign" "$1" short-points.csv short.csv
+    train "$1-second" "${of_rated[@]}" --set 'data.train=[points.csv, rated.csv]' "${@:4}"
+    cp points.csv points-2.csv
+    train "$1-twice" "${of_rated[@]}" --set 'data.train=[points.csv, points-2.csv]' "${@:4}"
+    same "  and learns a second file with commas like one with points" "$(digest "$1-twice")" "$(digest "$1-second")"
 }
-two_numbers=(--set 'features=[{names: [id, price], kind: dense}]')
-in_doubt doubted-ids '4,0|3,0'
-in_doubt doubted-numbers '1.234|2.500' "${two_numbers[@]}"
-like_its_test fractions '1.234|2.500' "${two_numbers[@]}" --set 'data.delimiter=;'
+like_points whole-ids '4,0|3,0' '4|3'
+like_points half-ids '4,0|4,5' '4|4.5'
+like_points thousands '1.234|2.500' '1234|2500' "${two_numbers[@]}"
+rated '1.234|2.500' | sed 's/,5;/;/' | tr ';' , >unproven.csv
+expect_error 65 'decimals or thousands' "a sign that was found does not decide on another kind of file" \
+    "$MTPS" train job.yaml --run-dir unproven "${of_rated[@]}" "${two_numbers[@]}" --set data.eval=unproven.csv
+rated '1.234|7' | sed 's/,5;/;/' >counts.csv
+expect_error 65 'whole numbers' "what may be thousands is refused between semicolons" "$MTPS" predict thousands-points counts.csv
 like_its_test stored-fractions '1.234|2.500' "${two_numbers[@]}" --set data.match_spelling=true
+rated '4|3' | tr ',;' '.,' >points.csv
+train only-ids --set 'features=[{name: id}]' --set data.train=points.csv
+rated '4,0|3,0' >floats.csv
+scores "ids such as 4,0 without any number" only-ids points.csv floats.csv
+
+echo '{"id": 2.375, "price": "1,5"}' >number.jsonl
+echo '{"id": "2.375", "price": 1.5}' >string.jsonl
+echo '{"id": 2375, "price": 1.5}' >large.jsonl
+for model in thousands thousands.bundle; do
+    expect_error 65 'as a string' "$model refuses the string 2.375" "$MTPS" predict $model string.jsonl
+done
+scores "it as a fraction with the key" thousands number.jsonl string.jsonl --set data.decimal=point
+scores "it as thousands with the key" thousands large.jsonl string.jsonl --set data.decimal=comma
+scores "a number whatever the key says" thousands number.jsonl number.jsonl --set data.decimal=comma
+rated '1.234|2.500' | tee rated.csv >test.csv
+expect_exit 0 "the run resumes with its sign" "$MTPS" train -q job.yaml --run-dir thousands "${of_rated[@]}" \
+    "${two_numbers[@]}" --set data.eval=test.csv --set train.epochs=2
 
 # With a decimal comma, -1,0 is the marker -1 only where it is one value.
 marked=(--set data.decimal=comma --set 'data.missing=["", "-1"]')
@@ -169,6 +196,8 @@ sed 's/;7;/;7.000;/' grouped.csv >doubtful.csv
 sed 's/;7;/;7000;/' placed.csv >large.csv
 scores "thousands beside points, without any comma," at-1234 placed.csv grouped.csv
 expect_error 65 'another column' "but not if all could be fractions" "$MTPS" predict at-1234 doubtful.csv -o got.csv
+sed 's/^0\.3;/52.521;/' grouped.csv >north.csv
+expect_error 65 'another column' "nor if the points need their own sign" "$MTPS" predict at-1234 north.csv -o got.csv
 train stored --set data.train=placed.csv --set data.decimal=comma --set data.match_spelling=true \
     --set 'features=[{names: [lat, price], kind: dense, transform: [log1p]}]'
 scores "those by its key" stored large.csv doubtful.csv
