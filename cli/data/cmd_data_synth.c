@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "data/synth/synth.h"
+#include "data/writer/row_form.h"
 
 enum {
     MMOE = 1 << SYNTH_KIND_MMOE,
@@ -245,6 +246,10 @@ static enum status make_options(const struct args *a, struct synth_options *o,
 {
     enum synth_kind kind = SYNTH_KIND_MMOE;
     TRY(find_kind(a->kind, &kind, err));
+    if (row_form_names_format(a->dir)) {
+        error_set(err, ST_USAGE, "%s: the name promises a file format, but this command writes a folder", a->dir);
+        return error_hint(err, ST_USAGE, "leave the ending out; --format chooses between CSV and TSV");
+    }
     synth_defaults(kind, o);
     o->dir = a->dir;
     o->tsv = a->format == WRITE_TSV;

@@ -155,7 +155,7 @@ static const char *remedy(const char *first)
         return "if the file wraps single values in lists, set data.typed_values: unwrapped; "
                "otherwise fix the data or raise data.bad_rows.max";
     if (strstr(first, VALUES_NOT_A_NUMBER))
-        return "fix the data or raise data.bad_rows.max; " ID_ADVICE;
+        return "fix the data or raise data.bad_rows.max; write numbers without units or currency signs; " ID_ADVICE;
     return "fix the data or raise data.bad_rows.max";
 }
 

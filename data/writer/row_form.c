@@ -63,6 +63,13 @@ enum status row_form_complete(struct row_form *form, struct error *err)
     return ST_OK;
 }
 
+bool row_form_names_format(const char *path)
+{
+    struct row_form form = {.path = path};
+    struct error unused;
+    return row_form_complete(&form, &unused) != ST_OK || form.format != ROWS_CSV || form.compression != ROWS_PLAIN;
+}
+
 bool row_form_is_delimited(const struct row_form *form)
 {
     return form->format == ROWS_CSV || form->format == ROWS_TSV;

@@ -23,6 +23,9 @@ struct row_form {
  * ending gets CSV. ST_USAGE if the name promises a file that mtps cannot write. */
 enum status row_form_complete(struct row_form *form, struct error *err) MUST_USE;
 
+/* Whether the name has the ending of some format or compression other than CSV, even of one that mtps cannot write. */
+bool row_form_names_format(const char *path);
+
 /* Whether the format is CSV or TSV, which have a header line and no lists. */
 bool row_form_is_delimited(const struct row_form *form);
 

@@ -73,6 +73,7 @@ same_bytes "with the bytes of one process" ranks.parquet scores.parquet
 
 expect_error 64 "scores.xlsx: mtps cannot write .xlsx files" "another format is refused" "$MTPS" predict run new.csv -o scores.xlsx
 check "and nothing is written" test ! -e scores.xlsx
+expect_error 64 "log.parquet: .* writes a folder" "so is a format for a folder of CSV files" "$MTPS" data synth tasks -o log.parquet
 expect_error 66 "scores.parquet: Parquet files need pyarrow" "Parquet needs its library" \
     env MTPS_PYTHON=/bin/false "$MTPS" predict run new.csv -o scores.parquet
 same_bytes "and the earlier file stays" ranks.parquet scores.parquet
