@@ -285,8 +285,7 @@ static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, con
 {
     struct bad_rows ignored = {.max = INFINITY};
     struct raw_wanted want = *of->want;
-    const struct raw_kind_spec spec = {
-        .want = &want, .form = of->form, .files = &path, .n_files = 1, .bad = &ignored};
+    const struct raw_kind_spec spec = {.want = &want, .form = of->form, .files = &path, .n_files = 1, .bad = &ignored};
     struct raw_names all = {0};
     struct arena arena = {0};
     *out = (struct evidence){0};
@@ -331,7 +330,7 @@ enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out,
     if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
     const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
     if (st == ST_OK && n && is_table(&form)) st = probe(&spec, DECIMALS, form.first, &e, err);
-    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && needs_sign(&e);
+    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || !e.has_semicolons);
     mem_free(files);
     return st;
 }
@@ -435,8 +434,8 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
     /* A model that matches by spelling may have learnt ids with their commas. */
-    const bool keeps_ids = to.matches_spelling && s->configured->decimal == DECIMAL_OPEN &&
-                           s->want->source->named.decimal == DECIMAL_OPEN;
+    const bool keeps_ids =
+        to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
     return has_ids(kind) && s->of_file.decimal == DECIMAL_COMMA && !keeps_ids ? comma_id(t, buf) : t;
 }
 

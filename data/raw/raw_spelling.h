@@ -26,8 +26,8 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows);
  * another decimal sign, but does not prove it. */
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err) MUST_USE;
 
-/* Finds whether the first rows of the source prove a decimal comma, and have values such as 1.234 or the id 4,0, which
- * data.decimal would change. It reads only local files, and the source must be no stream. */
+/* Finds whether the first rows of the source prove a decimal comma. Between semicolons, they also need a value that
+ * data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source must be no stream. */
 enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
 
 #endif

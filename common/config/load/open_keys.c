@@ -123,7 +123,8 @@ static bool has_text(const struct node *map, const char *key, const char *text)
 bool open_keys_has_decimal(const struct settings *s)
 {
     const struct values_cfg *v = &s->data.values;
-    return s->tree->written && !config_given(s, "data.decimal") && v->reading == READ_NORMALIZED && !v->matches_spelling;
+    return s->tree->written && !config_given(s, "data.decimal") && v->reading == READ_NORMALIZED &&
+           !v->matches_spelling;
 }
 
 static bool is_finding(const struct node *value)
@@ -532,7 +533,8 @@ static enum status fill_share(const struct filling *f, struct node *root)
 static enum status fill_decimal(const struct filling *f, struct node *data)
 {
     const struct node *from = child(f->earlier ? f->earlier : f->found, "data");
-    if (!data || data->kind != NODE_MAP || node_get(data, "decimal") || !has_text(from, "decimal", "comma")) return ST_OK;
+    if (!data || data->kind != NODE_MAP || node_get(data, "decimal") || !has_text(from, "decimal", "comma"))
+        return ST_OK;
     if (has_text(data, "match_spelling", "true")) return ST_OK;
     return derived_put_text(f->arena, data, "decimal", "comma", (struct origin){FINDINGS, 0, 0}, f->err);
 }

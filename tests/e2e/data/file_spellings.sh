@@ -123,8 +123,8 @@ like_points() { # NAME IDS-WITH-COMMAS IDS-WITH-POINTS OPTION...
     train "$1-points" "${of_rated[@]}" --set data.train=points.csv "${@:4}"
     same_bytes "  as a model of points scores them" <("$MTPS" predict -q "$1-points" points.csv) <("$MTPS" predict -q "$1")
     scores "commas" "$1-points" points.csv copy.csv
-    sed '2,$s/,5\(;[01]\)$/\1/' copy.csv | head -3 >short.csv
-    sed '2,$s/\.5,\([01]\)$/.0,\1/' points.csv | head -3 >short-points.csv
+    sed '2,$s/,5\(;[01]\)$/\1/' copy.csv | sed -n 1,3p >short.csv
+    sed '2,$s/\.5,\([01]\)$/.0,\1/' points.csv | sed -n 1,3p >short-points.csv
     scores "a few rows that prove no sign" "$1" short-points.csv short.csv
     train "$1-second" "${of_rated[@]}" --set 'data.train=[points.csv, rated.csv]' "${@:4}"
     cp points.csv points-2.csv
