@@ -120,7 +120,7 @@ static bool needs_text(const struct schema *s, const enum column_use *uses, stru
     struct readers all = tasks;
     for (size_t c = 0; c < s->plan->n_columns; c++)
         if (!strcmp(s->plan->columns[c].name, counter)) add_reader(&all, uses[c]);
-    return all.n && all.use == COLUMN_TEXT;
+    return all.n && (all.use == COLUMN_TEXT || all.use == COLUMN_WEIGHTED || all.use == COLUMN_VALUE);
 }
 
 static bool feature_reads_number(const struct schema *s, const struct feature_plan *p, const char *counter)

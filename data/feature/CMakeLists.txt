@@ -1,7 +1,7 @@
 # What the texts of a row mean: all that scoring needs of data/. No file is opened here.
 mtps_library(feature
   SOURCES
-    feature.c feature_column.c feature_notes.c feature_uses.c
+    feature.c feature_column.c feature_lists.c feature_notes.c feature_uses.c field.c
     column_kinds.c column_sources.c list_rules.c marked_items.c missing_items.c number_lists.c side_gaps.c trained_names.c user_side.c wrapped_values.c
     label_rules.c task_boost.c
     fit.c fit_arrays.c fit_carry.c fit_values.c open_numbers.c item_columns.c item_weights.c schema.c schema_text.c
@@ -11,7 +11,7 @@ mtps_library(feature
     expr/expr_range.c expr/expr_stack.c expr/expr_vector.c expr/expr_watch.c
     ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_missing.c values/values_time.c
-    values/digit_times.c values/spelling.c values/values_typed.c values/values_vector.c
+    values/datum.c values/digit_times.c values/spelling.c values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)
 # Their loops become vector code only at -O3.

@@ -4,28 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/kinds/loss.h"
 #include "common/math/target.h"
+#include "data/feature/feature_impl.h"
 #include "data/feature/feature_notes.h"
-#include "data/feature/feature_uses.h"
 #include "data/feature/funnel.h"
 #include "data/feature/id_advice.h"
-#include "data/feature/item_weights.h"
-#include "data/feature/marked_items.h"
-#include "data/feature/number_lists.h"
-#include "data/feature/values/values.h"
 #include "data/feature/vector_tables.h"
-
-enum { ID_TEXT = 64 };
-
-static const struct values_cfg *values_of(const struct schema *s)
-{
-    return &s->settings->data.values;
-}
 
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,
                                    struct error *err)
@@ -53,7 +41,8 @@ void feature_scratch_destroy(struct feature_scratch *x)
     expr_scratch_destroy(x->expr);
     mem_free(x->inputs);
     mem_free(x->typed);
-    mem_free(x->pieces);
+    mem_free(x->items);
+    mem_free(x->texts);
     mem_free(x->weights);
     mem_free(x->room);
     list_gaps_close(&x->gaps);
@@ -67,13 +56,19 @@ uint64_t feature_missing_key(void)
     return hash_id("missing", 7);
 }
 
+uint64_t feature_integer_key(int64_t i)
+{
+    char text[20], *end = text + sizeof text, *at = end;
+    uint64_t left = i < 0 ? 0 - (uint64_t)i : (uint64_t)i;
+    do *--at = (char)('0' + left % 10);
+    while (left /= 10);
+    if (i < 0) *--at = '-';
+    return hash_id(at, (size_t)(end - at));
+}
+
 uint64_t feature_bucket_key(size_t bucket)
 {
-    /* Scoring calls this for each number of a list, and snprintf() is slow. */
-    char text[20], *end = text + sizeof text, *at = end;
-    do *--at = (char)('0' + bucket % 10);
-    while (bucket /= 10);
-    return hash_id(at, (size_t)(end - at));
+    return feature_integer_key((int64_t)bucket);
 }
 
 /* ---- values of columns and expressions ---- */
@@ -98,13 +93,13 @@ static enum status evaluate_typed(const struct schema_expr *e, const struct raw_
     for (size_t i = 0; i < e->n; i++) {
         const struct raw_field *f = &fields[e->inputs[i]];
         if (f->typed) x->inputs[i] = (struct text){NULL, 0};
-        x->typed[i] = f->typed ? f->typed->number
+        x->typed[i] = f->typed ? datum_value(f->typed)
                                : (struct value){.kind = VALUE_STRING, .s = x->inputs[i]};
     }
     return expr_eval_values(e->expr, x->typed, x->expr, out, err);
 }
 
-static enum status evaluate(const struct schema *s, const struct schema_expr *e,
+enum status feature_evaluate(const struct schema *s, const struct schema_expr *e,
                             const struct raw_field *fields, struct feature_scratch *x, struct value *out,
                             struct error *err)
 {
@@ -130,8 +125,7 @@ static enum status bad(struct feature_scratch *x, size_t column, struct error *e
     return error_set(err, ST_DATA, "%s: %s", name, what);
 }
 
-/* A text that an expression made, as an id; an empty one is none. */
-static struct text result_id(const struct values_cfg *values, struct text t, char *buf)
+struct text feature_result_id(const struct values_cfg *values, struct text t, char *buf)
 {
     if (!values_normalized(values)) return t;
     t = values_trim(t);
@@ -144,33 +138,27 @@ static enum status expression_id(const struct schema *s, const struct schema_exp
                                  char *buf, struct text *out, struct error *err)
 {
     struct value v;
-    TRY(evaluate(s, e, fields, x, &v, err));
+    TRY(feature_evaluate(s, e, fields, x, &v, err));
     *out = v.kind == VALUE_MISSING ? (struct text){NULL, 0} : value_id_text(&v, buf);
-    if (v.kind == VALUE_STRING) *out = result_id(values_of(s), *out, buf);
+    if (v.kind == VALUE_STRING) *out = feature_result_id(values_of(s), *out, buf);
     return ST_OK;
 }
 
-/* Text of a single-valued feature; s == NULL: missing. buf: ID_TEXT bytes. */
-static enum status feature_text(const struct schema *s, size_t feature,
+enum status feature_text(const struct schema *s, size_t feature,
                                 const struct raw_field *fields, struct feature_scratch *x,
                                 char *buf, struct text *out, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_COLUMN) {
-        *out = raw_field_first(&fields[p->column]);
+        const struct raw_field *f = &fields[p->column];
+        *out = f->typed && !datum_is_list(f->typed) ? datum_text(values_of(s), f->typed, buf) : raw_field_first(f);
         if (!out->s || !values_normalized(values_of(s))) return ST_OK;
         struct text id = values_id_by(values_of(s), *out, buf);
-        if (id.s == buf && !values_of(s)->hex_ids) feature_note_hex(s, x, p->column, *out);
+        if (id.s == buf && !f->typed && !values_of(s)->hex_ids) feature_note_hex(s, x, p->column, *out);
         *out = id;
         return ST_OK;
     }
     return expression_id(s, &p->expr, fields, x, buf, out, err);
-}
-
-static size_t column_at_fault(const struct feature_plan *p)
-{
-    if (p->from == FROM_COLUMN) return p->column;
-    return p->expr.n == 1 ? p->expr.inputs[0] : SIZE_MAX;
 }
 
 /* ---- ids ---- */
@@ -187,7 +175,7 @@ bool feature_number_key(struct text t, uint64_t *out)
     return t.n > 0;
 }
 
-static enum status text_key(const struct schema *s, size_t feature, struct text t,
+enum status feature_text_key(const struct schema *s, size_t feature, struct text t,
                             struct feature_scratch *x, uint64_t *key, struct error *err)
 {
     const struct schema_feature *f = &s->features[feature];
@@ -216,7 +204,7 @@ static enum status brought_key(const struct schema *s, size_t feature, const str
     else if (!vector_is_missing(v, cfg->dim))
         *key = vector_feature_key(v, cfg->dim);
     else if (id.s)
-        return text_key(s, feature, values_id_by(values_of(s), id, buf), x, key, err);
+        return feature_text_key(s, feature, values_id_by(values_of(s), id, buf), x, key, err);
     else
         *key = feature_missing_key();
     return st;
@@ -239,7 +227,7 @@ static enum status any_id(const struct schema *s, size_t feature,
     char buf[ID_TEXT];
     struct text t;
     TRY(feature_text(s, feature, fields, x, buf, &t, err));
-    if (t.s) return text_key(s, feature, t, x, key, err);
+    if (t.s) return feature_text_key(s, feature, t, x, key, err);
     *key = feature_missing_key();
     return ST_OK;
 }
@@ -259,8 +247,10 @@ enum status feature_id(const struct schema *s, size_t feature,
     if (p->from != FROM_COLUMN || s->features[feature].cfg->key != KEY_HASH ||
         !fields[p->column].n)
         return any_id(s, feature, fields, x, key, err);
-    if (fields[p->column].typed) {
-        *key = fields[p->column].typed->key;
+    const struct datum *typed = fields[p->column].typed;
+    if (typed) {
+        if (typed->kind != DATUM_KEY && typed->kind != DATUM_INT) return any_id(s, feature, fields, x, key, err);
+        *key = typed->kind == DATUM_KEY ? typed->key : feature_integer_key(typed->i);
         return ST_OK;
     }
     struct text t = fields[p->column].v[0];
@@ -299,243 +289,6 @@ enum status feature_group(const struct schema *s, const struct raw_field *fields
         TRY(expression_id(s, e, fields, x, buf, &t, err));
     }
     *key = t.s ? hash_id(t.s, t.n) : feature_missing_key();
-    return ST_OK;
-}
-
-/* ---- lists of ids ---- */
-
-static bool add_piece(struct feature_scratch *x, size_t *n, struct text piece)
-{
-    if (!piece.n) return true; /* nothing between two separators is no item */
-    struct text *to = ARRAY_PUSH(x->pieces, *n, x->max_pieces);
-    if (to) *to = piece;
-    return to != NULL;
-}
-
-static bool cut(struct feature_scratch *x, struct text t, const char *separator,
-                size_t *n)
-{
-    size_t width = strlen(separator);
-    const char *end = t.s + t.n;
-    while (t.s < end) {
-        size_t left = (size_t)(end - t.s);
-        const char *hit = memmem(t.s, left, separator, width);
-        size_t piece = hit ? (size_t)(hit - t.s) : left;
-        if (!add_piece(x, n, (struct text){t.s, piece})) return false;
-        t.s += piece + (hit ? width : 0);
-    }
-    return true;
-}
-
-/* Items of normalized texts; x->room holds those with escapes, and pairs. */
-static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n,
-                      const struct feature_cfg *c, bool skips_items, size_t *n_pieces)
-{
-    const char *pair = c->weight_split;
-    size_t bytes = 0, times = pair ? strlen(pair) : 1;
-    for (size_t i = 0; i < n; i++) bytes += times * v[i].n;
-    if (!ARRAY_RESERVE(x->room, x->max_room, bytes + 1)) return false;
-    char *room = x->room;
-    for (size_t i = 0; i < n; i++) {
-        struct values_items items = marked_items(v[i], c->split, pair, skips_items ? &c->missing : NULL);
-        struct text item;
-        while (values_next(&items, room, &item))
-            if (!add_piece(x, n_pieces, item)) return false;
-        room += times * v[i].n;
-    }
-    return true;
-}
-
-/* The weights of x->pieces into x->weights, their ids back into x->pieces. Items that weigh
- * nothing are none, and neither is a weight without an id. */
-static enum status take_weights(const struct schema *s, size_t feature, struct feature_scratch *x,
-                                size_t *n, struct error *err)
-{
-    const struct schema_feature *f = &s->features[feature];
-    const struct values_cfg *values = values_of(s);
-    TRY(ARRAY_NEED(x->weights, x->max_weights, *n, "weights of a list", err));
-    size_t kept = 0;
-    for (size_t i = 0; i < *n; i++) {
-        struct text item = x->pieces[i];
-        enum status st = item_weight_split(values, f->name, f->cfg->weight_split, &item,
-                                           &x->weights[kept], err);
-        if (st != ST_OK) {
-            x->bad_column = column_at_fault(&s->plan->features[feature]);
-            return st;
-        }
-        if (values_normalized(values)) item = values_trim(item);
-        if (x->weights[kept] == 0 || !item.n || (values_normalized(values) && values_missing(item))) continue;
-        x->pieces[kept++] = item;
-    }
-    *n = kept;
-    return ST_OK;
-}
-
-/* The feature's items in x->pieces, all of them, and with their weights. */
-static enum status written_pieces(const struct schema *s, size_t feature,
-                                  const struct raw_field *fields, struct feature_scratch *x,
-                                  char *buf, size_t *n, struct error *err)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    const struct feature_cfg *c = s->features[feature].cfg;
-    const char *split = c->split;
-    *n = 0;
-    bool ok = true, cuts = split && values_normalized(values_of(s));
-    if (p->from == FROM_COLUMN) {
-        const struct raw_field *f = &fields[p->column];
-        for (size_t i = 0; ok && f->typed && i < f->typed->n; i++)
-            ok = add_piece(x, n, f->typed->items[i]);
-        if (cuts && !f->typed) ok = cut_items(x, f->v, f->n, c, p->skipped, n);
-        for (size_t i = 0; ok && !cuts && !f->typed && i < f->n; i++)
-            ok = split ? cut(x, f->v[i], split, n) : add_piece(x, n, f->v[i]);
-    } else {
-        struct value v;
-        TRY(evaluate(s, &p->expr, fields, x, &v, err));
-        struct text t = value_id_text(&v, buf);
-        const bool is_list = split && t.n && strchr(split, ',') && memchr(t.s, ',', t.n); /* 3,7 is no fraction */
-        if (v.kind == VALUE_STRING && !is_list) t = result_id(values_of(s), t, buf);
-        if (t.s && cuts)
-            ok = cut_items(x, &t, 1, c, p->skipped, n);
-        else if (t.s)
-            ok = split ? cut(x, t, split, n) : add_piece(x, n, t);
-    }
-    return ok ? ST_OK : mem_error(err, "items of a list", *n * sizeof(struct text));
-}
-
-/* Sets x->gaps for a list that follows another. */
-static enum status find_gaps(const struct schema *s, size_t feature, const struct raw_field *fields,
-                             struct feature_scratch *x, struct error *err)
-{
-    const size_t leader = s->plan->features[feature].leader;
-    char buf[ID_TEXT];
-    size_t n;
-    TRY(ARRAY_NEED(x->pieces, x->max_pieces, 1, "items of a list", err));
-    if (missing_items_has_gaps(s, leader, fields, &x->gaps)) return ST_OK;
-    TRY(written_pieces(s, leader, fields, x, buf, &n, err));
-    return missing_items_find_gaps(s, leader, fields, x->pieces, n, &x->gaps, err);
-}
-
-/* The ids of the feature's items in x->pieces, without the missing ones. */
-static enum status list_pieces(const struct schema *s, size_t feature,
-                               const struct raw_field *fields, struct feature_scratch *x,
-                               char *buf, size_t *n, struct error *err)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    if (p->follows) TRY(find_gaps(s, feature, fields, x, err));
-    TRY(written_pieces(s, feature, fields, x, buf, n, err));
-    if (p->skipped && missing_items_leads(p))
-        TRY(missing_items_find_gaps(s, feature, fields, x->pieces, *n, &x->gaps, err));
-    if (p->skipped || p->follows) *n = missing_items_skip(s, feature, &x->gaps, x->pieces, *n);
-    return s->features[feature].weighted ? take_weights(s, feature, x, n, err) : ST_OK;
-}
-
-/* The kept end of a list. */
-static const struct text *kept_pieces(const struct feature_cfg *c,
-                                      const struct feature_scratch *x, size_t *n)
-{
-    const struct text *first = x->pieces;
-    if (!c->max_len || *n <= c->max_len) return first;
-    if (c->keep == KEEP_LAST) first += *n - c->max_len;
-    *n = c->max_len;
-    return first;
-}
-
-/* A list whose ids are hashed already. */
-static enum status copy_keys(const struct feature_cfg *c, const struct raw_typed *list,
-                             struct feature_keys *out, struct error *err)
-{
-    size_t n = c->max_len && list->n > c->max_len ? c->max_len : list->n;
-    out->n = 0;
-    out->weights = NULL;
-    TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
-    memcpy(out->v, list->keys + (c->keep == KEEP_LAST ? list->n - n : 0), n * sizeof *out->v);
-    out->n = n;
-    return ST_OK;
-}
-
-static enum status list_numbers(const struct schema *s, size_t feature, const struct raw_field *fields,
-                                struct feature_scratch *x, struct feature_keys *out, struct error *err)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    char buf[ID_TEXT];
-    struct value v = {.kind = VALUE_MISSING};
-    if (p->follows) TRY(find_gaps(s, feature, fields, x, err));
-    if (p->from == FROM_EXPR) TRY(evaluate(s, &p->expr, fields, x, &v, err));
-    const struct text t = value_id_text(&v, buf);
-    const struct raw_field computed = {.v = &t, .n = t.s != NULL};
-    enum status st = number_list_read(s, feature, p->from == FROM_EXPR ? &computed : &fields[p->column],
-                                      p->follows ? &x->gaps : NULL, out, err);
-    if (st == ST_DATA) x->bad_column = column_at_fault(p);
-    return st;
-}
-
-enum status feature_ids(const struct schema *s, size_t feature,
-                        const struct raw_field *fields, struct feature_scratch *x,
-                        struct feature_keys *out, struct error *err)
-{
-    const struct feature_cfg *c = s->features[feature].cfg;
-    char buf[ID_TEXT];
-    size_t n;
-    const struct feature_plan *p = &s->plan->features[feature];
-    const struct raw_typed *typed = p->from == FROM_COLUMN ? fields[p->column].typed : NULL;
-    if (c->bucketize) return list_numbers(s, feature, fields, x, out, err);
-    if (typed && typed->keys) return copy_keys(c, typed, out, err);
-    TRY(list_pieces(s, feature, fields, x, buf, &n, err));
-    const struct text *pieces = kept_pieces(c, x, &n);
-    out->n = 0;
-    TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
-    for (size_t i = 0; i < n; i++)
-        TRY(text_key(s, feature, values_id_by(values_of(s), pieces[i], buf), x, &out->v[i], err));
-    out->n = n;
-    out->weights = s->features[feature].weighted ? x->weights + (pieces - x->pieces) : NULL;
-    return ST_OK;
-}
-
-/* ---- showing ---- */
-
-static enum status single_text(const struct schema *s, size_t feature,
-                               const struct raw_field *fields, struct feature_scratch *x,
-                               char *buf, size_t *n, struct error *err)
-{
-    struct text t;
-    TRY(feature_text(s, feature, fields, x, buf, &t, err));
-    if (t.s && !t.n) t.s = NULL;
-    if (t.s && s->plan->features[feature].from == FROM_EXPR && t.s != buf) {
-        /* The next evaluation may overwrite it. */
-        if (t.n > ID_TEXT) t.n = ID_TEXT;
-        memcpy(buf, t.s, t.n);
-        t.s = buf;
-    }
-    return !t.s || add_piece(x, n, t) ? ST_OK : mem_error(err, "texts", sizeof t);
-}
-
-/* Items as they are hashed: each in a place of its own, as short ones may change. */
-static bool show_ids(const struct values_cfg *values, struct feature_scratch *x, size_t n)
-{
-    if (!ARRAY_RESERVE(x->shown, x->max_shown, n * VALUES_ID + 1)) return false;
-    for (size_t i = 0; i < n; i++)
-        x->pieces[i] = values_id_by(values, x->pieces[i], x->shown + i * VALUES_ID);
-    return true;
-}
-
-enum status feature_texts(const struct schema *s, size_t feature,
-                          const struct raw_field *fields, struct feature_scratch *x,
-                          char *buf, const struct text **out, const float **weights,
-                          size_t *n, struct error *err)
-{
-    const struct feature_plan *p = &s->plan->features[feature];
-    *n = 0;
-    if (p->store == STORE_MULTI)
-        TRY(list_pieces(s, feature, fields, x, buf, n, err));
-    else if (p->from != FROM_CROSS)
-        TRY(single_text(s, feature, fields, x, buf, n, err));
-    else
-        for (size_t i = 0; i < 2; i++)
-            TRY(single_text(s, p->cross[i], fields, x, buf + i * ID_TEXT, n, err));
-    if (p->store == STORE_MULTI && values_normalized(values_of(s)) && !show_ids(values_of(s), x, *n))
-        return mem_error(err, "texts", *n * VALUES_ID);
-    *out = kept_pieces(s->features[feature].cfg, x, n);
-    *weights = s->features[feature].weighted ? x->weights + (*out - x->pieces) : NULL;
     return ST_OK;
 }
 
@@ -587,10 +340,10 @@ static enum status evaluate_float(const struct schema *s, const struct schema_ex
                                   const char *name, struct feature_scratch *x, float *out, struct error *err)
 {
     struct value v;
-    TRY(evaluate(s, e, fields, x, &v, err));
+    TRY(feature_evaluate(s, e, fields, x, &v, err));
     for (size_t i = 0; v.kind == VALUE_STRING && i < e->n; i++) {
         const struct raw_field *f = &fields[e->inputs[i]];
-        if (f->typed && f->typed->number.kind == VALUE_FLOAT && v.s.n && raw_text_equal(f->v[0], v.s)) v = f->typed->number;
+        if (f->typed && f->typed->kind == DATUM_REAL && v.s.n && raw_text_equal(f->v[0], v.s)) v = datum_value(f->typed);
     }
     return value_float(s, &v, name, x, out, err);
 }
@@ -601,8 +354,7 @@ static enum status field_float(const struct schema *s, const struct raw_field *f
                                struct error *err)
 {
     if (!f->typed) return text_float(s, f->v[0], column, name, x, out, err);
-    const struct value *v = &f->typed->number;
-    *out = (float)(v->kind == VALUE_INT ? (double)v->i : v->f);
+    *out = datum_is_number(f->typed) ? datum_float(f->typed) : NAN;
     return isfinite(*out) ? ST_OK : bad(x, column, err, "number out of range", name);
 }
 
@@ -633,12 +385,12 @@ static enum status text_vector(const struct schema *s, size_t feature, struct te
 }
 
 static enum status typed_vector(const struct schema *s, size_t feature,
-                                const struct raw_typed *v, struct feature_scratch *x, float *out,
+                                const struct datum *v, struct feature_scratch *x, float *out,
                                 struct error *err)
 {
-    size_t width = s->plan->features[feature].width;
-    if (v->n && v->n != width) return wrong_width(s, feature, v->n, x, err);
-    for (size_t i = 0; i < width; i++) out[i] = v->n ? v->vector[i] : NAN;
+    const size_t width = s->plan->features[feature].width, n = datum_count(v);
+    if (n && n != width) return wrong_width(s, feature, n, x, err);
+    for (size_t i = 0; i < width; i++) out[i] = n ? datum_element(v, i) + 0.0f : NAN; /* -0 is 0 */
     return ST_OK;
 }
 
@@ -672,8 +424,8 @@ enum status feature_numbers(const struct schema *s, size_t feature,
     int64_t digits;
     if (!f->n)
         *out = NAN;
-    else if (f->typed && f->typed->number.kind == VALUE_INT)
-        *out = (float)(double)f->typed->number.i;
+    else if (f->typed)
+        return field_float(s, f, p->column, s->features[feature].name, x, out, err);
     else if (f->n == 1 && values_digits(f->v[0], &digits))
         *out = (float)(double)digits;
     else
@@ -720,7 +472,7 @@ static enum status is_present(const struct schema *s, const struct schema_expr *
         struct text t = raw_field_first(&fields[e->inputs[0]]);
         v = (struct value){.kind = t.s ? VALUE_STRING : VALUE_MISSING, .s = t};
     } else {
-        TRY(evaluate(s, e, fields, x, &v, err));
+        TRY(feature_evaluate(s, e, fields, x, &v, err));
     }
     enum status st = values_condition(values_of(s), &v, present, err);
     if (st == ST_DATA) x->bad_column = e->n == 1 ? e->inputs[0] : SIZE_MAX;

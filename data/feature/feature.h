@@ -1,4 +1,4 @@
-/* From the texts of one raw row to what a model sees: keys of ids, numbers,
+/* From the fields of one raw row to what a model sees: keys of ids, numbers,
  * labels. The same code serves preparation and scoring.
  *
  * A row that does not fit gives ST_DATA: why is in the error's text, the column
@@ -30,9 +30,10 @@ struct feature_scratch {
     struct expr_scratch *expr;
     struct text *inputs; /* of the expression being evaluated */
     struct value *typed; /* the same, if some are typed */
-    struct text *pieces; /* of a list being cut */
+    struct list_item *items; /* of the list at hand */
+    struct text *texts;  /* their ids, for feature_texts() */
     float *weights;      /* [max_weights] of these, where items have weights */
-    size_t max_pieces, max_weights;
+    size_t max_items, max_texts, max_weights;
     char *room, *shown; /* bytes of its items: with escapes; as ids */
     size_t max_room, max_shown;
     struct list_gaps gaps; /* of the leader of the list at hand */
@@ -52,6 +53,8 @@ void feature_tell(const struct schema *s, const struct feature_scratch *x, void 
 
 /* Key that stands for a missing single id: that of the text `missing`. */
 uint64_t feature_missing_key(void);
+/* Key of an integer as an id: that of its decimal text. */
+uint64_t feature_integer_key(int64_t i);
 /* Key of bucket i of a bucketized feature: that of its decimal text. */
 uint64_t feature_bucket_key(size_t bucket);
 

@@ -9,7 +9,7 @@
 #include "common/base/mem.h"
 #include "data/feature/expr/expr_block.h"
 #include "data/feature/feature.h"
-#include "data/feature/feature_uses.h"
+#include "data/feature/field.h"
 
 struct feature_column {
     const struct values_cfg *values;
@@ -54,7 +54,9 @@ static inline MUST_USE bool feature_input_put(const struct feature_input *in, si
                                               const struct raw_field *fields)
 {
     const struct raw_field *f = &fields[in->column];
-    return f->typed ? feature_input_put_value(in, row, &f->typed->number) : feature_input_put_text(in, row, f);
+    if (!f->typed) return feature_input_put_text(in, row, f);
+    const struct value v = datum_value(f->typed);
+    return feature_input_put_value(in, row, &v);
 }
 
 /* Takes one input of n rows from a counter's values, of which NaN is missing. */

@@ -1,26 +1,18 @@
 /* Finds the columns that are only read as numbers, keys, vectors or lists. */
 #include "data/feature/feature_uses.h"
 
-#include "common/base/hash.h"
 #include "data/feature/number_lists.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
 
-enum { NO_USER = COLUMN_ITEMS + 1 };
+enum { NO_USER = COLUMN_VALUE + 1 };
 
 enum column_use feature_uses_merge(enum column_use a, enum column_use b)
 {
     if (a == b) return a;
+    if (a == COLUMN_TEXT || b == COLUMN_TEXT) return COLUMN_TEXT;
     bool numbers = (a == COLUMN_FLOAT || a == COLUMN_NUMBER) && (b == COLUMN_FLOAT || b == COLUMN_NUMBER);
-    return numbers ? COLUMN_NUMBER : COLUMN_TEXT;
-}
-
-uint64_t feature_uses_key(const struct values_cfg *values, struct text t)
-{
-    char buf[VALUES_ID];
-    if (!values_normalized(values) && values_differ(t)) return 0;
-    t = values_id_by(values, t, buf);
-    return hash_id(t.s, t.n);
+    return numbers ? COLUMN_NUMBER : COLUMN_VALUE;
 }
 
 static void add(enum column_use *column, enum column_use use)
@@ -48,9 +40,8 @@ static enum column_use use_of_feature(const struct schema *s, size_t feature)
     bool is_hashed_list = p->store == STORE_MULTI && f->cfg->key == KEY_HASH;
     if (is_hashed_list && schema_column_is_list(s, p->column) && schema_computes(s, s->plan->columns[p->column].name))
         return COLUMN_KEYS;
-    bool items =
-        p->store == STORE_MULTI && f->cfg->split && !f->weighted && values_normalized(&s->settings->data.values);
-    return items ? COLUMN_ITEMS : COLUMN_TEXT;
+    if (p->store != STORE_MULTI || !f->cfg->split || !values_normalized(&s->settings->data.values)) return COLUMN_VALUE;
+    return f->weighted ? COLUMN_WEIGHTED : COLUMN_ITEMS;
 }
 
 void feature_uses(const struct schema *s, enum column_use *uses)

@@ -4,7 +4,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 
 enum { SHOWN = 60 }; /* bytes of an item in a message */
 
@@ -29,6 +29,20 @@ struct text item_weight_id(const char *split, struct text item)
     return at ? (struct text){item.s, (size_t)(at - item.s)} : item;
 }
 
+enum status item_weight_read(const struct values_cfg *values, const char *feature, struct text item,
+                             const struct datum *typed, float *weight, struct error *err)
+{
+    struct value v = datum_value(typed);
+    enum values_result result = typed->kind == DATUM_MISSING ? VALUES_NONE : VALUES_OK;
+    double d;
+    if (v.kind == VALUE_STRING) result = values_number(values, v.s, &v);
+    if (result != VALUES_OK || !value_number(&v, &d))
+        return invalid_weight(feature, item,
+                              result == VALUES_NONE ? "the weight is missing" : values_why(result, false), err);
+    *weight = (float)d;
+    return isfinite(*weight) ? ST_OK : invalid_weight(feature, item, "number out of range", err);
+}
+
 enum status item_weight_split(const struct values_cfg *values, const char *feature, const char *split,
                               struct text *item, float *weight, struct error *err)
 {
@@ -36,15 +50,8 @@ enum status item_weight_split(const struct values_cfg *values, const char *featu
     *weight = 1;
     if (!at) return ST_OK;
     struct text id = {item->s, (size_t)(at - item->s)};
-    struct text number = {at + strlen(split), item->n - id.n - strlen(split)};
-    struct value v;
-    double d;
-    enum values_result result = values_number(values, number, &v);
-    if (result != VALUES_OK || !value_number(&v, &d))
-        return invalid_weight(feature, *item,
-                              result == VALUES_NONE ? "the weight is missing" : values_why(result, false), err);
-    *weight = (float)d;
-    if (!isfinite(*weight)) return invalid_weight(feature, *item, "number out of range", err);
+    const struct datum number = {DATUM_TEXT, item->n - id.n - strlen(split), .s = at + strlen(split)};
+    TRY(item_weight_read(values, feature, *item, &number, weight, err));
     *item = id;
     return ST_OK;
 }

@@ -13,6 +13,10 @@
  * feature's name. */
 enum status item_weight_split(const struct values_cfg *values, const char *feature, const char *split,
                               struct text *item, float *weight, struct error *err) MUST_USE;
+/* Reads the weight of an item that came as a pair. It fails as item_weight_split() does. */
+struct datum;
+enum status item_weight_read(const struct values_cfg *values, const char *feature, struct text item,
+                             const struct datum *typed, float *weight, struct error *err) MUST_USE;
 
 /* The id of an item, whatever its weight is. */
 struct text item_weight_id(const char *split, struct text item);

@@ -67,19 +67,19 @@ ALWAYS_INLINE bool is_listed(const struct named_items *named, struct text t)
     return false;
 }
 
-static bool is_listed_as_id(const struct named_items *named, struct text item)
+static bool is_listed_as_id(const struct named_items *named, struct list_item item)
 {
     char room[VALUES_ID];
-    if (named->weight_split) item = item_weight_id(named->weight_split, item);
-    if (named->weight_split && values_normalized(named->values)) item = values_trim(item);
-    return is_listed(named, values_id_by(named->values, item, room));
+    struct text id = named->weight_split && !item.weight ? item_weight_id(named->weight_split, item.text) : item.text;
+    if (named->weight_split && values_normalized(named->values)) id = values_trim(id);
+    return is_listed(named, values_id_by(named->values, id, room));
 }
 
 /* No item is empty, and one of a single byte has no other spelling. */
-ALWAYS_INLINE bool is_named(const struct named_items *named, struct text item)
+ALWAYS_INLINE bool is_named(const struct named_items *named, struct list_item item)
 {
-    if (!named->may_begin[(unsigned char)item.s[0]]) return false;
-    return is_listed(named, item) || (item.n > 1 && is_listed_as_id(named, item));
+    if (!named->may_begin[(unsigned char)item.text.s[0]]) return false;
+    return is_listed(named, item.text) || (item.text.n > 1 && is_listed_as_id(named, item));
 }
 
 /* ---- lists side by side ---- */
@@ -270,7 +270,7 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
 
 /* An empty leader counts as one gap, because a cell with nothing but one missing item is itself missing. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
-                                    const struct text *items, size_t n, struct list_gaps *out, struct error *err)
+                                    const struct list_item *items, size_t n, struct list_gaps *out, struct error *err)
 {
     const struct named_items *named = s->plan->features[leader].skipped;
     const struct text cell = cell_of(s, leader, fields);
@@ -289,10 +289,11 @@ enum status missing_items_find_gaps(const struct schema *s, size_t leader, const
     return ST_OK;
 }
 
-static size_t follow(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct text *items, size_t n)
+static size_t follow(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct list_item *items,
+                     size_t n)
 {
     const struct named_items *named = s->plan->features[feature].skipped;
-    const struct text filler = raw_text_of(item_rule_filler(s->features[feature].cfg->key));
+    const struct list_item filler = {raw_text_of(item_rule_filler(s->features[feature].cfg->key)), NULL};
     size_t n_kept = 0;
     for (size_t i = 0; i < gaps->n; i++) {
         if (gaps->is_skipped[i]) continue;
@@ -303,7 +304,7 @@ static size_t follow(const struct schema *s, size_t feature, const struct list_g
 }
 
 /* Looks only at the items that `max_len` may keep. A weight of 0 removes an item later, so all weighted items count. */
-static size_t skip_own(const struct named_items *named, const struct feature_cfg *c, struct text *items, size_t n)
+static size_t skip_own(const struct named_items *named, const struct feature_cfg *c, struct list_item *items, size_t n)
 {
     const size_t most = c->max_len && c->max_len < n && !named->weight_split ? c->max_len : n;
     size_t n_kept = 0;
@@ -318,7 +319,7 @@ static size_t skip_own(const struct named_items *named, const struct feature_cfg
     return n_kept;
 }
 
-size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct text *items,
+size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct list_item *items,
                           size_t n)
 {
     const struct feature_plan *p = &s->plan->features[feature];

@@ -10,6 +10,12 @@
 #include "common/base/containers/buffer.h"
 #include "data/feature/schema_plan.h"
 
+/* An item of a list. Its text is an id, and also has the weight if that is not typed. */
+struct list_item {
+    struct text text;
+    const struct datum *weight; /* or NULL */
+};
+
 /* The positions that a leader skips in one row. Its memory is kept between rows. */
 struct list_gaps {
     bool *is_skipped; /* [n] */
@@ -33,11 +39,11 @@ bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct 
                             const struct list_gaps *gaps);
 /* `items` are all items that the leader has in this row, with their weights. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
-                                    const struct text *items, size_t n, struct list_gaps *out,
+                                    const struct list_item *items, size_t n, struct list_gaps *out,
                                     struct error *err) MUST_USE;
 /* Removes items of the feature in place, and returns the number of those that stay. It may also remove items that
  * `max_len` would cut. `items` has room for at least one. `gaps` are those of its leader, and are read only if it follows one. */
-size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct text *items,
+size_t missing_items_skip(const struct schema *s, size_t feature, const struct list_gaps *gaps, struct list_item *items,
                           size_t n);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/feature_uses.h"
 #include "data/feature/fit_impl.h"
+#include "data/feature/values/datum.h"
 #include "data/feature/values/values_elements.h"
 
 const char *number_list_split(const struct schema *s, const char *column)
@@ -55,7 +55,7 @@ static size_t count_elements(const struct raw_field *field, const char *split)
 {
     size_t n = 0;
     struct text t;
-    if (field->typed) return field->typed->n;
+    if (field->typed) return datum_count(field->typed);
     for (size_t i = 0; i < field->n; i++) {
         struct values_elements e = values_elements(NULL, field->v[i], split);
         while (values_next_element(&e, &t)) n++;
@@ -126,7 +126,7 @@ enum status number_list_read(const struct schema *s, size_t feature, const struc
     out->weights = NULL;
     if (field->typed) {
         for (size_t i = 0, at = kept.first; i < n; at++)
-            if (is_kept(kept, at)) out->v[i++] = item_of(field->typed->vector[at]);
+            if (is_kept(kept, at)) out->v[i++] = item_of(datum_element(field->typed, at));
     } else {
         TRY(parse_elements(s, feature, field, kept, out, err));
     }

@@ -15,9 +15,9 @@
 struct raw_field {
     const struct text *v;
     size_t n;
-    /* NULL unless the reader was told the column's use (feature_uses.h). If it is set, n is 1
-     * and the text is empty. A counter's list or fraction may have both (data/counters/arithmetic/cell.h). */
-    const struct raw_typed *typed;
+    /* A number or a list that has stayed typed (field.h), or NULL. If it is set, n is 1 and the text is
+     * empty. A counter's list or fraction may have both (data/counters/arithmetic/cell.h). */
+    const struct datum *typed;
 };
 /* Its first value, or a text whose s is NULL. */
 static inline struct text raw_field_first(const struct raw_field *f)

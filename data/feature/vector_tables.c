@@ -9,10 +9,9 @@
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
-#include "data/feature/feature_uses.h"
 #include "data/feature/schema_index.h"
 #include "data/feature/schema_plan.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 
 bool vector_tables_exist(const struct schema *s)
 {
@@ -157,8 +156,8 @@ static enum status read_field(const struct values_cfg *values, const struct tabl
 {
     size_t n = 0;
     if (field->n && field->typed) {
-        n = field->typed->n;
-        if (n == cfg->dim) memcpy(v, field->typed->vector, n * sizeof *v);
+        n = datum_count(field->typed);
+        for (size_t i = 0; n == cfg->dim && i < n; i++) v[i] = datum_element(field->typed, i);
     } else if (field->n) {
         const struct values_vector read = values_vector(values, field->v[0], cfg->dim, v);
         if (read.result != VALUES_OK) return bad_element(cfg, read.n, read.element, err);

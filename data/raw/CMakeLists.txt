@@ -16,7 +16,7 @@ mtps_library(raw
     later_columns.c raw_path.c raw_range.c raw_reader.c raw_spelling.c row_rounds.c row_sample.c schema_check.c
     convert/command_files.c convert/foreign_command.c convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     format/named_columns.c format/plain_row.c format/plain_row_avx512.c
-    format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
+    format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/json_datum.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c format/table_start.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_input.c io/source_lines.c
@@ -27,7 +27,7 @@ mtps_library(raw
     listing/storage_changes.c listing/storage_objects.c
     objects/name_guess.c objects/object_patience.c objects/object_reader.c objects/object_tree.c
     objects/prefix_plan.c objects/prefix_watch.c
-    parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
+    parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_datum.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/parquet_sparse.c parquet/raw_parquet.c
     vectors/vector_changes.c vectors/vector_reader.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::remote

@@ -752,7 +752,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     const struct raw_field *field = &r->row.fields[column];
     struct text value = field->n ? field->v[0] : (struct text){"", 0};
     char digits[VALUES_ID];
-    if (field->typed) value = value_id_text(&field->typed->number, digits);
+    if (field->typed) value = datum_text(NULL, field->typed, digits);
     struct owned_column c = r->columns[column];
     uint64_t line = r->row.line, at = 0;
     char text[512];

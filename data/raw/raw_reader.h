@@ -11,8 +11,8 @@
 #define MTPS_DATA_RAW_READER_H
 
 #include "data/feature/column_kinds.h"
+#include "data/feature/field.h"
 #include "data/feature/values/spelling.h"
-#include "data/feature/values/values.h"
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
 #include "data/raw/format/raw_split.h"
@@ -40,25 +40,25 @@ struct raw_wanted {
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
 
-static inline bool raw_wanted_is_numeric(const struct raw_wanted *want, size_t i)
+/* How wanted column i is read, but for the separators of its lists. */
+static inline struct field_form raw_wanted_form(const struct raw_wanted *want, size_t i)
 {
-    return want->kinds && column_kind_is_numeric(&want->kinds[i]);
-}
-
-/* Whether a comma in column i separates items, although it is the decimal sign elsewhere. */
-static inline bool raw_wanted_has_comma_items(const struct raw_wanted *want, size_t i)
-{
-    return want->kinds && want->kinds[i].has_comma_items && want->source->values->decimal == DECIMAL_COMMA;
+    const struct list_cfg *own = want->missing ? want->missing[i] : NULL;
+    const struct column_kind *kind = want->kinds ? &want->kinds[i] : NULL;
+    return (struct field_form){
+        .values = want->source->values,
+        .use = want->uses ? want->uses[i] : COLUMN_TEXT,
+        .missing = own ? own : &want->source->missing,
+        .alone = own != NULL,
+        .is_numeric = kind && column_kind_is_numeric(kind),
+        .has_comma_items = kind && kind->has_comma_items && want->source->values->decimal == DECIMAL_COMMA};
 }
 
 /* Trims a text of wanted column i, and returns whether it is a value. */
 static inline bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t)
 {
-    const struct list_cfg *own = want->missing ? want->missing[i] : NULL;
-    const struct list_cfg *missing = own ? own : &want->source->missing;
-    if (raw_wanted_has_comma_items(want, i))
-        return spelling_present_as_list(want->source->values, missing, own != NULL, t);
-    return values_present_as(want->source->values, missing, own != NULL, raw_wanted_is_numeric(want, i), t);
+    const struct field_form form = raw_wanted_form(want, i);
+    return field_text_is_present(&form, t);
 }
 
 /* The same for a column without its own markers, by the source's screen. */

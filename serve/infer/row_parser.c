@@ -32,7 +32,7 @@ static size_t value_bytes(const struct mtps_value *v, size_t joint)
 {
     if (v->kind == MTPS_INTEGER || v->kind == MTPS_REAL) return NUMBER_TEXT + joint;
     if (v->kind == MTPS_TEXT) return joint ? 2 * v->n + 4 + joint : v->n;
-    size_t bytes = v->kind == MTPS_MISSING ? sizeof VALUES_NO_ELEMENT + joint : 2;
+    size_t bytes = v->kind == MTPS_MISSING ? sizeof "null" + joint : 2;
     for (size_t i = 0; v->kind == MTPS_LIST && i < v->n; i++) bytes += value_bytes(&v->u.list[i], joint + 2);
     return bytes;
 }
@@ -130,7 +130,7 @@ static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
         struct text t;
         if (i) put_bytes(s, c->pair, strlen(c->pair));
         TRY(scalar(s, &v->u.list[i], c->sent, &t, err));
-        if (i && v->u.list[i].kind == MTPS_REAL) values_use_decimal(c->values, s->digits + s->n_digits - t.n, t.n);
+        if (i && v->u.list[i].kind == MTPS_REAL) values_with_decimal_sign(c->values, t, s->digits + s->n_digits - t.n);
         if (v->u.list[i].kind != MTPS_TEXT) continue; /* a number is there already */
         if (quotes)
             put_escaped(s, t);
@@ -167,7 +167,7 @@ static enum status join(struct row_parser *s, const struct mtps_value *v,
             TRY(scalar(s, item, c->sent, &t, err));
         if (item->kind == MTPS_TEXT && quotes) put_escaped(s, t);
         if (item->kind == MTPS_TEXT && !quotes) put_bytes(s, t.s, t.n);
-        if (has_gaps && item->kind != MTPS_LIST && !t.n) put_bytes(s, VALUES_NO_ELEMENT, strlen(VALUES_NO_ELEMENT));
+        if (has_gaps && item->kind != MTPS_LIST && !t.n) put_bytes(s, "null", strlen("null"));
         if (quoted) put_bytes(s, "\"", 1);
     }
     if (quotes) put_bytes(s, "]", 1);
@@ -230,8 +230,8 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
         } else {
             TRY(scalar(s, one, c->sent, &t, err));
         }
-        if (one->kind == MTPS_REAL) values_use_decimal(c->values, s->digits + start, t.n);
-        if (list && !t.n && keeps_gaps(s, c)) t = raw_text_of("[" VALUES_NO_ELEMENT "]");
+        if (one->kind == MTPS_REAL) values_with_decimal_sign(c->values, t, s->digits + start);
+        if (list && !t.n && keeps_gaps(s, c)) t = raw_text_of("[" "null" "]");
         put_text(s, column, trimmed_if_sent(c, composed(s, c->values, t)));
     }
     return ST_OK;

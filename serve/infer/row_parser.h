@@ -17,7 +17,7 @@
 struct row_vector {
     float *numbers;
     size_t capacity;
-    struct raw_typed typed;
+    struct datum typed;
 };
 
 struct row_parser {
@@ -94,9 +94,11 @@ static inline bool row_text_is_missing(const struct loaded_column *c, struct tex
 {
     if (!t->s) return true;
     if (c->trim) *t = raw_text_trim(*t);
-    if (c->values->decimal == DECIMAL_COMMA && c->joint && !c->is_numeric && strchr(c->joint, ','))
-        return !spelling_present_as_list(c->values, c->missing, c->alone, t);
-    return !values_present_as(c->values, c->missing, c->alone, c->is_numeric, t);
+    const bool has_comma_items =
+        c->values->decimal == DECIMAL_COMMA && c->joint && !c->is_numeric && strchr(c->joint, ',');
+    return !field_text_is_present(&(struct field_form){c->values, c->use, c->missing, c->alone, c->is_numeric,
+                                                       .has_comma_items = has_comma_items},
+                                  t);
 }
 /* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */
 enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row, struct chunk *to,

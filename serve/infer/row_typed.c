@@ -24,7 +24,7 @@ bool row_take_vector(struct row_parser *s, size_t column, const struct mtps_valu
     if (v->kind != MTPS_LIST || !v->n || !ARRAY_RESERVE(to->numbers, to->capacity, v->n)) return false;
     for (size_t i = 0; i < v->n; i++)
         if (!to_float(&v->u.list[i], &to->numbers[i])) return false;
-    to->typed = (struct raw_typed){.vector = to->numbers, .n = v->n};
+    to->typed = (struct datum){DATUM_FLOATS, v->n, .floats = to->numbers};
     s->fields[column] = (struct raw_field){.v = &empty, .n = 1, .typed = &to->typed};
     return true;
 }
@@ -83,12 +83,11 @@ static bool bytes_to_text(struct row_parser *s, struct mtps_value *v)
 {
     struct text bytes = {v->u.text, v->n};
     v->kind = MTPS_TEXT;
-    if (!values_normalized(&s->model->settings->data.values) || !values_is_binary(bytes)) return true;
-    char *escaped = arena_take(&s->row_arena, bytes.n, 4);
-    if (!escaped) return false;
-    v->u.text = escaped;
-    v->n = values_escape_binary(bytes, escaped);
-    return true;
+    if (!values_normalized(&s->model->settings->data.values)) return true;
+    const struct datum text = datum_of_bytes(&s->model->settings->data.values, bytes, &s->row_arena);
+    v->u.text = text.s;
+    v->n = text.n;
+    return !s->row_arena.failed_bytes;
 }
 
 /* Returns NULL when memory is short. */

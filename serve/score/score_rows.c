@@ -170,9 +170,9 @@ static struct mtps_value value_of(struct text t)
     return (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
 }
 
-static struct mtps_value number_of(const struct value *v)
+static struct mtps_value number_of(struct value v)
 {
-    return v->kind == VALUE_INT ? mtps_integer(v->i) : mtps_real(v->f);
+    return v.kind == VALUE_INT ? mtps_integer(v.i) : mtps_real(v.f);
 }
 
 /* An optional input that the files leave missing is sent without a text, so that the bundle does not fill it. */
@@ -191,7 +191,7 @@ static enum status fill_row(struct row_scoring *s, const struct raw_row *row, st
             continue;
         }
         if (f->n <= 1 && !counter_field_is_list(f)) {
-            s->row[i] = f->typed ? number_of(&f->typed->number)
+            s->row[i] = f->typed ? number_of(datum_value(f->typed))
                         : f->n   ? value_of(f->v[0])
                                  : (struct mtps_value){.kind = i < s->model->inputs.n ? MTPS_MISSING : MTPS_TEXT};
             continue;

@@ -324,7 +324,7 @@ static struct mtps_value sent_value(struct sending *s, const struct mtps_value *
     const struct raw_field *f = &s->b->scorer->parser.fields[s->columns[input]];
     if (!f->n) return mtps_text(NULL);
     if (!mtps_input(s->bare, input)->is_list) {
-        struct value number = f->typed ? f->typed->number : (struct value){0};
+        struct value number = f->typed ? datum_value(f->typed) : (struct value){0};
         double v = NAN;
         if (f->typed || text_number(f->v[0], &number)) (void)value_number(&number, &v);
         return v == floor(v) ? mtps_integer((int64_t)v) : mtps_real(v);

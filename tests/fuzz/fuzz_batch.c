@@ -36,7 +36,7 @@ static void read_batch(const struct arrow_batch *batch, const struct values_cfg 
     FUZZ_CHECK(arrow_rows_create(&(struct raw_wanted){.source = &source}, &rows, NULL) == ST_OK);
     FUZZ_CHECK(arrow_rows_names(rows, batch, &names, NULL) == ST_OK);
     arrow_rows_destroy(rows);
-    for (enum column_use use = COLUMN_TEXT; use <= COLUMN_ITEMS; use++) read_rows(batch, &source, &names, use);
+    for (enum column_use use = COLUMN_TEXT; use <= COLUMN_VALUE; use++) read_rows(batch, &source, &names, use);
     raw_names_close(&names);
 }
 

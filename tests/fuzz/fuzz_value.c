@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/datum.h"
 #include "data/feature/values/spelling.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -45,9 +46,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     cfg.decimal = DECIMAL_COMMA;
     read_value(&cfg, t);
 
-    char *escaped = malloc(4 * n);
-    FUZZ_CHECK(escaped != NULL);
-    FUZZ_CHECK(!values_is_binary((struct text){escaped, values_escape_binary(t, escaped)}));
-    free(escaped);
+    struct arena arena = {0};
+    const struct datum escaped = datum_of_bytes(&cfg, t, &arena);
+    FUZZ_CHECK(!datum_is_binary((struct text){escaped.s, escaped.n}));
+    arena_close(&arena);
     return 0;
 }

@@ -3,23 +3,21 @@
 #define MTPS_DATA_COUNTERS_ARITHMETIC_CELL_H
 
 #include "data/counters/arithmetic/state.h"
-#include "data/feature/feature_uses.h"
+#include "data/feature/field.h"
 
 enum { COUNTER_DIGITS = 48 };
 
 /* The memory of a field. A zeroed struct is ready. */
 struct counter_cell {
-    struct raw_typed typed;
+    struct datum typed;
     struct text text, *items;
     size_t max_items;
     char digits[COUNTER_DIGITS];
-    struct text only_item; /* a fraction as a list */
-    float only_element;    /* a fraction as a vector */
 };
 void counter_cell_close(struct counter_cell *cell);
 
 /* Makes the field that features read. A number is typed if its column's use allows that, and else
- * a text. A fraction that needs a text is typed too, in every form, because with data.decimal: comma
+ * a text. A fraction that needs a text is typed too, because with data.decimal: comma
  * its text could be read as another number. A list has one text for each id, which is never split
  * again, and points into the value. */
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value, enum column_use use,
@@ -30,7 +28,7 @@ void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size
 /* Whether the field is a counter's list. */
 static inline bool counter_field_is_list(const struct raw_field *field)
 {
-    return field->typed && field->typed->items == field->v;
+    return field->typed && field->typed->kind == DATUM_IDS;
 }
 
 /* The first text of a field that is no list. A counter's typed number gets a text that `values` reads

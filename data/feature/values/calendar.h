@@ -8,6 +8,14 @@
 
 enum { CALENDAR_DAY_S = 86400, CALENDAR_HOUR_S = 3600 };
 
+/* Divides and rounds down, and leaves the remainder in *x. */
+static inline int64_t calendar_take(int64_t *x, int64_t unit)
+{
+    const int64_t times = *x / unit - (*x % unit < 0);
+    *x = *x % unit + (*x % unit < 0 ? unit : 0);
+    return times;
+}
+
 static inline int64_t calendar_days(int64_t year, int64_t month, int64_t day)
 {
     if (month <= 2) year--;

@@ -55,13 +55,6 @@ struct text spelling_translate_number(const struct values_cfg *from, const struc
     return value_id_text(&meant, buf);
 }
 
-bool spelling_present_as_list(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, struct text *t)
-{
-    struct values_cfg points = *cfg;
-    points.decimal = DECIMAL_POINT;
-    return values_present_as(&points, missing, alone, false, t);
-}
-
 /* The length of the three numbers of a date, with the two signs between them. */
 static size_t date_length(struct text t)
 {

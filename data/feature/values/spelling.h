@@ -37,8 +37,6 @@ enum date_order spelling_of_date(struct text t);
  * number there, or if t is no number. */
 struct text spelling_translate_number(const struct values_cfg *from, const struct values_cfg *to, struct text t,
                                       char *buf);
-/* values_present_as() for a list whose items are separated by commas, so that -1,0 is not the marker -1. */
-bool spelling_present_as_list(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone, struct text *t);
 
 /* Writes the date of a time as 2026-01-05, or gives t itself if `from` and `to` read the same date there. */
 enum { SPELLING_TIME = 96 };

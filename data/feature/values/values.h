@@ -135,24 +135,11 @@ bool values_is_hex_number(struct text t);
  * data.typed_values it is the text that the same number has in a request: 3.10 is 3.1, and
  * 12e4 is 120000. Its point never separates thousands. buf has VALUES_ID bytes. */
 struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf);
-/* The same for an id, whose fraction is also rounded to a double: 0.10000000000000001 is 0.1.
- * This is slower, and changes nothing for a value that is read as a number. */
-struct text values_typed_id(const struct values_cfg *cfg, struct text t, char *buf);
-/* Gives a printed number the decimal sign of data.decimal, in place. Returns whether it has changed. */
-static inline bool values_use_decimal(const struct values_cfg *cfg, char *digits, size_t n)
-{
-    char *point = n && values_normalized(cfg) && cfg->decimal == DECIMAL_COMMA ? memchr(digits, '.', n) : NULL;
-    if (point) *point = ',';
-    return point != NULL;
-}
+/* Gives a printed number the decimal sign of data.decimal. The result is t, or is in buf[VALUES_ID], where t may be. */
+struct text values_with_decimal_sign(const struct values_cfg *cfg, struct text t, char *buf);
 /* Keeps the point of a printed number from being read as a separator of thousands: with
  * data.decimal: comma, 54.781 becomes 54.7810. The result is t, or is in buf[VALUES_ID], where t may be. */
 struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *buf);
-
-/* Whether a value of type bytes would be damaged if it were normalized as a text. */
-bool values_is_binary(struct text t);
-/* Writes such a value with \xNN escapes into out[4 * t.n], and returns the length. */
-size_t values_escape_binary(struct text t, char *out);
 
 /* Whether normalized would read this id differently from as_written, or reject it. */
 bool values_differ(struct text t);

@@ -6,9 +6,6 @@
 
 #include "data/feature/values/values.h"
 
-/* Stands for a missing element where a typed list becomes a text. */
-#define VALUES_NO_ELEMENT "null"
-
 struct values_elements {
     struct text rest;  /* s is NULL after the last element */
     const char *split; /* NULL if `separator` applies */

@@ -1,12 +1,8 @@
-/* Gives typed values one text, whichever program wrote them: numbers, timestamps, durations
- * and bytes. */
-#include <float.h>
-#include <stdio.h>
+/* Gives numbers and timestamps one text, whichever program wrote them, and parses durations. */
 #include <string.h>
 
-#include "common/base/text/raw_text.h"
 #include "data/feature/values/calendar.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 
 static bool is_digit(char c)
 {
@@ -43,17 +39,22 @@ static bool looks_grouped(struct text t, size_t point)
     return digits == 3 && point - sign <= 3 && t.s[sign] != '0';
 }
 
+struct text values_with_decimal_sign(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    const bool has_comma = values_normalized(cfg) && cfg->decimal == DECIMAL_COMMA;
+    const char *point = has_comma && t.n < VALUES_ID ? memchr(t.s, '.', t.n) : NULL;
+    if (!point) return t;
+    memmove(buf, t.s, t.n);
+    buf[point - t.s] = ',';
+    return (struct text){buf, t.n};
+}
+
 struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf)
 {
     if (!values_normalized(cfg) || !t.n || t.n >= VALUES_ID) return t;
-    if (cfg->typed) t = shortest_number(t, buf);
-    const char *point = cfg->decimal == DECIMAL_COMMA ? memchr(t.s, '.', t.n) : NULL;
-    if (!point) return t;
-    size_t at = (size_t)(point - t.s);
-    if (!cfg->typed && !looks_grouped(t, at)) return t;
-    memmove(buf, t.s, t.n);
-    buf[at] = ',';
-    return (struct text){buf, t.n};
+    if (cfg->typed) return values_with_decimal_sign(cfg, shortest_number(t, buf), buf);
+    const char *point = memchr(t.s, '.', t.n);
+    return point && looks_grouped(t, (size_t)(point - t.s)) ? values_with_decimal_sign(cfg, t, buf) : t;
 }
 
 struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *buf)
@@ -66,27 +67,6 @@ struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *
     memmove(buf, t.s, end);
     buf[end] = '0';
     return (struct text){buf, t.n + 1};
-}
-
-/* Whether the number is written without an exponent and with more digits than a double keeps. */
-static bool is_long_fraction(struct text t)
-{
-    const char *point = t.n > DBL_DIG + 1 ? memchr(t.s, '.', t.n) : NULL;
-    if (!point || memchr(t.s, 'e', t.n) || memchr(t.s, 'E', t.n)) return false;
-    for (const char *c = point + 1; c < t.s + t.n; c++)
-        if (*c != '0') return true;
-    return false;
-}
-
-struct text values_typed_id(const struct values_cfg *cfg, struct text t, char *buf)
-{
-    char rounded[VALUES_ID];
-    struct value v;
-    if (!values_normalized(cfg) || !cfg->typed || !is_long_fraction(t) || !text_number(t, &v))
-        return values_typed_number(cfg, t, buf);
-    t = values_typed_number(cfg, value_id_text(&v, rounded), buf);
-    memmove(buf, t.s, t.n);
-    return (struct text){buf, t.n};
 }
 
 /* ---- timestamps ---- */
@@ -130,18 +110,11 @@ struct text values_timestamp_id(const struct values_cfg *cfg, struct text t, cha
     memcpy(whole + before, fraction.s + fraction.n, after);
     if (fraction.n > MOST_FRACTION || values_time(cfg, (struct text){whole, before + after}, &seconds) != VALUES_OK)
         return t;
-    while (fraction.n && strchr("0.", fraction.s[fraction.n - 1])) fraction.n--;
-
-    int64_t days = (int64_t)seconds / CALENDAR_DAY_S;
-    int clock = (int)((int64_t)seconds % CALENDAR_DAY_S);
-    if (clock < 0) clock += CALENDAR_DAY_S, days--;
-    int date = (int)calendar_date(days);
-    if (date < 0) return t;
-    int n = snprintf(buf, VALUES_ID, "%04d-%02d-%02d", date / 10000, date / 100 % 100, date % 100);
-    if (clock || fraction.n)
-        n += snprintf(buf + n, VALUES_ID - (size_t)n, " %02d:%02d:%02d%.*s", clock / CALENDAR_HOUR_S, clock / 60 % 60,
-                      clock % 60, (int)fraction.n, fraction.s);
-    return (struct text){buf, (size_t)n};
+    struct datum time = {DATUM_LOCAL_TIME, .i = (int64_t)seconds};
+    for (size_t k = 1; k < MOST_FRACTION; k++)
+        time.n = 10 * time.n + (k < fraction.n ? (size_t)(fraction.s[k] - '0') : 0);
+    if (time.i % CALENDAR_DAY_S == 0 && !time.n) time.kind = DATUM_DATE;
+    return time.i < calendar_days(0, 1, 1) * CALENDAR_DAY_S ? t : datum_text(cfg, &time, buf);
 }
 
 /* ---- durations ---- */
@@ -201,31 +174,4 @@ bool values_duration(struct text t, double *seconds)
     if (parse_iso_duration(t, seconds)) return true;
     *seconds = 0;
     return parse_days_and_clock(t, seconds);
-}
-
-/* ---- bytes ---- */
-
-bool values_is_binary(struct text t)
-{
-    if (!t.n) return false;
-    return (unsigned char)t.s[0] < ' ' || (unsigned char)t.s[t.n - 1] < ' ' || !raw_text_is_utf8(t);
-}
-
-size_t values_escape_binary(struct text t, char *out)
-{
-    static const char digits[] = "0123456789ABCDEF";
-    size_t n = 0;
-    for (size_t i = 0; i < t.n; i++) {
-        unsigned char c = (unsigned char)t.s[i];
-        bool inner_space = c == ' ' && i > 0 && i + 1 < t.n;
-        if (inner_space || (c > ' ' && c < 0x7f && c != '\\')) {
-            out[n++] = (char)c;
-            continue;
-        }
-        out[n++] = '\\';
-        out[n++] = 'x';
-        out[n++] = digits[c >> 4];
-        out[n++] = digits[c & 15];
-    }
-    return n;
 }

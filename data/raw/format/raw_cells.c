@@ -6,7 +6,6 @@
 
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values_elements.h"
 #include "data/feature/wrapped_values.h"
 
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want, struct error *err)
@@ -31,7 +30,9 @@ enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want, s
 
 void raw_cells_close(struct raw_cells *c)
 {
+    for (size_t i = 0; c->rooms && i < c->want.n; i++) field_room_close(&c->rooms[i]);
     raw_names_close(&c->names);
+    arena_close(&c->row);
     arena_close(&c->arena);
 }
 
@@ -96,15 +97,20 @@ static unsigned find_readers(const struct source_cfg *source, const char *column
            (list && !weighted ? READ_AS_FLAT_LIST : 0) | (wrapped_values_unwraps(source, column) ? READ_UNWRAPPED : 0);
 }
 
-const char *raw_cells_gap(const struct source_cfg *source, const char *column)
+const struct feature_cfg *raw_cells_list_feature(const struct source_cfg *source, const char *column)
 {
-    for (size_t i = 0; i < source->n_features; i++) {
-        const struct feature_cfg *f = &source->features[i];
+    for (const struct feature_cfg *f = source->features; f < source->features + source->n_features; f++)
+        if ((f->split || f->weight_split) && match_column(f, column) != MATCH_NONE) return f;
+    return NULL;
+}
+
+static bool is_list_of_numbers(const struct source_cfg *source, const char *column)
+{
+    for (const struct feature_cfg *f = source->features; f < source->features + source->n_features; f++)
         if (f->bucketize && f->split && match_column(f, column) != MATCH_NONE &&
             !settings_names_fit(&f->except, column))
-            return VALUES_NO_ELEMENT;
-    }
-    return NULL;
+            return true;
+    return false;
 }
 
 unsigned raw_cells_readers(struct raw_cells *c, size_t index)
@@ -115,4 +121,47 @@ unsigned raw_cells_readers(struct raw_cells *c, size_t index)
     unsigned readers = READ_KNOWN | (typed ? find_readers(source, c->names.v[index]) : 0);
     c->readers[index] = (uint8_t)readers;
     return readers;
+}
+
+/* ---- typed values ---- */
+
+enum status raw_cells_init_typed(struct raw_cells *c, const struct raw_wanted *want, struct error *err)
+{
+    TRY(raw_cells_init(c, want, err));
+    ARENA_ARRAY(&c->arena, c->forms, want->n + 1);
+    ARENA_ARRAY(&c->arena, c->rooms, want->n + 1);
+    TRY(arena_status(&c->arena, "columns", err));
+    for (size_t i = 0; i < want->n; i++) {
+        const struct feature_cfg *f = raw_cells_list_feature(want->source, want->names[i]);
+        c->forms[i] = raw_wanted_form(want, i);
+        if (!f) continue;
+        c->forms[i].split = f->split;
+        c->forms[i].pair = f->weight_split;
+        c->forms[i].keeps_gaps = is_list_of_numbers(want->source, want->names[i]);
+    }
+    return ST_OK;
+}
+
+const char *raw_cells_fit(struct raw_cells *c, size_t index, struct datum *d)
+{
+    const unsigned readers = datum_is_list(d) ? raw_cells_readers(c, index) : 0;
+    if ((readers & READ_UNWRAPPED) && d->n <= 1 && datum_is_flat(d, false)) {
+        *d = d->n ? datum_item(d, 0) : (struct datum){DATUM_MISSING};
+        return NULL;
+    }
+    if ((readers & READ_AS_SINGLE) && d->kind != DATUM_MAP) return RAW_NOT_SINGLE;
+    return (readers & READ_AS_FLAT_LIST) && !datum_is_flat(d, false) ? RAW_NOT_FLAT : NULL;
+}
+
+void raw_cells_put_datum(struct raw_cells *c, size_t index, const struct datum *d, size_t offset)
+{
+    for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i]) {
+        c->no_memory |= !field_of_datum(&c->forms[i], d, &c->rooms[i], &c->fields[i]);
+        c->offset[i] = offset;
+    }
+}
+
+enum status raw_cells_status(const struct raw_cells *c, struct error *err)
+{
+    return c->no_memory || c->row.failed_bytes ? mem_error(err, "the values of a row", c->row.failed_bytes) : ST_OK;
 }

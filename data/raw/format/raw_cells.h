@@ -1,4 +1,4 @@
-/* The requested columns of a row in the formats whose values carry their names: JSON
+/* The requested columns of a row in the formats whose values carry their names: Parquet, JSON
  * Lines, slot text and the sparse formats. A name may be requested several times, with
  * different markers of missing values. */
 #ifndef MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
@@ -28,10 +28,17 @@ struct raw_cells {
     struct raw_field *fields; /* [n] */
     size_t *offset;           /* [n] of the value in the record */
     uint8_t *readers;         /* [names.n] enum raw_readers; 0 until it is asked for */
+    /* These are set by raw_cells_init_typed(). */
+    struct field_form *forms; /* [n] */
+    struct field_room *rooms; /* [n] */
+    struct arena row;         /* the memory of the current row's data */
+    bool no_memory;
 };
 
 /* Call raw_cells_close() even if this fails. */
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want, struct error *err) MUST_USE;
+/* raw_cells_init() for a format with typed values. */
+enum status raw_cells_init_typed(struct raw_cells *c, const struct raw_wanted *want, struct error *err) MUST_USE;
 void raw_cells_close(struct raw_cells *c);
 
 /* Starts a row in which all columns are missing. */
@@ -42,13 +49,19 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
-/* The text for a null where the column's lists are joined. It is NULL if nulls are left out, as
- * they are from lists of ids. */
-const char *raw_cells_gap(const struct source_cfg *source, const char *column);
+/* Sets every requested column with this name to a typed value, whose bytes and items must last for the row. */
+void raw_cells_put_datum(struct raw_cells *c, size_t index, const struct datum *d, size_t offset);
+/* Unwraps a list that stands for its only value. Returns why the column's readers cannot take the value, or NULL. */
+const char *raw_cells_fit(struct raw_cells *c, size_t index, struct datum *d);
+#define RAW_NOT_SINGLE "got a list, but a feature takes a single value: set its `split`"
+#define RAW_NOT_FLAT "expected a list of single values: flatten it, or set weight_split for ids with weights"
+/* ST_NOMEM if memory was short for a typed value. */
+enum status raw_cells_status(const struct raw_cells *c, struct error *err) MUST_USE;
+
+/* The first feature that reads the column as a list, or NULL. */
+const struct feature_cfg *raw_cells_list_feature(const struct source_cfg *source, const char *column);
 /* The flags of the column with this index in `names`. Without data.typed_values, which lets
  * them decide about a value, only READ_KNOWN is set. */
 unsigned raw_cells_readers(struct raw_cells *c, size_t index);
-/* The reason why a list in a READ_AS_SINGLE column is refused. */
-#define RAW_NOT_SINGLE "got a list, but a feature takes a single value: set its `split`"
 
 #endif

@@ -1,11 +1,8 @@
 /* JSON Lines: each line is an object whose members are the columns. A member of a
  * nested object is named "outer.inner", unless "outer" is itself a column, such as a
- * mapping from ids to weights. Arrays and such mappings become the text of a list.
- * null is missing. */
+ * mapping from ids to weights. null is missing. */
 #include <assert.h>
-#include <float.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
@@ -13,23 +10,21 @@
 #include "common/base/mem.h"
 #include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
-#include "common/base/text/utf8.h"
-#include "data/feature/values/values.h"
+#include "data/raw/format/json_datum.h"
 #include "data/raw/format/raw_cells.h"
-#include "data/raw/format/raw_lists.h"
 
 enum { NAME_BYTES = 1024 };
 
 struct raw_json {
     struct raw_cells cells;
-    struct raw_lists lists;
     struct raw_names mappings; /* while names are collected: objects read whole */
     char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
-    char (*numbers)[VALUES_ID]; /* [columns] numbers that are rewritten */
-    struct buffer *rewritten;   /* [columns] lists whose numbers are rewritten */
-    bool misfit;                /* the row is valid JSON, but a value has the wrong shape */
-    char name[NAME_BYTES];      /* dotted name of the current member */
+    const char *record;       /* the row as it is written */
+    struct buffer *rewritten; /* [columns] the texts of lists */
+    bool has_value;           /* some member of the row is not null */
+    bool misfit;              /* the row is valid JSON, but a value has the wrong shape */
+    char name[NAME_BYTES];    /* dotted name of the current member */
 };
 
 /* Finds the columns from which a feature reads weighted ids. */
@@ -49,11 +44,9 @@ enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out
 {
     struct raw_json *j = mem_zeroed(1, sizeof *j);
     if (!j) return mem_error(err, "JSON reader", sizeof *j);
-    enum status st = raw_cells_init(&j->cells, want, err);
-    if (st == ST_OK) st = raw_lists_init(&j->lists, want->source, &j->cells.names, err);
-    j->numbers = mem_array(want->n + 1, sizeof *j->numbers);
+    enum status st = raw_cells_init_typed(&j->cells, want, err);
     j->rewritten = mem_zeroed(want->n + 1, sizeof *j->rewritten);
-    if (st == ST_OK && (!j->numbers || !j->rewritten)) st = mem_error(err, "JSON reader", want->n);
+    if (st == ST_OK && !j->rewritten) st = mem_error(err, "JSON reader", want->n);
     if (st == ST_OK && want->collect) st = find_mappings(j, want->source, err);
     if (st != ST_OK) {
         raw_json_destroy(j);
@@ -69,10 +62,8 @@ void raw_json_destroy(struct raw_json *j)
     for (size_t i = 0; j->rewritten && i < j->cells.names.n; i++) buffer_close(&j->rewritten[i]);
     mem_free(j->rewritten);
     raw_cells_close(&j->cells);
-    raw_lists_close(&j->lists);
     raw_names_close(&j->mappings);
     mem_free(j->line);
-    mem_free(j->numbers);
     mem_free(j);
 }
 
@@ -84,102 +75,61 @@ static bool is_column(const struct raw_json *j, struct text name)
            (j->mappings.n && raw_names_find(&j->mappings, name) != SIZE_MAX);
 }
 
-/* Replaces the \u escapes of non-ASCII letters in valid JSON by UTF-8, in place. The letters of a list
- * are then composed like those of any other text. */
-static struct text decode_letters(struct text json)
+/* Whether a reader of the column needs the text of this array or object. Weights have no such reader. */
+static bool needs_text(struct raw_cells *c, size_t index, const struct datum *list)
 {
-    char *s = (char *)json.s;
-    size_t n = 0;
-    if (!memchr(s, '\\', json.n)) return json;
-    for (size_t i = 0; i < json.n; i++) {
-        char digits[5] = "0";
-        if (s[i] == '\\' && s[i + 1] == 'u') memcpy(digits, s + i + 2, 4);
-        uint32_t code = (uint32_t)strtoul(digits, NULL, 16);
-        if (code >= 0x80 && (code < 0xd800 || code >= 0xe000)) {
-            n += utf8_put(code, s + n);
-            i += 5;
-            continue;
-        }
-        if (s[i] == '\\') s[n++] = s[i++];
-        s[n++] = s[i];
+    if (c->forms[c->first[index]].pair) return false;
+    for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i])
+        if (!field_takes_lists(&c->forms[i])) return true;
+    return !datum_is_flat(list, false);
+}
+
+/* Reads the value of a wanted column. Without data.typed_values, single values keep their spelling. */
+static void read_value(struct raw_json *j, struct jsonin *r, size_t index)
+{
+    struct raw_cells *c = &j->cells;
+    const struct values_cfg *values = c->want.source->values;
+    const struct json_reading how = {values, &c->row, raw_cells_readers(c, index) & READ_AS_IDS};
+    const enum jsonin_kind kind = jsonin_peek(r);
+    const size_t from = r->at + (kind == JSONIN_STRING);
+    struct datum d = json_datum(&how, r);
+    if (d.kind == DATUM_MISSING) return;
+    const struct text written = {j->record + from, r->at - from};
+    const bool normalized = values_normalized(values);
+    if (d.kind == DATUM_NUMERAL && normalized && !values->typed) {
+        const struct text t = values_typed_number(values, written, c->rooms[c->first[index]].digits);
+        d = (struct datum){DATUM_TEXT, t.n, .s = t.s};
     }
-    return (struct text){s, n};
-}
-
-/* Says why the readers of a column cannot take this array or mapping, or returns NULL. */
-static const char *misfit_of(struct text list, unsigned readers)
-{
-    if ((readers & READ_AS_SINGLE) && list.s[0] == '[') return RAW_NOT_SINGLE;
-    if (!(readers & READ_AS_FLAT_LIST) || !raw_lists_is_nested(list)) return NULL;
-    return "expected a list of single values: flatten it, or set weight_split for ids "
-           "with weights";
-}
-
-/* Reads an array or a mapping as the text of a list, with data.values: normalized. */
-static enum status read_list(struct raw_json *j, struct jsonin *r, size_t index, struct error *err)
-{
-    const struct values_cfg *values = j->cells.want.source->values;
-    size_t from = r->at;
-    struct text list;
-    if (!raw_lists_value(r, &list)) return ST_OK;
-    unsigned readers = raw_cells_readers(&j->cells, index);
-    const char *misfit = misfit_of(list, readers);
+    if (!normalized && datum_is_list(&d) && (kind == JSONIN_OBJECT || !c->forms[c->first[index]].split))
+        d = datum_of_text(values, written, &c->row);
+    const char *misfit = raw_cells_fit(c, index, &d);
     if (misfit) {
         j->misfit = true;
         r->at = from;
         jsonin_fault(r, misfit);
-        return ST_OK;
+        return;
     }
-    if (values->typed) list = decode_letters(list);
-    TRY(raw_lists_rewrite_numbers(values, readers & READ_AS_IDS, &list, &j->rewritten[index], err));
-    raw_cells_put(&j->cells, index, list, from);
-    return ST_OK;
-}
-
-/* Only a long number makes it worth finding the readers of its column. */
-static struct text number_text(struct raw_json *j, size_t index, struct text number)
-{
-    const struct values_cfg *values = j->cells.want.source->values;
-    if (number.n > DBL_DIG && (raw_cells_readers(&j->cells, index) & READ_AS_IDS))
-        return values_typed_id(values, number, j->numbers[index]);
-    return values_typed_number(values, number, j->numbers[index]);
-}
-
-/* Whether the next array stands for its only value, or for none. */
-static bool is_wrapped(struct raw_json *j, struct jsonin ahead, size_t index)
-{
-    if (!(raw_cells_readers(&j->cells, index) & READ_UNWRAPPED)) return false;
-    jsonin_array(&ahead);
-    if (!jsonin_item(&ahead)) return true;
-    const enum jsonin_kind kind = jsonin_peek(&ahead);
-    return kind != JSONIN_ARRAY && kind != JSONIN_OBJECT && jsonin_skip(&ahead) && !jsonin_item(&ahead);
+    if (normalized && datum_is_list(&d) && needs_text(c, index, &d)) {
+        d = json_datum_as_written(&how, written, &j->rewritten[index]);
+        c->no_memory |= j->rewritten[index].failed;
+    }
+    raw_cells_put_datum(c, index, &d, from);
 }
 
 /* Reads the member whose name is j->name[0 .. n). */
 static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n, struct error *err)
 {
     assert(n <= NAME_BYTES);
-    struct text name = {j->name, n}, value;
-    if (jsonin_peek(r) == JSONIN_OBJECT && !is_column(j, name)) return read_members(j, r, n, err);
+    const struct text name = {j->name, n};
+    const enum jsonin_kind kind = jsonin_peek(r);
     size_t index;
+    j->has_value |= kind != JSONIN_NULL;
+    if (kind == JSONIN_OBJECT && !is_column(j, name)) return read_members(j, r, n, err);
     TRY(raw_cells_find(&j->cells, name, &index, err));
-    size_t from = r->at;
-    const char *split = index == SIZE_MAX ? NULL : j->lists.split[index];
-    if (index == SIZE_MAX) {
+    if (index == SIZE_MAX)
         jsonin_skip(r);
-    } else if (jsonin_peek(r) == JSONIN_ARRAY && is_wrapped(j, *r, index)) {
-        for (jsonin_array(r); jsonin_item(r);) TRY(read_member(j, r, n, err));
-    } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
-        if (raw_lists_read(&j->lists, r, index, &value)) raw_cells_put(&j->cells, index, value, from);
-    } else if (jsonin_peek(r) == JSONIN_NUMBER) {
-        if (!raw_lists_value(r, &value)) return ST_OK;
-        raw_cells_put(&j->cells, index, number_text(j, index, value), (size_t)(value.s - j->line));
-    } else if ((jsonin_peek(r) == JSONIN_ARRAY || jsonin_peek(r) == JSONIN_OBJECT) &&
-               values_normalized(j->cells.want.source->values)) {
-        return read_list(j, r, index, err);
-    } else if (raw_lists_value(r, &value)) {
-        raw_cells_put(&j->cells, index, value, (size_t)(value.s - j->line));
-    }
+    else
+        read_value(j, r, index);
     return ST_OK;
 }
 
@@ -216,17 +166,20 @@ enum status raw_json_parse(struct raw_json *j, struct text record, enum raw_pars
     *parsed = PARSED_BLANK;
     if (raw_text_trim(record).n == 0) return ST_OK;
     TRY(copy_line(j, record, err));
-    TRY(raw_lists_begin(&j->lists, record.n, err));
     raw_cells_clear(&j->cells);
-    j->misfit = false;
+    arena_close(&j->cells.row);
+    j->record = record.s;
+    j->misfit = j->has_value = false;
     jsonin_open(&r, j->line, record.n);
     if (jsonin_peek(&r) == JSONIN_OBJECT)
         TRY(read_members(j, &r, 0, err));
     else
         jsonin_fault(&r, "expected an object, which starts with {");
     jsonin_end(&r);
-    *parsed = r.why ? PARSED_BAD : PARSED_ROW;
+    TRY(raw_cells_status(&j->cells, err));
+    if (j->has_value || !j->cells.want.source->skip_empty_rows) *parsed = PARSED_ROW;
     if (!r.why) return ST_OK;
+    *parsed = PARSED_BAD;
     snprintf(fault->why, sizeof fault->why, "%s%s", j->misfit ? "" : "invalid JSON: ", r.why);
     fault->offset = r.at < record.n ? r.at : record.n - 1;
     fault->excerpt = (struct text){record.s + fault->offset, record.n - fault->offset};

@@ -1,36 +1,26 @@
-/* Matches the columns of batches with the wanted names, and converts their values. */
+/* Matches the columns of batches with the wanted names, and makes fields of their values. */
 #include "data/raw/parquet/arrow_rows.h"
 
-#include <fnmatch.h>
-#include <math.h>
 #include <stdio.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/feature_uses.h"
-#include "data/feature/values/values.h"
 #include "data/raw/format/raw_cells.h"
-#include "data/raw/parquet/arrow_text.h"
-#include "common/base/text/shortest.h"
+#include "data/raw/parquet/arrow_datum.h"
 
-/* A distinct wanted name, and the memory of its value in the current row. */
+/* A distinct wanted name. */
 struct cell {
     const struct arrow_column *column; /* NULL if it is absent, or the key of a map */
-    enum column_use use;
-    bool is_numeric; /* as in values_present_as() */
-    struct raw_typed typed;
-    const char *split, *pair, *gap; /* of the features that read it as a list */
-    struct buffer text;
-    float *vector;
-    float *of_half; /* [65536] the value of each float16 that has occurred, or 0 */
-    struct text *items;
-    uint64_t *keys;           /* of the batch's dictionary; 0 for an entry that is read as text */
+    const struct field_form *form;     /* of its first wanted column */
+    float *of_half;                    /* [65536] the value of each float16 that has occurred, or 0 */
+    uint64_t *keys;                    /* of the batch's dictionary; 0 for an entry that is read as text */
+    size_t keys_capacity;
     struct buffer dictionary; /* the offsets and strings that the keys are of */
-    size_t vector_capacity, items_capacity, keys_capacity;
 };
 
 /* A column of the commonest kinds, with all that a row needs of it in one place: ASCII
- * strings, ids from a dictionary, and integers that stay typed. */
+ * strings, ids from a dictionary, and numbers that stay typed. */
 struct plain_column {
     const struct arrow_column *column;
     const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
@@ -38,7 +28,7 @@ struct plain_column {
     const char *data;
     uint64_t base;
     struct raw_field *field;
-    struct text *text;
+    struct field_room *room;
     struct cell *cell;
 };
 
@@ -46,8 +36,7 @@ struct arrow_rows {
     struct raw_cells cells;
     struct cell *v;         /* [cells.names.n] */
     struct raw_names outer; /* the structs and maps that wanted names may be inside of */
-    const struct values_cfg *values;
-    struct arrow_writer writer;
+    struct arrow_reading reading;
     struct buffer name; /* the dotted name of the column or member at hand */
     /* The batch's columns whose members differ from row to row. */
     struct varying_column {
@@ -56,59 +45,16 @@ struct arrow_rows {
     } * varying;
     size_t n_varying, varying_capacity;
     /* The cells by their kind in the current batch; each array is [cells.names.n]. */
-    struct plain_column *strings, *integers, *keys;
+    struct plain_column *strings, *keys, *integers, *floats;
     size_t *others;
-    size_t n_strings, n_integers, n_keys, n_others;
+    size_t n_strings, n_keys, n_integers, n_floats, n_others;
     struct values_screen screen;
     struct raw_fault *fault; /* of the current row */
-    bool no_memory;
 };
 
 static const struct text empty = {"", 0};
 
 /* ---- what is wanted ---- */
-
-static const struct feature_cfg *list_feature(const struct source_cfg *source, const char *column)
-{
-    for (size_t i = 0; i < source->n_features; i++) {
-        const struct feature_cfg *f = &source->features[i];
-        if (f->split || f->weight_split)
-            for (size_t k = 0; k < (f->column ? 1 : f->names.n); k++) {
-                const char *pattern = f->column ? f->column : f->names.v[k];
-                if (!strcmp(pattern, column) || !fnmatch(pattern, column, 0)) return f;
-            }
-    }
-    return NULL;
-}
-
-/* Whether the text of a typed value could be in the list of missing values. */
-static bool may_be_listed(const struct list_cfg *missing)
-{
-    for (size_t i = 0; i < missing->n; i++) {
-        struct value number;
-        struct text t = raw_text_of(missing->v[i]);
-        char id[VALUES_ID];
-        if (text_number(values_id(t, id), &number) || t.s[0] == '[' || strchr(t.s, ',')) return true;
-    }
-    return false;
-}
-
-static const struct list_cfg *own_missing(const struct raw_wanted *want, size_t i)
-{
-    return want->missing ? want->missing[i] : NULL;
-}
-
-static enum column_use use_of(const struct raw_cells *cells, size_t index)
-{
-    const struct raw_wanted *want = &cells->want;
-    enum column_use use = want->uses ? want->uses[cells->first[index]] : COLUMN_TEXT;
-    for (uint32_t i = cells->first[index]; use && i != RAW_NO_COLUMN; i = cells->next[i]) {
-        const struct list_cfg *own = own_missing(want, i);
-        if (use != COLUMN_KEY && may_be_listed(own ? own : &want->source->missing)) return COLUMN_TEXT;
-        use = feature_uses_merge(use, want->uses[i]);
-    }
-    return use;
-}
 
 static enum status plan(struct arrow_rows *r, struct error *err)
 {
@@ -117,18 +63,14 @@ static enum status plan(struct arrow_rows *r, struct error *err)
     ARENA_ARRAY(arena, r->v, names->n + 1);
     ARENA_ARRAY(arena, r->strings, names->n + 1);
     ARENA_ARRAY(arena, r->integers, names->n + 1);
+    ARENA_ARRAY(arena, r->floats, names->n + 1);
     ARENA_ARRAY(arena, r->keys, names->n + 1);
     ARENA_ARRAY(arena, r->others, names->n + 1);
     TRY(arena_status(arena, "columns", err));
-    values_screen_init(&r->screen, r->values, &r->cells.want.source->missing);
+    values_screen_init(&r->screen, r->reading.values, &r->cells.want.source->missing);
     for (size_t i = 0; i < names->n; i++) {
         const char *name = names->v[i];
-        const struct feature_cfg *f = list_feature(r->cells.want.source, name);
-        r->v[i].use = use_of(&r->cells, i);
-        r->v[i].is_numeric = raw_wanted_is_numeric(&r->cells.want, r->cells.first[i]);
-        r->v[i].split = f ? f->split : NULL;
-        r->v[i].pair = f ? f->weight_split : NULL;
-        r->v[i].gap = f ? raw_cells_gap(r->cells.want.source, name) : NULL;
+        r->v[i].form = &r->cells.forms[r->cells.first[i]];
         size_t index;
         for (const char *dot = name; (dot = strchr(dot, '.')); dot++)
             TRY(raw_names_add(&r->outer, (struct text){name, (size_t)(dot - name)}, &index, err));
@@ -140,8 +82,8 @@ enum status arrow_rows_create(const struct raw_wanted *want, struct arrow_rows *
 {
     struct arrow_rows *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "columns", sizeof *r);
-    r->values = r->writer.values = want->source->values;
-    enum status st = raw_cells_init(&r->cells, want, err);
+    r->reading = (struct arrow_reading){.values = want->source->values, .arena = &r->cells.row};
+    enum status st = raw_cells_init_typed(&r->cells, want, err);
     if (st == ST_OK) st = plan(r, err);
     if (st == ST_OK)
         *out = r;
@@ -154,17 +96,13 @@ void arrow_rows_destroy(struct arrow_rows *r)
 {
     if (!r) return;
     for (size_t i = 0; r->v && i < r->cells.names.n; i++) {
-        buffer_close(&r->v[i].text);
-        mem_free(r->v[i].vector);
         mem_free(r->v[i].of_half);
-        mem_free(r->v[i].items);
         mem_free(r->v[i].keys);
         buffer_close(&r->v[i].dictionary);
     }
     mem_free(r->varying);
     raw_cells_close(&r->cells);
     raw_names_close(&r->outer);
-    buffer_close(&r->writer.scalar);
     buffer_close(&r->name);
     mem_free(r);
 }
@@ -201,8 +139,7 @@ static bool may_have_members(const struct arrow_column *c)
 
 static enum status memory_status(const struct arrow_rows *r, struct error *err)
 {
-    bool failed = r->no_memory || r->name.failed || r->writer.scalar.failed;
-    return failed ? mem_error(err, "the values of a row", r->writer.scalar.n) : ST_OK;
+    return r->name.failed ? mem_error(err, "the names of columns", r->name.n) : raw_cells_status(&r->cells, err);
 }
 
 typedef enum status member_visitor(struct arrow_rows *r, struct text name, struct arrow_value v, void *arg,
@@ -222,7 +159,11 @@ static enum status visit_members(struct arrow_rows *r, struct arrow_value v, mem
     }
     struct arrow_span entries = arrow_items(v);
     for (size_t i = entries.begin; i < entries.end; i++) {
-        struct text key = arrow_text(&r->writer, arrow_at(&children->children[0], i));
+        char buf[VALUES_ID];
+        const struct arrow_value own = arrow_at(&children->children[0], i);
+        const bool is_string = own.column && own.column->type == ARROW_STRING;
+        const struct datum typed = arrow_datum(&r->reading, is_string ? (struct arrow_value){0} : own);
+        const struct text key = is_string ? arrow_bytes(own) : datum_text(r->reading.values, &typed, buf);
         if (key.s) TRY(visit(r, set_name(r, outer, key), arrow_at(&children->children[1], i), arg, err));
     }
     return ST_OK;
@@ -232,7 +173,7 @@ static enum status visit_members(struct arrow_rows *r, struct arrow_value v, mem
 static bool is_weighted(const struct arrow_rows *r)
 {
     if (r->name.failed) return false;
-    const struct feature_cfg *f = list_feature(r->cells.want.source, r->name.text);
+    const struct feature_cfg *f = raw_cells_list_feature(r->cells.want.source, r->name.text);
     return f && f->weight_split;
 }
 
@@ -265,7 +206,8 @@ static enum status add_names(struct arrow_rows *r, const struct arrow_column *pa
 enum status arrow_rows_names(struct arrow_rows *r, const struct arrow_batch *batch, struct raw_names *out,
                              struct error *err)
 {
-    r->writer.from_frame = batch->from_frame;
+    r->reading.from_frame = batch->from_frame;
+    arena_close(&r->cells.row);
     TRY(add_names(r, batch->columns, 0, out, err));
     return memory_status(r, err);
 }
@@ -339,7 +281,11 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     for (size_t i = 0; i < entries->n; i++) {
         struct text t = arrow_bytes((struct arrow_value){entries, i});
         bool plain = (entries->ascii || raw_text_is_ascii(t)) && values_screen_present(&r->screen, false, &t);
-        cell->keys[i] = plain ? feature_uses_key(r->values, t) : 0;
+        /* With data.values: as_written, the features must see a text that they warn about. */
+        plain = plain && (values_normalized(r->reading.values) || !values_differ(t));
+        char buf[VALUES_ID];
+        if (plain) t = values_id_by(r->reading.values, t, buf);
+        cell->keys[i] = plain ? hash_id(t.s, t.n) : 0;
     }
     return true;
 }
@@ -349,37 +295,39 @@ static bool add_plain(struct arrow_rows *r, size_t index)
 {
     struct cell *cell = &r->v[index];
     const struct arrow_column *c = cell->column;
-    size_t i = r->cells.first[index];
-    if (!c || c->parent->parent || c->parent->valid || r->cells.next[i] != RAW_NO_COLUMN ||
-        own_missing(&r->cells.want, i) || raw_wanted_has_comma_items(&r->cells.want, i))
+    const struct field_form *form = cell->form;
+    const size_t i = r->cells.first[index];
+    if (!c || c->parent->parent || c->parent->valid || r->cells.next[i] != RAW_NO_COLUMN || form->alone ||
+        form->has_comma_items)
         return false;
-    bool coded = c->type == ARROW_DICTIONARY && c->width == 4 && !c->children->valid;
+    const bool coded = c->type == ARROW_DICTIONARY && c->width == 4 && !c->children->valid;
     const struct arrow_column *of = coded ? c->children : c;
     const struct plain_column plain = {c,        coded ? c->values : NULL, of->values,         of->data,
-                                       of->base, &r->cells.fields[i],      &r->cells.texts[i], cell};
-    if (coded && cell->use == COLUMN_KEY && of->type == ARROW_STRING && find_keys(r, cell, of)) {
+                                       of->base, &r->cells.fields[i],      &r->cells.rooms[i], cell};
+    const bool stays_typed = form->use != COLUMN_TEXT && !field_marks_numbers(form);
+    const bool is_number = form->use == COLUMN_FLOAT || form->use == COLUMN_NUMBER;
+    *plain.field = (struct raw_field){.v = &plain.room->text};
+    plain.room->text = empty;
+    if (coded && form->use == COLUMN_KEY && of->type == ARROW_STRING && find_keys(r, cell, of))
         r->keys[r->n_keys++] = plain;
-        return true;
-    }
-    if (of->type == ARROW_STRING && of->width == 4 && of->ascii) {
-        *plain.field = (struct raw_field){.v = plain.text};
+    else if (of->type == ARROW_STRING && of->width == 4 && of->ascii)
         r->strings[r->n_strings++] = plain;
-        return true;
-    }
-    if (c->type != ARROW_INT || (cell->use != COLUMN_FLOAT && cell->use != COLUMN_NUMBER)) return false;
-    plain.field->v = &empty;
-    cell->typed.number.kind = VALUE_INT;
-    r->integers[r->n_integers++] = plain;
+    else if (c->type == ARROW_INT && stays_typed)
+        r->integers[r->n_integers++] = plain;
+    else if (c->type == ARROW_FLOAT && c->width >= sizeof(float) && stays_typed && is_number)
+        r->floats[r->n_floats++] = plain;
+    else
+        return false;
     return true;
 }
 
 enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batch, struct error *err)
 {
-    r->writer.from_frame = batch->from_frame;
+    r->reading.from_frame = batch->from_frame;
     r->n_varying = 0;
     for (size_t i = 0; i < r->cells.names.n; i++) r->v[i].column = NULL;
     TRY(bind_members(r, batch->columns, 0, err));
-    r->n_strings = r->n_integers = r->n_keys = r->n_others = 0;
+    r->n_strings = r->n_integers = r->n_floats = r->n_keys = r->n_others = 0;
     for (size_t i = 0; i < r->cells.names.n; i++)
         if (!add_plain(r, i)) r->others[r->n_others++] = i;
     return memory_status(r, err);
@@ -394,192 +342,42 @@ const char *arrow_rows_absent(const struct arrow_rows *r)
     return NULL;
 }
 
-/* ---- values as text ---- */
+/* ---- rows ---- */
 
-static void reject(struct arrow_rows *r, const struct cell *cell, const char *why, struct text excerpt)
+static void reject(struct arrow_rows *r, size_t index, const char *why, const struct datum *d)
 {
     char name[170];
-    raw_text_print(raw_text_of(r->cells.names.v[cell - r->v]), 40, name, sizeof name);
+    struct buffer *shown = &r->cells.rooms[r->cells.first[index]].list;
+    raw_text_print(raw_text_of(r->cells.names.v[index]), 40, name, sizeof name);
     snprintf(r->fault->why, sizeof r->fault->why, "%.60s: %s", name, why);
+    buffer_clear(shown);
+    if (!r->reading.why) datum_put_json(r->reading.values, d, false, shown);
     r->fault->offset = SIZE_MAX;
-    r->fault->excerpt = excerpt;
+    r->fault->excerpt = (struct text){shown->n ? shown->text : NULL, shown->n};
 }
 
-static struct text cell_text(struct arrow_rows *r, const struct cell *cell)
+/* Copies the usual vector, of float32 or float16 numbers without nulls. Returns false for any other value. The
+ * shortest decimal of a float16 is too slow to find each time. */
+static bool take_floats(struct arrow_rows *r, struct cell *cell, struct arrow_value v, struct datum *out)
 {
-    r->no_memory |= cell->text.failed;
-    return cell->text.n && !cell->text.failed ? (struct text){cell->text.text, cell->text.n} : empty;
-}
-
-/* Checks and composes the text that begins at `from` in the cell's buffer. */
-static void normalize(struct arrow_rows *r, struct cell *cell, size_t from)
-{
-    if (cell->text.failed || cell->text.n == from) return;
-    struct text t = {cell->text.text + from, cell->text.n - from};
-    if (!values_normalized(r->values) || raw_text_is_ascii(t)) return;
-    if (!raw_text_is_utf8(t))
-        reject(r, cell, "the string is not valid UTF-8", (struct text){0});
-    else if (values_may_compose(t))
-        cell->text.n = from + values_compose(cell->text.text + from, t.n);
-}
-
-static bool has_nested_item(struct arrow_value list)
-{
-    struct arrow_span items = arrow_items(list);
-    if (items.column->type < ARROW_LIST) return false;
-    for (size_t i = items.begin; i < items.end; i++) {
-        struct arrow_value item = arrow_at(items.column, i);
-        if (item.column && arrow_is_nested(item.column)) return true;
-    }
-    return false;
-}
-
-static void write_nested(struct arrow_rows *r, struct cell *cell, struct arrow_value v)
-{
-    bool normalized = values_normalized(r->values), list = arrow_is_list(v.column);
-    if (!normalized && cell->split && (list || cell->pair))
-        arrow_text_joined(&r->writer, v, cell->split, cell->pair, cell->gap, &cell->text);
-    else
-        arrow_text_json(&r->writer, v, cell->pair != NULL, &cell->text);
-    if (normalized && cell->split && !cell->pair && (!list || has_nested_item(v)))
-        reject(r, cell,
-               "expected a list of single values: flatten it, or set weight_split for ids "
-               "with weights",
-               cell_text(r, cell));
-    if (list && (raw_cells_readers(&r->cells, (size_t)(cell - r->v)) & READ_AS_SINGLE))
-        reject(r, cell, RAW_NOT_SINGLE, cell_text(r, cell));
-    if (cell->text.n > ARROW_TEXT_LIMIT) reject(r, cell, "the value is longer than 16 MiB as text", (struct text){0});
-}
-
-/* The result's `s` is NULL if the value is missing. */
-static struct text text_of(struct arrow_rows *r, struct cell *cell, struct arrow_value v)
-{
-    const struct arrow_column *c = v.column;
-    if (c->type == ARROW_STRING) {
-        struct text t = arrow_bytes(v);
-        if (c->ascii || raw_text_is_ascii(t)) return t;
-    }
-    cell->text.n = 0;
-    if (arrow_is_nested(c)) {
-        write_nested(r, cell, v);
-    } else {
-        struct text t = arrow_text(&r->writer, v);
-        if (!t.s) return t;
-        buffer_add(&cell->text, t.s, t.n);
-        if (!cell->text.failed && arrow_text_may_have_fraction(c)) values_use_decimal(r->values, cell->text.text, t.n);
-    }
-    normalize(r, cell, 0);
-    return cell_text(r, cell);
-}
-
-/* ---- typed values; each function returns false if the text is needed after all ---- */
-
-static bool take_number(const struct arrow_rows *r, enum column_use use, struct arrow_value v, struct value *out)
-{
-    const struct arrow_column *c = v.column;
-    out->kind = VALUE_INT;
-    if (c->type == ARROW_INT || c->type == ARROW_UINT) {
-        out->i = c->type == ARROW_INT ? arrow_signed(c, v.i) : (int64_t)arrow_unsigned(c, v.i);
-        return c->type == ARROW_INT || out->i >= 0;
-    }
-    bool plain = r->writer.from_frame || values_normalized(r->values);
-    if (c->type == ARROW_BOOL) out->i = arrow_bit(c, c->values, v.i);
-    if (c->type != ARROW_FLOAT) return c->type == ARROW_BOOL && plain;
-    double x = arrow_float(v);
-    if (!(fabs(x) < 0x1p53)) return false;
-    /* The shortest decimal of a float32 rounds to that float32 again. */
-    if (c->width == 2 || (c->width == 4 && use == COLUMN_NUMBER)) x = shortest_of(x, c->width).value;
-    out->i = (int64_t)x;
-    out->f = x;
-    if (!plain || (double)out->i != x) out->kind = VALUE_FLOAT;
-    return true;
-}
-
-/* The usual vector, of float32 or float16 numbers without nulls. Zeros and extreme values have rules
- * of their own, and the shortest decimal of a float16 is too slow to find each time. */
-static bool take_floats(struct arrow_rows *r, struct cell *cell, struct arrow_span items)
-{
+    if (cell->form->use != COLUMN_VECTOR || !v.column || !arrow_is_list(v.column)) return false;
+    const struct arrow_span items = arrow_items(v);
     const struct arrow_column *c = items.column;
     if (c->type != ARROW_FLOAT || c->valid || c->width > sizeof(float)) return false;
     const bool are_halves = c->width < sizeof(float);
     if (are_halves && !cell->of_half) cell->of_half = mem_zeroed(UINT16_MAX + 1, sizeof(float));
-    if (are_halves && !cell->of_half) return false;
-    float *to = cell->vector;
+    float *to = arena_take(&r->cells.row, items.end - items.begin, sizeof *to);
+    if (!to || (are_halves && !cell->of_half)) return false;
+    *out = (struct datum){DATUM_FLOATS, items.end - items.begin, .floats = to};
     for (size_t i = items.begin; i < items.end; i++, to++) {
         float *known = are_halves ? &cell->of_half[arrow_load(c->values + 2 * i, 2)] : NULL;
         memcpy(to, known ? (const char *)known : c->values + i * sizeof *to, sizeof *to);
-        if (fabsf(*to) > 0 && fabsf(*to) < 0x1p53f) continue;
-        struct value x;
-        if (!take_number(r, COLUMN_FLOAT, (struct arrow_value){c, i}, &x)) return false;
-        *to = (float)(x.kind == VALUE_INT ? (double)x.i : x.f);
+        if (isfinite(*to) && (!known || *to != 0)) continue;
+        const struct datum x = arrow_datum(&r->reading, (struct arrow_value){c, i});
+        *to = x.kind == DATUM_MISSING ? NAN : datum_float(&x);
         if (known) *known = *to;
     }
     return true;
-}
-
-static bool take_vector(struct arrow_rows *r, struct cell *cell, struct arrow_span items)
-{
-    size_t n = items.end - items.begin;
-    if (!ARRAY_RESERVE(cell->vector, cell->vector_capacity, n)) return false;
-    cell->typed = (struct raw_typed){.vector = cell->vector, .n = n};
-    if (take_floats(r, cell, items)) return true;
-    for (size_t i = 0; i < n; i++) {
-        struct arrow_value item = arrow_at(items.column, items.begin + i);
-        struct value x = {.kind = VALUE_FLOAT, .f = (double)NAN};
-        if (item.column && !take_number(r, COLUMN_FLOAT, item, &x)) return false;
-        cell->vector[i] = (float)(x.kind == VALUE_INT ? (double)x.i : x.f);
-    }
-    return true;
-}
-
-static bool take_items(struct arrow_rows *r, struct cell *cell, struct arrow_span items)
-{
-    size_t n = items.end - items.begin, kept = 0;
-    if (!ARRAY_RESERVE(cell->items, cell->items_capacity, n)) return false;
-    cell->text.n = 0;
-    for (size_t i = 0; i < n; i++) {
-        struct arrow_value item = arrow_at(items.column, items.begin + i);
-        if (item.column && arrow_is_nested(item.column)) return false;
-        struct text t = arrow_text(&r->writer, item);
-        size_t from = cell->text.n;
-        if (t.s) buffer_add(&cell->text, t.s, t.n);
-        if (cell->text.n > ARROW_TEXT_LIMIT) return false;
-        normalize(r, cell, from);
-        cell->items[i].n = cell->text.n - from;
-    }
-    /* Only now has the buffer its final address. */
-    const char *at = cell_text(r, cell).s;
-    for (size_t i = 0; i < n && !r->no_memory; i++) {
-        struct text item = {at, cell->items[i].n};
-        at += item.n;
-        item = values_trim(item);
-        if (!values_missing(item)) cell->items[kept++] = item;
-    }
-    cell->typed = (struct raw_typed){.items = cell->items, .n = kept};
-    return true;
-}
-
-static bool take_typed(struct arrow_rows *r, struct cell *cell, struct arrow_value v)
-{
-    if (cell->use == COLUMN_FLOAT || cell->use == COLUMN_NUMBER)
-        return take_number(r, cell->use, v, &cell->typed.number);
-    if (cell->use == COLUMN_KEY || !arrow_is_list(v.column)) return false;
-    const struct arrow_span items = arrow_items(v);
-    if (cell->use == COLUMN_VECTOR) return take_vector(r, cell, items);
-    /* A list whose only item is a marker may be missing as a whole. */
-    return take_items(r, cell, items) &&
-           (cell->typed.n != 1 || !values_in_list(&r->cells.want.source->missing, cell->items[0]));
-}
-
-/* ---- rows ---- */
-
-/* The value that a list stands for, which is often the list itself. */
-static struct arrow_value unwrapped(struct arrow_rows *r, size_t index, struct arrow_value list)
-{
-    if (!(raw_cells_readers(&r->cells, index) & READ_UNWRAPPED)) return list;
-    const struct arrow_span items = arrow_items(list);
-    if (items.end - items.begin > 1 || has_nested_item(list)) return list;
-    return items.end > items.begin ? arrow_at(items.column, items.begin) : (struct arrow_value){0};
 }
 
 /* Sets all wanted columns that have the name with this index. */
@@ -587,20 +385,21 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
 {
     struct raw_cells *cells = &r->cells;
     struct cell *cell = &r->v[index];
-    if (v.column && arrow_is_list(v.column)) v = unwrapped(r, index, v);
-    bool typed = v.column && cell->use != COLUMN_TEXT && take_typed(r, cell, v);
-    struct text t = v.column && !typed ? text_of(r, cell, v) : (struct text){0};
-    for (uint32_t i = cells->first[index]; i != RAW_NO_COLUMN; i = cells->next[i]) {
-        if (!t.s) {
-            cells->fields[i] =
-                (struct raw_field){cell->column || typed ? &empty : NULL, typed, typed ? &cell->typed : NULL};
-            continue;
-        }
-        cells->texts[i] = t;
-        bool present = own_missing(&cells->want, i) ? raw_wanted_present(&cells->want, i, &cells->texts[i])
-                                                    : raw_wanted_screen(&cells->want, i, &r->screen, &cells->texts[i]);
-        cells->fields[i] = (struct raw_field){.v = &cells->texts[i], .n = present};
-    }
+    struct datum d;
+    r->reading.has_weights = cell->form->pair != NULL;
+    r->reading.bytes = 0;
+    r->reading.why = NULL;
+    if (!take_floats(r, cell, v, &d)) d = arrow_datum(&r->reading, v);
+    const char *why = r->reading.why ? r->reading.why : raw_cells_fit(cells, index, &d);
+    const bool wants_flat = values_normalized(r->reading.values) && cell->form->split && !cell->form->pair;
+    if (!why && wants_flat && !datum_is_flat(&d, false)) why = RAW_NOT_FLAT;
+    if (why)
+        reject(r, index, why, &d);
+    else if (cell->column || d.kind != DATUM_MISSING)
+        raw_cells_put_datum(cells, index, &d, 0);
+    else /* the file lacks the column */
+        for (uint32_t i = cells->first[index]; i != RAW_NO_COLUMN; i = cells->next[i])
+            cells->fields[i] = (struct raw_field){0};
 }
 
 static enum status put_member(struct arrow_rows *r, struct text name, struct arrow_value v, void *arg,
@@ -632,33 +431,51 @@ static void put_strings(struct arrow_rows *r, size_t row)
         const char *own = (p->indices ? p->indices : p->values) + 4 * row;
         const char *offsets = p->indices ? p->values + 4 * arrow_load(own, 4) : own;
         uint64_t begin = arrow_load(offsets, 4);
-        *p->text = (struct text){p->data + (begin - p->base), arrow_load(offsets + 4, 4) - begin};
+        p->room->text = (struct text){p->data + (begin - p->base), arrow_load(offsets + 4, 4) - begin};
         __builtin_prefetch(own + PREFETCH_BYTES);
-        __builtin_prefetch(p->text->s + PREFETCH_BYTES);
-        p->field->n = values_screen_present(&r->screen, p->cell->is_numeric, p->text);
+        __builtin_prefetch(p->room->text.s + PREFETCH_BYTES);
+        p->field->n = values_screen_present(&r->screen, p->cell->form->is_numeric, &p->room->text);
     }
 }
 
 static void put_keys(struct arrow_rows *r, size_t row)
 {
     for (const struct plain_column *p = r->keys, *end = p + r->n_keys; p < end; p++) {
-        struct cell *cell = p->cell;
         const char *index = p->indices + 4 * row;
         __builtin_prefetch(index + PREFETCH_BYTES);
-        cell->typed.key = arrow_is_valid(p->column, row) ? cell->keys[arrow_load(index, 4)] : 0;
-        *p->field = (struct raw_field){&empty, 1, &cell->typed};
-        if (!cell->typed.key) put(r, (size_t)(cell - r->v), arrow_at(p->column, row));
+        p->room->datum.kind = DATUM_KEY;
+        p->room->datum.key = arrow_is_valid(p->column, row) ? p->cell->keys[arrow_load(index, 4)] : 0;
+        *p->field = (struct raw_field){&empty, 1, &p->room->datum};
+        if (!p->room->datum.key) put(r, (size_t)(p->cell - r->v), arrow_at(p->column, row));
     }
 }
 
-static void put_integers(struct arrow_rows *r, size_t row)
+/* Nulls follow no pattern, so this has no branch. */
+static void set_number(const struct plain_column *p, enum datum_kind kind, bool is_there)
+{
+    const struct datum *const typed[] = {NULL, &p->room->datum};
+    p->room->datum.kind = kind;
+    *p->field = (struct raw_field){&empty, is_there, typed[is_there]};
+}
+
+static void put_numbers(struct arrow_rows *r, size_t row)
 {
     for (const struct plain_column *p = r->integers, *end = p + r->n_integers; p < end; p++) {
-        const struct raw_typed *const typed[] = {NULL, &p->cell->typed};
         __builtin_prefetch(p->values + p->column->width * row + PREFETCH_BYTES);
-        p->cell->typed.number.i = arrow_signed(p->column, row);
-        p->field->n = arrow_is_valid(p->column, row);
-        p->field->typed = typed[p->field->n]; /* nulls follow no pattern, so no branch */
+        p->room->datum.i = arrow_signed(p->column, row);
+        set_number(p, DATUM_INT, arrow_is_valid(p->column, row));
+    }
+    for (const struct plain_column *p = r->floats, *end = p + r->n_floats; p < end; p++) {
+        const bool is_double = p->column->width == sizeof(double);
+        const char *at = p->values + p->column->width * row;
+        float single = 0;
+        double x = 0;
+        __builtin_prefetch(at + PREFETCH_BYTES);
+        if (is_double) memcpy(&x, at, sizeof x);
+        if (!is_double) memcpy(&single, at, sizeof single);
+        p->room->datum.f = is_double ? x : (double)single;
+        set_number(p, is_double ? DATUM_REAL : DATUM_FLOAT32, arrow_is_valid(p->column, row));
+        if (!(fabs(p->room->datum.f) < 0x1p53)) put(r, (size_t)(p->cell - r->v), arrow_at(p->column, row));
     }
 }
 
@@ -667,9 +484,10 @@ enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_fi
 {
     r->fault = fault;
     fault->why[0] = '\0';
+    if (r->cells.row.head) arena_close(&r->cells.row);
     put_strings(r, row);
     put_keys(r, row);
-    put_integers(r, row);
+    put_numbers(r, row);
     for (size_t i = 0; i < r->n_others; i++) {
         const struct arrow_column *c = r->v[r->others[i]].column;
         put(r, r->others[i], c ? value_in_row(c, row) : (struct arrow_value){0});

@@ -2,7 +2,7 @@
  *
  * A member of a struct is the column "outer.inner". So is the value of a map's key "inner",
  * unless a feature reads the map as ids with weights. A wanted column that a batch lacks is
- * missing. Values stay typed where raw_wanted.uses allows it, and are texts otherwise. */
+ * missing. Values stay typed where raw_wanted.uses allows it (data/feature/field.h). */
 #ifndef MTPS_DATA_RAW_PARQUET_ARROW_ROWS_H
 #define MTPS_DATA_RAW_PARQUET_ARROW_ROWS_H
 

@@ -5,8 +5,8 @@
 #include "common/base/read_warnings.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/task_columns.h"
+#include "data/raw/parquet/arrow_datum.h"
 #include "data/raw/parquet/arrow_rows.h"
-#include "data/raw/parquet/arrow_text.h"
 #include "data/raw/parquet/parquet_file.h"
 
 enum {
@@ -231,14 +231,18 @@ const struct raw_kind raw_parquet_kind = {.split = split,
 
 /* ---- a sample for init ---- */
 
-static enum status sample_file(struct parquet_file *f, struct arrow_writer *w, size_t *left, struct buffer *out,
+static enum status sample_file(struct parquet_file *f, struct arena *arena, size_t *left, struct buffer *out,
                                struct error *err)
 {
     for (const struct arrow_batch *batch; *left;) {
         TRY(parquet_file_next(f, &batch, err));
         if (!batch) break;
         for (size_t i = 0; *left && i < batch->columns->n; i++, --*left) {
-            arrow_text_json(w, arrow_at(batch->columns, i), false, out);
+            arena_close(arena);
+            const struct datum row = arrow_datum(&(struct arrow_reading){.arena = arena}, arrow_at(batch->columns, i));
+            TRY(arena_status(arena, "first rows", err));
+            if (row.kind != DATUM_MAP) continue;
+            datum_put_json(NULL, &row, false, out);
             buffer_puts(out, "\n");
         }
     }
@@ -249,13 +253,13 @@ enum status raw_parquet_sample_maps(const char *const *files, size_t n_files, si
                                     struct error *err)
 {
     struct parquet_file f = {0};
-    struct arrow_writer w = {0};
+    struct arena arena = {0};
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && n_rows && i < n_files && i < LAST_FILES; i++) {
         st = open_sample(&f, files[i], n_rows, err);
-        if (st == ST_OK) st = sample_file(&f, &w, &n_rows, out, err);
+        if (st == ST_OK) st = sample_file(&f, &arena, &n_rows, out, err);
     }
-    buffer_close(&w.scalar);
+    arena_close(&arena);
     parquet_file_close(&f);
     return st;
 }

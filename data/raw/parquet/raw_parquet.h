@@ -4,7 +4,7 @@
  *   parquet_decoder   runs pyarrow, which decodes only the wanted columns
  *   parquet_file      gives the record batches of a range
  *   arrow_batch       checks a batch and finds values in it
- *   arrow_rows        makes fields of them, typed or as text (arrow_text)
+ *   arrow_rows        makes fields of them, through typed values (arrow_datum)
  *
  * Files of a source may have different columns. Its names are those of a sample of its
  * files, which includes the first and the last ones. The other files are searched only for

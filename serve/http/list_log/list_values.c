@@ -7,6 +7,7 @@
 #include "common/base/text/float_text.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/datum.h"
 #include "data/feature/marked_items.h"
 #include "data/feature/number_lists.h"
 #include "data/feature/schema_plan.h"
@@ -117,21 +118,19 @@ static struct value number_of(const struct logged_form *form, const struct mtps_
 /* The escaped form is the id that the model makes of such bytes. */
 static void spell_binary(struct buffer *out, struct text bytes)
 {
-    char *escaped = mem_array(bytes.n + 1, 4);
-    if (escaped)
-        buffer_add(out, escaped, values_escape_binary(bytes, escaped));
-    else
-        out->failed = true;
-    mem_free(escaped);
+    struct arena arena = {0};
+    const struct datum escaped = datum_of_bytes(&(struct values_cfg){.reading = READ_NORMALIZED}, bytes, &arena);
+    buffer_add(out, escaped.s, escaped.n);
+    out->failed |= arena.failed_bytes != 0;
+    arena_close(&arena);
 }
 
 static void spell_number(struct buffer *out, const struct logged_form *form, struct value x)
 {
     char digits[VALUES_ID];
     if (x.kind == VALUE_MISSING) return;
-    const struct text t = value_id_text(&x, digits);
-    values_use_decimal(form->values, digits, t.n);
-    buffer_add(out, digits, t.n);
+    const struct text t = values_with_decimal_sign(form->values, value_id_text(&x, digits), digits);
+    buffer_add(out, t.s, t.n);
 }
 
 /* Appends the text that a CSV file would have for a single value. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 #include "serve/infer/loaded_history.h"
 
 enum ask_status ask_bad(struct error *err, const char *fmt, ...)
@@ -188,7 +188,7 @@ bool ask_scalar(struct jsonin *r, struct mtps_value *out)
     default:
         coded = jsonin_peek(r) == JSONIN_OBJECT;
         if (!(coded ? coded_text(r, &t) : jsonin_string(r, &t))) return false;
-        *out = (struct mtps_value){.kind = coded && values_is_binary(t) ? MTPS_BYTES : MTPS_TEXT, .n = t.n, .u.text = t.s};
+        *out = (struct mtps_value){.kind = coded && datum_is_binary(t) ? MTPS_BYTES : MTPS_TEXT, .n = t.n, .u.text = t.s};
         return true;
     }
 }

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 #include "common/math/half.h"
 #include "common/base/text/raw_text.h"
 #include "common/base/text/shortest.h"
@@ -203,7 +203,7 @@ static enum ask_status text_element(struct tensor *t, struct mtps_value *out, st
     if (n > (size_t)(end - t->next)) return tensor_bad(t, err,
             "the binary data ends in the middle of element %zu", t->done);
     struct text bytes = {(const char *)t->next, n};
-    *out = (struct mtps_value){.kind = values_is_binary(bytes) ? MTPS_BYTES : MTPS_TEXT, .n = n, .u.text = bytes.s};
+    *out = (struct mtps_value){.kind = datum_is_binary(bytes) ? MTPS_BYTES : MTPS_TEXT, .n = n, .u.text = bytes.s};
     t->next += n;
     return ASK_OK;
 }

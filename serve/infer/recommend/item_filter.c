@@ -208,7 +208,7 @@ static enum status read_counter(struct item_filter *f, struct filter_input *in, 
     row_history_begin_counters(history, f->fields);
     TRY(row_history_count(history, in->counter, &field, err));
     if (field.n && field.typed && in->counter->cfg->kind != COUNTER_LIST)
-        *out = field.typed->number;
+        *out = datum_value(field.typed);
     else
         *out = value_of_text(counter_field_text(&field, NULL, &in->list));
     return in->list.failed ? mem_error(err, "a counter's list", in->list.n) : ST_OK;

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
+#include "data/feature/values/datum.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -112,11 +112,13 @@ static void binary_values_are_escaped(void **state)
     (void)state;
     static const char want[] = "\\x00a b\\x5C\\xFF\\x20";
     struct text bytes = {"\0a b\\\xff ", 7};
-    char out[4 * 7];
-    assert_true(values_is_binary(bytes) && values_is_binary(raw_text_of("z\n")));
-    assert_false(values_is_binary(raw_text_of(" K\xc3\xb6ln\tx ")));
-    assert_int_equal(values_escape_binary(bytes, out), sizeof want - 1);
-    assert_memory_equal(out, want, sizeof want - 1);
+    struct arena arena = {0};
+    assert_true(datum_is_binary(bytes) && datum_is_binary(raw_text_of("z\n")));
+    assert_false(datum_is_binary(raw_text_of(" K\xc3\xb6ln\tx ")));
+    const struct datum escaped = datum_of_bytes(&version_2, bytes, &arena);
+    assert_int_equal(escaped.n, sizeof want - 1);
+    assert_memory_equal(escaped.s, want, sizeof want - 1);
+    arena_close(&arena);
 }
 
 static void vectors_are_read_in_every_form(void **state)

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/containers/buffer.h"
-#include "data/feature/feature_uses.h"
+#include "data/feature/field.h"
 #include "data/raw/parquet/arrow_batch.h"
 #include "data/raw/parquet/parquet_decoder.h"
 #include "data/raw/raw_range.h"
@@ -155,8 +155,8 @@ static void test_ranges(void **state)
             const struct raw_field *f = row->fields;
             assert_int_equal(row->line, n + 1);
             assert_int_equal(10 * (f[0].v->s[0] - '0') + f[0].v->s[1] - '0', 10 + n);
-            assert_true(n % 2 ? !f[1].n : f[1].typed->number.f == 0.7);
-            assert_true(f[2].typed->n == 2 - n % 2 && f[2].typed->vector[0] == (n % 2 ? 3 : 1));
+            assert_true(n % 2 ? !f[1].n : datum_value(f[1].typed).f == 0.7);
+            assert_true(f[2].typed->n == 2 - n % 2 && f[2].typed->floats[0] == (n % 2 ? 3 : 1));
         }
         assert_int_equal(raw_range_finish(r, &end, &s->err), ST_OK);
         assert_int_equal(raw_range_hash(s->source, path, range, &hash, &s->err), ST_OK);

@@ -1,0 +1,32 @@
+/* The steps that feature.c shares with feature_lists.c. */
+#ifndef MTPS_DATA_FEATURE_FEATURE_IMPL_H
+#define MTPS_DATA_FEATURE_FEATURE_IMPL_H
+
+#include "data/feature/feature.h"
+#include "data/feature/values/datum.h"
+
+enum { ID_TEXT = 64 }; /* bytes of each `buf` */
+
+static inline const struct values_cfg *values_of(const struct schema *s)
+{
+    return &s->settings->data.values;
+}
+
+static inline size_t column_at_fault(const struct feature_plan *p)
+{
+    if (p->from == FROM_COLUMN) return p->column;
+    return p->expr.n == 1 ? p->expr.inputs[0] : SIZE_MAX;
+}
+
+enum status feature_evaluate(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields,
+                             struct feature_scratch *x, struct value *out, struct error *err) MUST_USE;
+/* The id of a text that an expression has made. An empty one is missing. */
+struct text feature_result_id(const struct values_cfg *values, struct text t, char *buf);
+/* The id of a feature with one value. Its `s` is NULL if it is missing. */
+enum status feature_text(const struct schema *s, size_t feature, const struct raw_field *fields,
+                         struct feature_scratch *x, char *buf, struct text *out, struct error *err) MUST_USE;
+/* The key of an id of this feature. */
+enum status feature_text_key(const struct schema *s, size_t feature, struct text t, struct feature_scratch *x,
+                             uint64_t *key, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,21 @@
+/* Reads the values of record batches as typed values. */
+#ifndef MTPS_DATA_RAW_PARQUET_ARROW_DATUM_H
+#define MTPS_DATA_RAW_PARQUET_ARROW_DATUM_H
+
+#include "data/feature/values/datum.h"
+#include "data/raw/parquet/arrow_batch.h"
+
+struct arrow_reading {
+    const struct values_cfg *values;
+    struct arena *arena; /* holds the results, and remembers a failure */
+    bool from_frame;     /* values are read as mtps_infer sends them: 1 for true, 5 for 5.0, and a date for midnight */
+    bool has_weights;    /* the value holds ids with weights, so a struct's null members are absent */
+    /* These two are results, which the caller clears. */
+    size_t bytes;    /* that the lists would at least have as texts */
+    const char *why; /* makes the row a bad one, or is NULL */
+};
+
+/* A struct becomes a map. Types that a datum lacks, such as a UUID, become texts. */
+struct datum arrow_datum(struct arrow_reading *r, struct arrow_value v);
+
+#endif
