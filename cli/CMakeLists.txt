@@ -21,14 +21,15 @@ add_dependencies(mtps_cli mtps_build_id)
 mtps_library(job
   SOURCES job/decide.c job/decide_record.c job/holdout.c job/kept_erasures.c job/inherit.c job/job.c job/job_shape.c job/layout.c
     job/binding.c job/lend.c job/moved_objects.c job/own_files.c job/sampled_files.c job/stale_inputs.c
+    job/input_format.c job/vectors/table_file.c job/vectors/table_folder.c job/vectors/vector_start.c
   PUBLIC mtps::base mtps::config mtps::worker mtps::ps
-  PRIVATE mtps::cli mtps::from_rows mtps::launch mtps::math)
+  PRIVATE mtps::cli mtps::from_rows mtps::launch mtps::math mtps::raw)
 add_dependencies(mtps_job mtps_build_id)
 
 # Scoring rows with a stored model, and comparing two models.
 mtps_library(eval
   SOURCES eval/against.c eval/findings.c eval/measure.c eval/outcomes.c eval/paired_losses.c eval/test_slices.c
-    job/edited_inputs.c job/input_format.c job/named_files.c job/scoring.c
+    job/edited_inputs.c job/named_files.c job/scoring.c
     predict/from_bundle.c predict/like_its_run.c predict/score_file.c
   PUBLIC mtps::job mtps::cli mtps::export mtps::worker mtps::prepared mtps::model mtps::store)
 
@@ -44,7 +45,7 @@ add_dependencies(mtps_retrain mtps_build_id)
 # "./" tells data/ and launch/ here from the folders at the top of the tree.
 add_executable(mtps
   main.c hangup.c
-  ckpt/ckpt_diff.c ckpt/ckpt_table.c ckpt/cmd_ckpt.c ckpt/table_ids.c ckpt/table_origin.c
+  ckpt/ckpt_diff.c ckpt/ckpt_dump.c ckpt/ckpt_import.c ckpt/cmd_ckpt.c ckpt/id_file.c ckpt/table_ids.c ckpt/table_origin.c
   cmd/cmd_bench.c cmd/cmd_calibrate.c cmd/cmd_eval.c cmd/cmd_export.c cmd/cmd_hotstart.c cmd/cmd_importance.c
   cmd/cmd_fetch.c cmd/cmd_forget.c cmd/cmd_serve.c cmd/cmd_top.c cmd/cmd_train.c
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library

@@ -8,7 +8,7 @@ mtps_library(worker
     calibrate/applied/session_calibration.c calibrate/applied/session_factors.c
     checks/column_drift.c checks/column_roles.c checks/dominant_ids.c checks/list_lengths.c checks/list_runs.c
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c ckpt/spares.c
-    ckpt/dense_load.c ckpt/imported_tables.c ckpt/table_csv.c ckpt/table_dump.c
+    ckpt/dense_load.c ckpt/imported_tables.c ckpt/keyed_ids.c ckpt/table_dump.c ckpt/keyed_rows.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/client_pull.c client/crew.c
     counters/counted_files.c counters/fates.c counters/file_changes.c counters/inherit.c counters/old_files.c counters/stored.c
     deal/choice.c deal/script.c deal/split.c

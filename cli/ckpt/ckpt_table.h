@@ -1,4 +1,4 @@
-/* mtps ckpt dump and import: the rows of one table as a file. */
+/* mtps ckpt dump and import: embedding tables as files. */
 #ifndef MTPS_CLI_CMD_CKPT_TABLE_H
 #define MTPS_CLI_CMD_CKPT_TABLE_H
 
@@ -6,7 +6,9 @@
 #include "cli/predict/output_options.h"
 
 struct ckpt_table_args {
-    const char *path; /* checkpoint or run directory; import: NULL, or what else is kept */
+    /* The words of the command. An import has the vectors, unless `csv` names them, and then the checkpoint or run
+     * directory that is kept beside them, if any. */
+    const char *path, *second;
     const char *table, *csv, *output;
     /* dump: where the ids come from, if they are wanted */
     const char *ids, *data[1024];

@@ -21,14 +21,15 @@
 
 struct args {
     struct common_args common;
-    const char *verb, *path, *second; /* diff has two paths */
+    const char *verb, *path, *second; /* diff and import have two paths */
     struct ckpt_table_args table; /* dump, import */
 };
 
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
-    if (a->second && strcmp(a->verb, "diff") != 0) return cli_refuse(p, "unexpected argument '%s'", a->second);
+    const bool has_two_paths = a->verb && (!strcmp(a->verb, "diff") || (!strcmp(a->verb, "import") && !a->table.csv));
+    if (a->second && !has_two_paths) return cli_refuse(p, "unexpected argument '%s'", a->second);
     bool reads_data = a->table.with_ids || a->table.n_data;
     if ((a->table.ids || reads_data) && a->verb && strcmp(a->verb, "dump") != 0)
         return cli_refuse(p, "--ids, --with-ids and --data apply only to dump");
@@ -41,8 +42,7 @@ static enum status check_options(struct cli_parser *p)
 static enum status store_once(struct cli_parser *p, const char *option, const char **field, const char *value)
 {
     if (*field)
-        return cli_refuse(p, "%s: given twice; run one command for each table, and give an import the previous "
-                             "one's result as PATH", option);
+        return cli_refuse(p, "%s: given twice; for several tables, dump into a folder or import one", option);
     *field = value;
     return ST_OK;
 }
@@ -58,16 +58,16 @@ static enum status read_csv(struct cli_parser *p, char *value)
 }
 
 static const struct cli_option options[] = {
-    {"table", 't', "T", AS_CUSTOM(read_table), .help = "dump, import: name of the embedding table"},
+    {"table", 't', "T", AS_CUSTOM(read_table), .help = "dump, import: name of the embedding table (default: all tables, as a folder)"},
     {"with-ids", AS_FLAG(table.with_ids), .help = "dump: write ids in place of keys, and find them in the training data"},
     NO_ESCAPE_FORMULAS_OPTION(table.dump),
     {"data", 0, "FILE", AS_LIST(table.data, table.n_data, "files"), .address = true,
      .help = "dump: find the ids in this file, folder or pattern instead; may be repeated"},
     {"ids", 0, "FILE", AS_TEXT(table.ids), .help = "dump: write only the ids in this CSV file, in its order"},
     {"csv", 'F', "FILE", AS_CUSTOM(read_csv),
-     .help = "import: CSV file of embedding rows, with a header line such as id,w0,w1 or key,w0,w1"},
+     .help = "import: another way to name VECTORS"},
     {"output", 'o', "PATH", AS_TEXT(table.output),
-     .help = "dump: file to write, " OUTPUT_FORMATS_HELP " (default: CSV on standard output); "
+     .help = "dump: folder for a file TABLE.parquet of each table, or file to write, " OUTPUT_FORMATS_HELP " (default: CSV on standard output); "
              "import, merge: run directory for the new checkpoint"},
     {0}};
 
@@ -77,9 +77,9 @@ static const struct cli_syntax command_line = {
                    {AS_TEXT(second), .address = true}),
     .common = WITH_CONFIG,
     .check = check_options,
-    .usage = "ls DIR\nshow PATH\nverify PATH\ndigest PATH\ndiff PATH PATH\nmerge PATH -o RUN\ndump --table T PATH\n"
-             "import --table T --csv FILE [PATH] -o RUN",
-    .about = "Inspect checkpoints, and export or import the rows of an embedding table. PATH is a "
+    .usage = "ls DIR\nshow PATH\nverify PATH\ndigest PATH\ndiff PATH PATH\nmerge PATH -o RUN\ndump PATH -o FOLDER/\n"
+             "dump PATH --table T\nimport VECTORS [PATH] -o RUN",
+    .about = "Inspect checkpoints, and export or import embedding tables. PATH is a "
              "checkpoint or a run directory. A run directory means its best checkpoint if it has one, "
              "otherwise its newest. DIR is a run directory or its checkpoints folder.\v"
              "ls      list the checkpoints with their step, rows, size, base checkpoint (if incremental) "
@@ -92,9 +92,10 @@ static const struct cli_syntax command_line = {
              "changes, and changed tensors\n"
              "merge   combine an incremental checkpoint and its bases into one full checkpoint in a new run "
              "directory\n"
-             "dump    write the rows of a table: key or id, count, last_step, weights\n"
-             "import  write a new checkpoint with a table from a CSV file and everything else from PATH, "
-             "for use as hot_start.from; -c checks it against that model\n\n"
+             "dump    write the rows of one or all tables: key or id, count, last_step, weights\n"
+             "import  write a new checkpoint with the tables of VECTORS and everything else from PATH. VECTORS is a folder "
+             "of files such as TABLE.parquet, or one file, with the columns id and vector, or id, w0, w1 and so on; "
+             "-c checks them against that model\n\n"
              "Examples:\n"
              "  mtps ckpt ls runs/my\n"
              "  mtps ckpt verify runs/my"};
@@ -481,6 +482,7 @@ static enum status run(struct args *a, struct error *err)
     TRY(cli_subcommand("ckpt", a->verb, known, sizeof known / sizeof *known, err));
     struct ckpt_table_args table = a->table;
     table.path = a->path;
+    table.second = a->second;
     table.common = &a->common;
     if (!strcmp(a->verb, "dump")) return ckpt_table_dump(&table, err);
     if (!strcmp(a->verb, "import")) return ckpt_table_import(&table, err);

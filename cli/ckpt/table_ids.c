@@ -5,7 +5,9 @@
 #include "cli/ckpt/table_origin.h"
 #include "cli/job/run_files.h"
 #include "cli/job/stored/run_home.h"
-#include "common/base/containers/buffer.h"
+#include "cli/job/vectors/table_folder.h"
+#include "common/base/containers/array.h"
+#include "common/base/containers/sets.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_imported.h"
@@ -17,29 +19,11 @@
 
 /* ---- the model ---- */
 
-static bool reads_table(const struct table_model *m, size_t feature)
-{
-    const struct schema_feature *f = &m->schema->features[feature];
-    return f->kind == FEATURE_ID && f->table == m->table;
-}
-
-/* Tables such as wide/NAME and NAME/waiting have the keys of NAME. */
-static void find_source(struct table_model *m, const char *table)
-{
-    const char *name = model_tables_source(table);
-    for (size_t t = 0; t < m->schema->n_tables; t++) {
-        size_t n = strlen(m->schema->table_names[t]);
-        if (!strncmp(name, m->schema->table_names[t], n) && (!name[n] || name[n] == '/')) m->table = t;
-    }
-    for (size_t i = 0; i < m->schema->n_features; i++)
-        m->rule.are_keys |= reads_table(m, i) && m->schema->features[i].cfg->key != KEY_HASH;
-}
-
-enum status table_model_open(const struct common_args *common, struct ckpt *c, const char *table,
-                             struct table_model *out, struct error *err)
+enum status table_model_open(const struct common_args *common, struct ckpt *c, struct table_model *out,
+                             struct error *err)
 {
     const struct named_array *names = NULL;
-    *out = (struct table_model){.table = SIZE_MAX};
+    *out = (struct table_model){0};
     if (common->config) {
         TRY(cli_settings(common, &out->settings, err));
     } else {
@@ -54,10 +38,7 @@ enum status table_model_open(const struct common_args *common, struct ckpt *c, c
         TRY(raw_columns_unpack(names->data, names->rows, &out->columns, err));
     else
         TRY(raw_columns_read(data, &data->train, &out->columns, err));
-    TRY(schema_build(out->settings, &out->columns, false, &out->schema, err));
-    out->rule.values = &data->values;
-    find_source(out, table);
-    return ST_OK;
+    return schema_build(out->settings, &out->columns, false, &out->schema, err);
 }
 
 void table_model_close(struct table_model *m)
@@ -69,47 +50,72 @@ void table_model_close(struct table_model *m)
 
 /* ---- ids in the data ---- */
 
+/* A table whose ids are sought. */
+struct target {
+    const char *name;
+    struct id_rule rule;   /* of the dumped model */
+    struct key_set stored; /* its keys */
+    bool *is_named;        /* [stored.n] */
+    struct keyed_ids *out;
+};
+
+/* A feature whose values may be ids of a target. */
+struct lead {
+    size_t feature;
+    struct target *target;
+};
+
+/* All tables are sought in one pass over the data. */
 struct search {
-    const struct table_model *model;
-    const struct schema *schema;
-    struct key_set stored;        /* the keys of the table */
-    bool *is_named;               /* [stored.n] */
-    size_t *features, n_features; /* whose values are searched */
-    size_t *columns, n_columns;   /* of the schema, which those read */
-    struct raw_field *fields;     /* [all columns of the schema] */
+    struct target *targets;
+    size_t n_targets;
+    const struct schema *schema; /* of the data that is being searched */
+    struct lead *leads;
+    size_t n_leads, max_leads;
+    size_t n_sought;            /* rows without an id in the targets of the leads */
+    size_t *columns, n_columns; /* of the schema, which the leads read */
+    struct raw_field *fields;   /* [all columns of the schema] */
     struct feature_scratch *scratch;
     struct buffer pair;
-    struct keyed_ids *out;
-    const char *table;
-    struct id_rule rule; /* of the dumped model */
-    struct error loss;   /* the first reason why files could not be searched; else its text is empty */
+    struct error loss; /* the first reason why files could not be searched; else its text is empty */
     struct arena arena;
 };
 
-static enum status read_keys(struct search *s, struct ckpt *c, size_t table, struct error *err)
+static size_t n_unnamed(const struct target *t)
 {
+    return t->stored.n - t->out->n;
+}
+
+static enum status read_keys(struct target *t, struct ckpt *c, size_t table, struct error *err)
+{
+    enum { AT_ONCE = 1024 };
     struct ckpt_walk *w;
     struct ckpt_rows rows;
     enum status st;
+    uint32_t places[AT_ONCE];
     bool fits = true;
-    TRY(ckpt_walk_uses(c, table, (struct range){0, N_BUCKETS}, &w, err));
+    TRY(ckpt_walk_open(c, table, (struct range){0, N_BUCKETS}, true, &w, err));
     while ((st = ckpt_walk_next(w, &rows, err)) == ST_OK && rows.n && fits)
-        for (size_t i = 0; i < rows.n; i++) fits &= key_set_add(&s->stored, rows.keys[i]) != SET_NONE;
+        for (size_t i = 0; i < rows.n; i += AT_ONCE)
+            fits &= key_set_add_all(&t->stored, rows.keys + i, rows.n - i < AT_ONCE ? rows.n - i : AT_ONCE, places);
     ckpt_walk_close(w);
-    return fits ? st : mem_error(err, "the keys of the table", s->stored.n * sizeof(uint64_t));
+    t->is_named = fits ? mem_zeroed(t->stored.n, sizeof *t->is_named) : NULL;
+    return t->is_named ? st : mem_error(err, "the keys of the table", t->stored.n * sizeof(uint64_t));
 }
 
-static bool lacks_name(const struct search *s, uint64_t key)
+static bool lacks_name(const struct target *t, uint64_t key)
 {
-    uint32_t at = key_set_find(&s->stored, key);
-    return at != SET_NONE && !s->is_named[at];
+    uint32_t at = key_set_find(&t->stored, key);
+    return at != SET_NONE && !t->is_named[at];
 }
 
-static enum status name_key(struct search *s, uint64_t key, struct text id, struct error *err)
+static enum status name_key(void *target, struct text id, uint64_t key, struct error *err)
 {
-    if (!lacks_name(s, key)) return ST_OK;
-    s->is_named[key_set_find(&s->stored, key)] = true;
-    return keyed_ids_add(s->out, id, key, err);
+    struct target *t = target;
+    const uint32_t at = key_set_find(&t->stored, key);
+    if (at == SET_NONE || t->is_named[at]) return ST_OK;
+    t->is_named[at] = true;
+    return keyed_ids_add(t->out, id, key, err);
 }
 
 static void need_column(struct search *s, size_t column)
@@ -128,22 +134,27 @@ static void need_columns_of(struct search *s, size_t feature)
     for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++) need_columns_of(s, p->cross[i]);
 }
 
-static void choose_features(struct search *s, bool of_counters)
+static enum status add_leads(struct search *s, struct target *t, bool of_counters, struct error *err)
 {
     const struct schema_plan *plan = s->schema->plan;
+    const size_t table = id_rule_table(s->schema, t->name);
     for (size_t i = 0; i < s->schema->n_features; i++) {
+        const struct schema_feature *f = &s->schema->features[i];
         const struct feature_plan *p = &plan->features[i];
-        if (!reads_table(s->model, i) || s->schema->features[i].cfg->bucketize) continue;
+        if (f->kind != FEATURE_ID || f->table != table || f->cfg->bucketize) continue;
         bool is_counter = p->from == FROM_COLUMN && schema_computes(s->schema, plan->columns[p->column].name);
         if (is_counter != of_counters) continue;
-        s->features[s->n_features++] = i;
+        TRY(ARRAY_NEED(s->leads, s->max_leads, s->n_leads + 1, "features", err));
+        s->leads[s->n_leads++] = (struct lead){i, t};
         need_columns_of(s, i);
     }
+    return ST_OK;
 }
 
 /* A cross has the id "a|b", in which a missing part is empty. */
-static enum status name_cross(struct search *s, const struct feature_plan *p, uint64_t key, struct error *err)
+static enum status name_cross(struct search *s, struct lead lead, uint64_t key, struct error *err)
 {
+    const struct feature_plan *p = &s->schema->plan->features[lead.feature];
     buffer_clear(&s->pair);
     for (size_t i = 0; i < 2; i++) {
         char room[FEATURE_TEXT];
@@ -155,11 +166,12 @@ static enum status name_cross(struct search *s, const struct feature_plan *p, ui
         if (n) buffer_add(&s->pair, texts->s, texts->n);
     }
     if (s->pair.failed) return mem_error(err, "ids", s->pair.n);
-    return name_key(s, key, (struct text){s->pair.text, s->pair.n}, err);
+    return name_key(lead.target, (struct text){s->pair.text, s->pair.n}, key, err);
 }
 
-static enum status search_feature(struct search *s, size_t feature, struct error *err)
+static enum status search_feature(struct search *s, struct lead lead, struct error *err)
 {
+    const size_t feature = lead.feature;
     const struct feature_plan *p = &s->schema->plan->features[feature];
     char room[FEATURE_TEXT];
     const struct text *texts;
@@ -168,25 +180,27 @@ static enum status search_feature(struct search *s, size_t feature, struct error
     uint64_t key;
     if (p->from == FROM_CROSS) {
         TRY(feature_id(s->schema, feature, s->fields, s->scratch, &key, err));
-        return lacks_name(s, key) ? name_cross(s, p, key, err) : ST_OK;
+        return lacks_name(lead.target, key) ? name_cross(s, lead, key, err) : ST_OK;
     }
     /* These texts are normalized already. */
     const struct id_rule rule = {.are_keys = s->schema->features[feature].cfg->key != KEY_HASH};
     TRY(feature_texts(s->schema, feature, s->fields, s->scratch, room, &texts, &weights, &n, err));
     for (size_t i = 0; i < n; i++)
-        if (id_rule_key(rule, texts[i], &key)) TRY(name_key(s, key, texts[i], err));
+        if (id_rule_key(rule, texts[i], &key)) TRY(name_key(lead.target, texts[i], key, err));
     return ST_OK;
 }
 
 static enum status search_rows(struct search *s, struct raw *raw, struct error *err)
 {
-    while (s->out->ids.n < s->stored.n) {
+    while (s->n_sought) {
         const struct raw_row *row;
         TRY(raw_next(raw, &row, err));
         if (!row) break;
         for (size_t i = 0; i < s->n_columns; i++) s->fields[s->columns[i]] = row->fields[i];
-        for (size_t i = 0; i < s->n_features; i++) {
-            enum status st = search_feature(s, s->features[i], err);
+        for (size_t i = 0; i < s->n_leads; i++) {
+            const size_t before = n_unnamed(s->leads[i].target);
+            enum status st = before ? search_feature(s, s->leads[i], err) : ST_OK;
+            s->n_sought -= before - n_unnamed(s->leads[i].target);
             if (st != ST_DATA) TRY(st); /* training has left such a row out too */
         }
     }
@@ -204,7 +218,7 @@ static enum status search_source(struct search *s, const struct source_cfg *sour
         names[i] = s->schema->plan->columns[s->columns[i]].name;
         missing[i] = s->schema->plan->columns[s->columns[i]].missing;
     }
-    TRY(raw_open(&s->model->settings->data, source, names, missing, s->n_columns, &ignored, &raw, err));
+    TRY(raw_open(&s->schema->settings->data, source, names, missing, s->n_columns, &ignored, &raw, err));
     s->scratch = NULL;
     enum status st = feature_scratch_create(s->schema, &s->scratch, err);
     if (st == ST_OK) st = search_rows(s, raw, err);
@@ -214,43 +228,55 @@ static enum status search_source(struct search *s, const struct source_cfg *sour
 }
 
 /* The ids of a bucketized number are the numbers of its buckets. */
-static enum status name_buckets(struct search *s, struct error *err)
+static enum status name_buckets(struct target *t, struct error *err)
 {
-    for (unsigned i = 0; i <= UINT16_MAX && s->out->ids.n < s->stored.n; i++) {
+    for (unsigned i = 0; i <= UINT16_MAX && n_unnamed(t); i++) {
         char digits[16];
         snprintf(digits, sizeof digits, "%u", i);
-        TRY(name_key(s, feature_bucket_key(i), raw_text_of(digits), err));
+        TRY(name_key(t, raw_text_of(digits), feature_bucket_key(i), err));
     }
+    return ST_OK;
+}
+
+static enum status plan_search(struct search *s, struct target *t, struct error *err)
+{
+    const size_t n_before = s->n_leads;
+    TRY(name_key(t, raw_text_of("missing"), feature_missing_key(), err));
+    if (!n_unnamed(t)) return ST_OK;
+    /* A history is costly to compute, and repeats the ids of the feature whose table it shares. */
+    TRY(add_leads(s, t, false, err));
+    if (s->n_leads == n_before) TRY(add_leads(s, t, true, err));
+    if (s->n_leads == n_before) return name_buckets(t, err);
+    s->n_sought += n_unnamed(t);
     return ST_OK;
 }
 
 static enum status search(struct search *s, const struct table_model *m, const struct source_cfg *source,
                           struct error *err)
 {
-    s->model = m;
     s->schema = m->schema;
-    s->n_features = s->n_columns = 0;
-    ARENA_ARRAY(&s->arena, s->features, s->schema->n_features);
+    s->n_leads = s->n_columns = s->n_sought = 0;
     ARENA_ARRAY(&s->arena, s->columns, s->schema->plan->n_columns);
     ARENA_ARRAY(&s->arena, s->fields, s->schema->plan->n_columns);
     TRY(arena_status(&s->arena, "ids", err));
-    TRY(name_key(s, feature_missing_key(), raw_text_of("missing"), err));
-    /* A history is costly to compute, and repeats the ids of the feature whose table it shares. */
-    choose_features(s, false);
-    if (!s->n_features) choose_features(s, true);
-    return s->n_features ? search_source(s, source, err) : name_buckets(s, err);
+    for (struct target *t = s->targets; t < s->targets + s->n_targets; t++)
+        if (id_rule_table(s->schema, t->name) != SIZE_MAX) TRY(plan_search(s, t, err));
+    return s->n_leads ? search_source(s, source, err) : ST_OK;
 }
 
 /* ---- ids in all that a checkpoint descends from ---- */
 
-static bool lacks_ids(const struct search *s)
+/* The first table that still lacks ids, or NULL. With a schema, only its tables count. */
+static const struct target *first_lacking(const struct search *s, const struct schema *schema)
 {
-    return s->out->ids.n < s->stored.n;
+    for (const struct target *t = s->targets; t < s->targets + s->n_targets; t++)
+        if (n_unnamed(t) && (!schema || id_rule_table(schema, t->name) != SIZE_MAX)) return t;
+    return NULL;
 }
 
 static enum status search_training(struct search *s, const struct table_model *m, struct error *err)
 {
-    if (m->table == SIZE_MAX) return ST_OK;
+    if (!m->schema || !first_lacking(s, m->schema)) return ST_OK;
     const struct source_cfg *train = &m->settings->data.train;
     if (!train->command.n && train->files.n && !strcmp(train->files.v[0], SOURCE_STREAM))
         return error_set(err, ST_NOINPUT, "the run was trained from standard input");
@@ -268,14 +294,20 @@ static enum status check_files(const struct table_model *m, struct ckpt *c, stru
     return st;
 }
 
-static enum status search_vectors(struct search *s, const char *path, struct error *err)
+/* A task's own table and a wide one have the ids of their source table too. */
+static enum status search_vectors(struct search *s, const struct table_origin *origin, struct error *err)
 {
-    struct keyed_ids list = {0};
-    enum status st = keyed_ids_read(path, "id", s->rule, &list, err);
-    if (st == ST_OK && list.column_is_unnamed) st = error_set(err, ST_NOINPUT, "%s has no column 'id'", path);
-    for (size_t i = 0; st == ST_OK && i < list.ids.n; i++)
-        st = name_key(s, list.keys[i], text_set_get(&list.ids, i), err);
-    keyed_ids_close(&list);
+    struct table_folder folder = {0};
+    enum status st = *origin->table
+                         ? table_folder_add(&folder, (struct table_file){origin->table, origin->vectors}, err)
+                         : table_folder_list(origin->vectors, &folder, err);
+    for (struct target *t = s->targets; st == ST_OK && t < s->targets + s->n_targets; t++) {
+        const struct table_file *file = table_folder_find(&folder, t->name);
+        if (!file) file = table_folder_find(&folder, model_tables_source(t->name));
+        if (!file && folder.n == 1) file = folder.files; /* hot_start.rename may have given it another name */
+        if (file && n_unnamed(t)) st = table_file_visit_ids(*file, t->rule, name_key, t, err);
+    }
+    table_folder_close(&folder);
     return st;
 }
 
@@ -291,16 +323,15 @@ static void search_run(struct search *s, struct ckpt *c, bool is_searched, struc
     struct table_model m;
     struct error why;
     *origin->earlier = *origin->vectors = '\0';
-    enum status st = table_model_open(&(struct common_args){0}, c, s->table, &m, &why);
+    enum status st = table_model_open(&(struct common_args){0}, c, &m, &why);
     if (st == ST_OK) st = table_origin_find(c, m.settings, origin, &why);
     note_loss(s, st, &why);
-    if (st == ST_OK && *origin->vectors) {
-        note_loss(s, search_vectors(s, origin->vectors, &why), &why);
-    } else if (st == ST_OK && !m.schema) {
+    if (st == ST_OK && *origin->vectors) note_loss(s, search_vectors(s, origin, &why), &why);
+    if (st == ST_OK && !*origin->vectors && !m.schema)
         note_loss(s, error_set(&why, ST_NOINPUT, "the file of the import %s is unknown", ckpt_path(c)), &why);
-    } else if (st == ST_OK && m.table != SIZE_MAX) {
+    if (st == ST_OK && m.schema && !origin->is_import) {
         if (!is_searched) note_loss(s, search_training(s, &m, &why), &why);
-        if (lacks_ids(s)) note_loss(s, check_files(&m, c, &why), &why);
+        if (first_lacking(s, m.schema)) note_loss(s, check_files(&m, c, &why), &why);
     }
     table_model_close(&m);
 }
@@ -310,7 +341,7 @@ static enum status search_origins(struct search *s, struct ckpt *c, struct error
     struct table_origin origin;
     struct text_set seen = {0}; /* a source's folder may have got a later run since */
     search_run(s, c, true, &origin);
-    while (lacks_ids(s) && *origin.earlier) {
+    while (first_lacking(s, NULL) && *origin.earlier) {
         struct ckpt *earlier;
         struct error why;
         const size_t n_seen = seen.n;
@@ -323,22 +354,31 @@ static enum status search_origins(struct search *s, struct ckpt *c, struct error
         ckpt_close(earlier);
     }
     text_set_close(&seen);
-    if (!lacks_ids(s) || !*s->loss.text) return ST_OK;
+    const struct target *t = first_lacking(s, NULL);
+    if (!t || !*s->loss.text) return ST_OK;
     return error_set(err, ST_NOINPUT, "ckpt dump: the ids of %zu of the %zu rows of table %s cannot be found: %s",
-                     s->stored.n - s->out->ids.n, s->stored.n, s->table, s->loss.text);
+                     n_unnamed(t), t->stored.n, t->name, s->loss.text);
 }
 
-enum status table_ids_find(const struct table_model *m, const struct source_cfg *source, struct ckpt *c, size_t table,
-                           struct keyed_ids *out, struct error *err)
+enum status table_ids_find(const struct table_model *m, const struct source_cfg *source, struct ckpt *c,
+                           struct sought_ids *tables, size_t n, struct error *err)
 {
-    struct search s = {.out = out, .table = ckpt_table(c, table)->name, .rule = m->rule};
-    enum status st = read_keys(&s, c, table, err);
-    ARENA_ARRAY(&s.arena, s.is_named, s.stored.n + 1);
-    if (st == ST_OK) st = arena_status(&s.arena, "ids", err);
+    struct search s = {0};
+    ARENA_ARRAY(&s.arena, s.targets, n);
+    enum status st = arena_status(&s.arena, "ids", err);
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        const char *name = ckpt_table(c, tables[i].table)->name;
+        s.targets[s.n_targets++] = (struct target){name, id_rule_of(m->schema, name), .out = &tables[i].ids};
+        st = read_keys(&s.targets[i], c, tables[i].table, err);
+    }
     if (st == ST_OK) st = source ? search(&s, m, source, err) : search_training(&s, m, err);
-    if (st == ST_OK && !source && lacks_ids(&s)) st = search_origins(&s, c, err);
+    if (st == ST_OK && !source && first_lacking(&s, NULL)) st = search_origins(&s, c, err);
+    for (size_t i = 0; i < s.n_targets; i++) {
+        key_set_close(&s.targets[i].stored);
+        mem_free(s.targets[i].is_named);
+    }
+    mem_free(s.leads);
     buffer_close(&s.pair);
-    key_set_close(&s.stored);
     arena_close(&s.arena);
     return st;
 }

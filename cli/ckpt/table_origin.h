@@ -1,21 +1,23 @@
 /* Where the rows of a checkpoint's tables have come from, besides its own training data: the source of its hot
- * start, or a file of vectors and the checkpoint into which they were imported. */
+ * start, or vectors and the checkpoint into which they were imported. */
 #ifndef MTPS_CLI_CKPT_TABLE_ORIGIN_H
 #define MTPS_CLI_CKPT_TABLE_ORIGIN_H
 
 #include <limits.h>
 
-#include "common/config/settings.h"
+#include "cli/job/vectors/table_file.h"
 #include "common/store/ckpt/ckpt.h"
 
 /* A path is empty if there is no such thing. */
 struct table_origin {
     char earlier[2 * PATH_MAX]; /* a checkpoint or a run directory */
-    char vectors[PATH_MAX];     /* the imported file */
+    char vectors[PATH_MAX];     /* the imported file or folder */
+    char table[PATH_MAX];       /* of that file, if its name does not tell it */
+    bool is_import;             /* the checkpoint itself has trained nothing */
 };
 
-/* Notes in an import's run directory what it was made of. `base` may be NULL. */
-enum status table_origin_note(const char *run_dir, const char *vectors, const struct ckpt *base,
+/* Notes in an import's run directory what it was made of. `base` and the table of `vectors` may be NULL. */
+enum status table_origin_note(const char *run_dir, struct table_file vectors, const struct ckpt *base,
                               struct error *err) MUST_USE;
 /* `s` has the checkpoint's own settings, and is NULL if it has no model. */
 enum status table_origin_find(const struct ckpt *c, const struct settings *s, struct table_origin *out,

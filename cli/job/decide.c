@@ -11,6 +11,7 @@
 #include "cli/job/inherit.h"
 #include "cli/job/job_shape.h"
 #include "cli/job/own_files.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
 #include "common/config/decisions.h"
@@ -41,7 +42,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
 {
     const char *resume = start->resume;
     enum status st = ST_OK;
-    if (!resume && s->hot_start.from) st = hot_start_find(s, start->checks_hashes, &start->hot, err);
+    if (!resume && s->hot_start.from) st = vector_start_find(s, start->checks_hashes, &start->hot, err);
     if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without it */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));

@@ -5,6 +5,7 @@
 
 #include "cli/config/from_rows.h"
 #include "cli/job/job_shape.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/mem.h"
 #include "common/config/auto_weight.h"
 #include "common/config/load/hot_mode.h"
@@ -21,6 +22,7 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     if (s->hot_start.mode == HOT_COLD) return ST_OK;
     const char *config = ckpt_meta(ckpt)->config;
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
+    TRY(vector_start_take_dims(s, ckpt, err));
     /* Imported rows are no model. They have no defaults to keep and serve no old task, so all tasks may shape them. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
@@ -119,7 +121,7 @@ enum status inherit_from_journal(struct settings *s, const char *replay, struct 
     if (replay) return keep_followed_weights(s, replay, err);
     TRY(from_rows_settle_streams(s, true, err));
     if (s->hot_start.from) {
-        TRY(hot_start_find(s, false, hot, err));
+        TRY(vector_start_find(s, false, hot, err));
         TRY(inherit_from_checkpoint(s, NULL, hot, err));
         open_keys_warn_of_kept(s);
     }

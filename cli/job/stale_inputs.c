@@ -1,6 +1,7 @@
 #include "cli/job/stale_inputs.h"
 
 #include "cli/job/sampled_files.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/os/same_place.h"
 #include "common/remote/remote.h"
@@ -49,7 +50,7 @@ static bool warn_of_source(const struct run_files *run, struct stale_check check
 {
     const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;
     if (!from || !same_place(check.source, from)) return false;
-    if (!hot_source_has_changed(run_dir, from)) return false;
+    if (!hot_source_has_changed(run_dir, from) && !vector_start_has_changed(run_dir, from)) return false;
     log_line(LOG_WARN, "train", "hot_start.from: %s now has another model than the run began from, " OUT_OF_DATE, from,
              run_dir, check.advice);
     return true;

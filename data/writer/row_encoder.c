@@ -1,8 +1,8 @@
 #include "data/writer/row_encoder.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <math.h>
+#include <string.h>
 
 #include "common/base/mem.h"
 #include "common/base/text/float_text.h"
@@ -57,13 +57,29 @@ static void put_text(struct row_encoder *e, struct text t, enum row_type type)
     csv_quote(t, is_padded ? (char)' ' : separator_of(e), e->table->form.quoting, put_bytes, &e->lines);
 }
 
-static void put_float(struct row_encoder *e, float value)
+static void put_floats(struct row_encoder *e, const float *values, size_t n)
 {
-    char digits[FLOAT_TEXT_BYTES];
-    if (isfinite(value))
-        buffer_add(&e->lines, digits, float_text(value, digits));
-    else if (format_of(e) == ROWS_JSONL)
-        buffer_puts(&e->lines, "null");
+    const char separator = separator_of(e);
+    char *at = n ? buffer_extend(&e->lines, n * FLOAT_TEXT_BYTES) : NULL;
+    if (!at) return;
+    for (size_t i = 0; i < n; i++) {
+        if (isfinite(values[i]))
+            at += float_text(values[i], at);
+        else if (format_of(e) == ROWS_JSONL)
+            at = stpcpy(at, "null");
+        *at++ = separator;
+    }
+    at[-1] = '\0';
+    e->lines.n = (size_t)(at - 1 - e->lines.text);
+}
+
+static void put_whole(struct row_encoder *e, uint64_t value)
+{
+    char digits[20];
+    size_t at = sizeof digits;
+    do digits[--at] = (char)('0' + value % 10);
+    while (value /= 10);
+    buffer_add(&e->lines, digits + at, sizeof digits - at);
 }
 
 static void begin_field(struct row_encoder *e, const struct row_column *c)
@@ -182,7 +198,7 @@ void row_encoder_whole(struct row_encoder *e, uint64_t value)
     if (format_of(e) == ROWS_PARQUET)
         add_to_array(e, &value, sizeof value);
     else
-        buffer_printf(&e->lines, "%" PRIu64, value);
+        put_whole(e, value);
     end_value(e);
 }
 
@@ -200,10 +216,7 @@ void row_encoder_floats(struct row_encoder *e, const float *values)
         if (is_vector) add_end(e, sizeof *values);
     } else {
         if (has_brackets) put_char(e, '[');
-        for (size_t i = 0; i < n; i++) {
-            if (i) put_char(e, separator_of(e));
-            put_float(e, values[i]);
-        }
+        put_floats(e, values, n);
         if (has_brackets) put_char(e, ']');
     }
     end_value(e);

@@ -105,7 +105,7 @@ enum status row_file_open(const struct row_table *table, struct row_file **out, 
     f->table = table;
     enum status st = output_open(table->form.path, &f->output, err);
     if (st == ST_OK && table->form.compression > ROWS_GZIP) st = open_compressor(f, err);
-    if (st == ST_OK && table->form.format == ROWS_PARQUET) st = open_parquet(f, err);
+    if (st == ST_OK && table->form.format == ROWS_PARQUET && !table->form.is_bare) st = open_parquet(f, err);
     if (st != ST_OK) return row_file_close(f, st, err);
     *out = f;
     return ST_OK;

@@ -50,6 +50,9 @@ enum status row_form_complete(struct row_form *form, struct error *err)
     const struct ending *compression = find_ending(name, compressions);
     form->compression = (enum row_compression)compression->meaning;
     if (compression->text) name.n -= strlen(compression->text);
+    form->is_bare = ends_with(name, ".mtps-blocks");
+    if (form->is_bare) form->format = ROWS_PARQUET;
+    if (form->is_bare) return ST_OK;
     /* Spark and pandas also write JSON Lines under this name, if they are asked to. */
     if (form->format == ROWS_JSONL && ends_with(name, ".json")) return ST_OK;
     for (const char *const *ending = unwritable; *ending; ending++)

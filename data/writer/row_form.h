@@ -17,6 +17,9 @@ struct row_form {
     enum row_format format;
     enum row_compression compression;
     enum csv_quote_mode quoting; /* of CSV and TSV */
+    /* The blocks of Parquet (row_encoder.h) go into the file as they are. The Python package asks for that with the
+     * ending .mtps-blocks, since it needs no pyarrow to read them. */
+    bool is_bare;
 };
 
 /* Sets the compression from the path's ending, and the format too if it is ROWS_AS_NAMED. A name without a known

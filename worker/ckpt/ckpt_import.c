@@ -5,15 +5,19 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/presence.h"
+#include "common/base/text/json_quote.h"
+#include "common/base/text/raw_text.h"
 #include "common/config/settings.h"
 #include "common/math/optim.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_dense.h"
 #include "common/store/ckpt/ckpt_imported.h"
 #include "common/store/ckpt/ckpt_merge.h"
+#include "model/assemble/tables.h"
 #include "worker/state/arrays.h"
 #include "worker/state/train_state.h"
 
@@ -26,14 +30,21 @@ struct merged {
     size_t n, capacity;
 };
 
+/* What comes into one of the new checkpoint's tables. */
+struct arrival {
+    const struct keyed_rows *rows; /* NULL: nothing */
+    float initial;                 /* of its state */
+    size_t n_replaced;
+};
+
 struct importing {
     const struct ckpt_import *spec;
-    struct ckpt_table *tables;
-    size_t n_tables, target; /* place of the table that rows come into */
-    float initial;           /* of its state */
-    uint64_t last_step;      /* the base's last step, counted as its rows count it */
+    struct ckpt_table *tables; /* [n_tables] those of the base come first */
+    struct arrival *arrivals;  /* [n_tables] */
+    size_t n_tables;
+    uint64_t last_step; /* the base's last step, counted as its rows count it */
     /* the rows being handed over */
-    size_t table, bucket, next_new, n_replaced;
+    size_t table, bucket, next_new;
     struct merged rows;
 };
 
@@ -68,28 +79,31 @@ static void close_rows(struct merged *m)
 
 /* An imported row is as young as the base. A step of the file may belong to another run, and is never
  * later than that. */
-static uint64_t last_step_of(const struct importing *g, size_t row)
+static uint64_t last_step_of(const struct importing *g, const struct keyed_rows *new, const struct keyed_row *row)
 {
-    const struct table_csv *new = g->spec->rows;
-    bool own = new->has_last_step && (!g->spec->base || new->last_step[row] < g->last_step);
-    return own ? new->last_step[row] : g->last_step;
+    bool own = new->has_last_step && (!g->spec->base || row->last_step < g->last_step);
+    return own ? row->last_step : g->last_step;
 }
 
 /* count: of the row that it replaces, or 0. */
 static enum status add_new(struct importing *g, uint64_t count, struct error *err)
 {
-    const struct table_csv *new = g->spec->rows;
+    const struct arrival *a = &g->arrivals[g->table];
+    const struct keyed_rows *new = a->rows;
     const struct ckpt_table *t = &g->tables[g->table];
+    const struct keyed_place *place = &new->places[g->next_new++];
+    const struct keyed_row *row = keyed_rows_at(new, place->row);
     struct merged *m = &g->rows;
-    size_t from = g->next_new++, at = m->n;
+    size_t at = m->n;
     if (!grow(m, t)) return no_memory(err);
-    m->keys[at] = new->keys[from];
-    m->last_step[at] = last_step_of(g, from);
-    m->count[at] = new->has_count ? new->count[from] : count;
+    keyed_rows_prefetch(new, g->next_new);
+    m->keys[at] = place->key;
+    m->last_step[at] = last_step_of(g, new, row);
+    m->count[at] = new->has_count ? row->count : count;
     for (size_t j = 0; j < t->dim; j += new->dim)
-        memcpy(m->weights + at * t->dim + j, new->weights + from * new->dim, new->dim * sizeof(float));
+        memcpy(m->weights + at * t->dim + j, row->weights, new->dim * sizeof(float));
     for (size_t k = 0; k < t->n_slots; k++)
-        for (size_t j = 0; j < width(t, k); j++) m->slots[k][at * width(t, k) + j] = g->initial;
+        for (size_t j = 0; j < width(t, k); j++) m->slots[k][at * width(t, k) + j] = a->initial;
     m->n++;
     return ST_OK;
 }
@@ -115,9 +129,9 @@ static enum status add_old(struct importing *g, const struct ckpt_rows *rows, si
 /* New rows that come before `key`, or all of these buckets; equal ones take its place. */
 static bool new_comes(const struct importing *g, const uint64_t *key)
 {
-    const struct table_csv *new = g->spec->rows;
-    if (g->table != g->target || g->next_new == new->n) return false;
-    uint64_t mine = new->keys[g->next_new];
+    const struct keyed_rows *new = g->arrivals[g->table].rows;
+    if (!new || g->next_new == new->n_places) return false;
+    uint64_t mine = new->places[g->next_new].key;
     if (partition_bucket(mine) >= g->bucket + BUCKETS_AT_ONCE) return false;
     return !key || mine == *key || partition_before(mine, *key);
 }
@@ -128,10 +142,10 @@ static enum status take_old(void *arg, const struct ckpt_rows *rows, struct erro
     for (size_t i = 0; i < rows->n; i++) {
         bool replaced = false;
         while (new_comes(g, &rows->keys[i])) {
-            replaced = g->spec->rows->keys[g->next_new] == rows->keys[i];
+            replaced = g->arrivals[g->table].rows->places[g->next_new].key == rows->keys[i];
             TRY(add_new(g, replaced ? rows->count[i] : 0, err));
         }
-        g->n_replaced += replaced;
+        g->arrivals[g->table].n_replaced += replaced;
         if (!replaced) TRY(add_old(g, rows, i, err));
     }
     return ST_OK;
@@ -145,7 +159,7 @@ static enum status next(void *arg, size_t table, struct ckpt_rows *out, struct e
     if (table != g->table) {
         close_rows(m);
         g->table = table;
-        g->bucket = 0;
+        g->bucket = g->next_new = 0;
     }
     for (m->n = 0; !m->n && g->bucket < N_BUCKETS; g->bucket += BUCKETS_AT_ONCE) {
         const struct range some = {g->bucket, g->bucket + BUCKETS_AT_ONCE};
@@ -161,6 +175,15 @@ static enum status next(void *arg, size_t table, struct ckpt_rows *out, struct e
     return ST_OK;
 }
 
+static enum status count_rows(void *arg, size_t table, uint64_t *rows, UNUSED struct error *err)
+{
+    const struct importing *g = arg;
+    const struct ckpt *base = g->spec->base;
+    *rows = g->arrivals[table].rows ? g->arrivals[table].rows->n_places : 0;
+    if (base && table < ckpt_n_tables(base)) *rows += ckpt_table_rows(base, table);
+    return ST_OK;
+}
+
 /* ---- tables ---- */
 
 static const struct optimizer_cfg *optimizer_of(const struct settings *s, const char *table)
@@ -173,9 +196,10 @@ static const struct optimizer_cfg *optimizer_of(const struct settings *s, const 
 static enum status find_initial(struct importing *g, struct error *err)
 {
     struct settings *s;
-    if (!g->spec->base || !g->tables[g->target].n_slots) return ST_OK;
+    if (!g->spec->base) return ST_OK;
     TRY(settings_parse(ckpt_meta(g->spec->base)->config, "the base's configuration", NULL, 0, &s, err));
-    g->initial = optim_initial_state(optimizer_of(s, g->spec->table));
+    for (size_t i = 0; i < g->n_tables; i++)
+        g->arrivals[i].initial = optim_initial_state(optimizer_of(s, g->tables[i].name));
     settings_destroy(s);
     return ST_OK;
 }
@@ -190,21 +214,26 @@ static enum status find_last_step(struct importing *g, struct error *err)
     return ST_OK;
 }
 
+static enum status place_rows(struct importing *g, const struct keyed_rows *rows, struct error *err)
+{
+    size_t i = 0;
+    while (i < g->n_tables && strcmp(g->tables[i].name, rows->name) != 0) i++;
+    if (i == g->n_tables) g->tables[g->n_tables++] = (struct ckpt_table){.name = rows->name, .dim = rows->dim};
+    g->arrivals[i].rows = rows;
+    if (g->tables[i].dim == rows->dim || g->tables[i].dim == rows->dim * g->spec->members) return ST_OK;
+    return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, but %zu in the file", rows->name,
+                     g->tables[i].dim, rows->dim);
+}
+
 static enum status list_tables(struct importing *g, struct error *err)
 {
     const struct ckpt_import *spec = g->spec;
-    size_t n = spec->base ? ckpt_n_tables(spec->base) : 0;
-    g->tables = mem_zeroed(n + 1, sizeof *g->tables);
-    if (!g->tables) return no_memory(err);
-    for (size_t i = 0; i < n; i++) g->tables[i] = *ckpt_table(spec->base, i);
-    g->target = 0;
-    while (g->target < n && strcmp(g->tables[g->target].name, spec->table) != 0) g->target++;
-    struct ckpt_table *t = &g->tables[g->target];
-    g->n_tables = g->target == n ? n + 1 : n;
-    if (g->target == n) *t = (struct ckpt_table){.name = spec->table, .dim = spec->rows->dim};
-    if (t->dim != spec->rows->dim && t->dim != spec->rows->dim * spec->members)
-        return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, %zu in the csv",
-                         spec->table, t->dim, spec->rows->dim);
+    g->n_tables = spec->base ? ckpt_n_tables(spec->base) : 0;
+    g->tables = mem_zeroed(g->n_tables + spec->n_tables, sizeof *g->tables);
+    g->arrivals = mem_zeroed(g->n_tables + spec->n_tables, sizeof *g->arrivals);
+    if (!g->tables || !g->arrivals) return no_memory(err);
+    for (size_t i = 0; i < g->n_tables; i++) g->tables[i] = *ckpt_table(spec->base, i);
+    for (size_t i = 0; i < spec->n_tables; i++) TRY(place_rows(g, &spec->tables[i], err));
     TRY(find_last_step(g, err));
     return find_initial(g, err);
 }
@@ -218,13 +247,6 @@ static enum status write_dense(struct ckpt *base, struct ckpt_save *save, struct
                 : ckpt_save_dense(save, NULL, 0, NULL, 0, info, err);
 }
 
-static bool lacks_counts(const struct table_csv *rows)
-{
-    for (size_t i = 0; i < rows->n; i++)
-        if (!rows->count[i]) return true;
-    return false;
-}
-
 static enum status write_state(const struct ckpt_import *spec, const char *temp, struct ckpt_file_info *info,
                                struct error *err)
 {
@@ -232,43 +254,50 @@ static enum status write_state(const struct ckpt_import *spec, const char *temp,
     struct train_state_arrays memory;
     struct named_array own[TRAIN_STATE_ARRAYS];
     struct state_arrays all = {0};
-    char name[512];
     size_t n = train_state_list(&fresh, &memory, own);
     if (spec->base) TRY(ckpt_read_state(spec->base, err));
     const struct named_array *arrays = spec->base ? ckpt_state(spec->base, &n) : own;
     state_arrays_lend(&all, arrays, n);
-    const uint8_t is_imported = lacks_counts(spec->rows);
-    snprintf(name, sizeof name, CKPT_IMPORTED "%s", spec->table);
-    const struct named_array mark = state_bytes(name, &is_imported, 1);
-    if (is_imported || !spec->base) state_arrays_lend(&all, &mark, 1);
+    for (const struct keyed_rows *t = spec->tables; t < spec->tables + spec->n_tables; t++) {
+        const char *name = arena_printf(&all.arena, CKPT_IMPORTED "%s", t->name);
+        const struct named_array mark = state_bytes(name, t->lacks_counts ? "\1" : "", 1);
+        if (name && (t->lacks_counts || !spec->base)) state_arrays_lend(&all, &mark, 1);
+    }
     enum status st = state_arrays_status(&all, err);
     if (st == ST_OK) st = ckpt_state_write(temp, all.v, all.n, info, err);
     state_arrays_close(&all);
     return st;
 }
 
-/* What a hot start must know of a table that came alone: its dim, and for ids how they
- * became keys. Other keys are the user's business. */
+static void put_bytes(void *text, const char *bytes, size_t n)
+{
+    buffer_add(text, bytes, n);
+}
+
+static void put_name(struct buffer *text, const char *name)
+{
+    (void)json_quote(raw_text_of(name), JSON_QUOTE_VALID, put_bytes, text);
+}
+
+/* A hot start must know which tables have hashes of ids as their keys. Other keys are the user's business. */
 static enum status own_config(const struct ckpt_import *spec, char **out, struct error *err)
 {
-    char name[600], text[2048];
-    size_t n = 0;
-    for (const char *c = spec->table; *c && n + 3 < sizeof name; c++) {
-        name[n++] = *c;
-        if (*c == '\'') name[n++] = *c;
+    struct buffer text = {0};
+    buffer_puts(&text, "version: 2\nname: import\ndata: {train: {files: [import.csv]}}\n"
+                       "tasks: {none: {label: none}}\nmodel: {type: dnn, bottom: {layers: []}}\n"
+                       "tables: {default: {optimizer: sgd}}\nfeatures: [{name: imported_number, kind: dense}");
+    for (size_t i = 0; i < spec->n_tables; i++) {
+        if (!spec->tables[i].has_hashes) continue;
+        buffer_printf(&text, ", {name: imported_%zu, table: ", i);
+        put_name(&text, model_tables_source(spec->tables[i].name));
+        buffer_puts(&text, "}");
     }
-    name[n] = '\0';
-    snprintf(text, sizeof text,
-             "version: 2\nname: import\ndata: {train: {files: [import.csv]}}\n"
-             "features: [{name: number, kind: dense}%s%s%s]\n"
-             "tables: {'%s': {dim: %zu, optimizer: sgd}}\n"
-             "tasks: {none: {label: none}}\nmodel: {type: dnn, bottom: {layers: []}}\n",
-             spec->rows->ids ? ", {name: id, table: '" : "", spec->rows->ids ? name : "",
-             spec->rows->ids ? "'}" : "", name, spec->rows->dim);
-    struct settings *s;
-    TRY(settings_parse(text, "import", NULL, 0, &s, err));
-    enum status st = settings_print(s, false, out, err);
+    buffer_puts(&text, "]\n");
+    struct settings *s = NULL;
+    enum status st = text.failed ? no_memory(err) : settings_parse(text.text, "import", NULL, 0, &s, err);
+    if (st == ST_OK) st = settings_print(s, false, out, err);
     settings_destroy(s);
+    buffer_close(&text);
     return st;
 }
 
@@ -277,7 +306,8 @@ static enum status commit(struct importing *g, struct ckpt_save *save,
 {
     char *config = NULL;
     const struct ckpt_import *spec = g->spec;
-    struct ckpt_meta meta = {.lanes = 1, .batch_size = 1, .run_uuid = CKPT_IMPORT_UUID, .data_digest = ""};
+    struct ckpt_meta meta = {.lanes = 1, .batch_size = 1, .run_uuid = CKPT_IMPORT_UUID,
+                             .data_digest = spec->data_digest ? spec->data_digest : ""};
     if (spec->base) meta = *ckpt_meta(spec->base);
     meta.base = meta.base_sha256 = NULL; /* all rows are written */
     if (spec->base) TRY(ckpt_attach_from(save, spec->base, err));
@@ -294,7 +324,7 @@ static enum status write_all(struct importing *g, struct ckpt_save *save, char *
 {
     struct ckpt_file_info files[3] = {0};
     const char *temp = ckpt_save_path(save);
-    const struct ckpt_row_source rows = {.arg = g, .next = next};
+    const struct ckpt_row_source rows = {.arg = g, .next = next, .count = count_rows};
     TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, NULL, NULL, &files[0], err));
     if (g->spec->base) TRY(ckpt_check_rest(g->spec->base, err));
     TRY(write_dense(g->spec->base, save, &files[1], err));
@@ -316,8 +346,9 @@ static enum status write_checkpoint(struct importing *g, char **path, struct err
         return error_hint(err, ST_CANTCREATE, "choose another output folder with -o");
     }
     TRY(file_mkdirs(dir, err));
-    uint64_t bytes = spec->rows->n * (spec->rows->dim * sizeof(float) + 24);
-    if (spec->base) bytes += ckpt_full_bytes(spec->base);
+    uint64_t bytes = spec->base ? ckpt_full_bytes(spec->base) : 0;
+    for (size_t i = 0; i < spec->n_tables; i++)
+        bytes += spec->tables[i].n_places * (spec->tables[i].dim * sizeof(float) + 24);
     TRY(ckpt_begin(dir, spec->base ? ckpt_meta(spec->base)->step : 0, 1, bytes, &save, err));
     enum status st = write_all(g, save, path, err);
     if (st == ST_OK) return st;
@@ -326,16 +357,24 @@ static enum status write_checkpoint(struct importing *g, char **path, struct err
     return st;
 }
 
+static void warn_of_unknown_ids(const struct importing *g)
+{
+    for (size_t i = 0; g->spec->base && i < ckpt_n_tables(g->spec->base); i++) {
+        const struct arrival *a = &g->arrivals[i];
+        if (a->rows && !a->n_replaced && ckpt_table_rows(g->spec->base, i))
+            log_line(LOG_WARN, "ckpt", "none of the %zu ids had a row in table %s; unless all are new, spell them as "
+                     "`mtps ckpt dump --with-ids` does", a->rows->n_rows, a->rows->name);
+    }
+}
+
 enum status ckpt_import(const struct ckpt_import *spec, char **path, struct error *err)
 {
     struct importing g = {.spec = spec, .table = SIZE_MAX};
     enum status st = list_tables(&g, err);
     if (st == ST_OK) st = write_checkpoint(&g, path, err);
-    bool had_rows = spec->base && g.target < ckpt_n_tables(spec->base) && ckpt_table_rows(spec->base, g.target);
-    if (st == ST_OK && had_rows && !g.n_replaced)
-        log_line(LOG_WARN, "ckpt", "none of the %zu ids had a row in table %s; unless all are new, spell them as "
-                 "`mtps ckpt dump --with-ids` does", spec->rows->n, spec->table);
+    if (st == ST_OK) warn_of_unknown_ids(&g);
     close_rows(&g.rows);
     mem_free(g.tables);
+    mem_free(g.arrivals);
     return st;
 }

@@ -2,18 +2,20 @@
 #ifndef MTPS_WORKER_CKPT_CKPT_IMPORT_H
 #define MTPS_WORKER_CKPT_CKPT_IMPORT_H
 
-#include "worker/ckpt/table_csv.h"
+#include "common/store/ckpt/ckpt.h"
+#include "worker/ckpt/keyed_rows.h"
 
 struct ckpt_import {
-    const char *table;
-    const struct table_csv *rows;
-    struct ckpt *base;    /* what else the new checkpoint holds; NULL: nothing else */
-    const char *run_dir;  /* the new checkpoint is RUN/checkpoints/step-... */
+    const struct keyed_rows *tables; /* [n_tables] sorted, and with distinct names */
+    size_t n_tables;
+    struct ckpt *base;   /* what else the new checkpoint holds; NULL: nothing else */
+    const char *run_dir; /* the new checkpoint is RUN/checkpoints/step-... */
     const char *build;
-    size_t members; /* of the base's ensemble, each of which may get the same vector */
+    const char *data_digest; /* of a checkpoint without a base; may be NULL */
+    size_t members;          /* of the base's ensemble, each of which may get the same vector */
 };
 
-/* With a base its counters, configuration, tensors and tables are copied; rows of the table
+/* With a base its counters, configuration, tensors and tables are copied; rows of a table
  * with the same key are replaced, their optimiser state starts fresh. A table that the base
  * does not have has no state. ST_MISMATCH for another dim, ST_CANTCREATE when run_dir holds
  * checkpoints. *path: mem_free. */

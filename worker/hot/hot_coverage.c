@@ -226,7 +226,9 @@ static void warn_of_lost_imports(const struct hot_plan *p, const struct hot_cove
     for (size_t i = 0; i < p->n; i++) {
         const struct hot_target *t = &p->targets[i];
         if (!is_imported(p, t)) continue;
-        if (t->action == HOT_SKIPPED && !t->is_excluded)
+        /* A dump has the further tables of its model, such as wide/NAME, which another model need not have. */
+        const char *name = t->name + strlen("table/");
+        if (t->action == HOT_SKIPPED && !t->is_excluded && model_tables_source(name) == name)
             log_line(LOG_WARN, "hot", "hot start: the imported vectors of %s are not loaded, because the model has "
                      "no such table; import them under its name, or list them in hot_start.exclude", t->name);
         else if (t->action == HOT_LOADED && c->rows[i] < t->source_rows)

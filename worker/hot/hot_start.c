@@ -31,7 +31,7 @@ static void warn_skipped(void *unused, const char *text)
     log_line(LOG_WARN, "ckpt", "%s", text);
 }
 
-static void fetched_folder(const char *run_dir, char out[PATH_MAX])
+void hot_start_fetched_folder(const char *run_dir, char out[PATH_MAX])
 {
     snprintf(out, PATH_MAX, "%s/hot_start.fetched", run_dir);
 }
@@ -40,7 +40,7 @@ void hot_start_discard_fetched(const char *run_dir)
 {
     char folder[PATH_MAX];
     struct error why;
-    fetched_folder(run_dir, folder);
+    hot_start_fetched_folder(run_dir, folder);
     if (file_remove_tree(folder, &why) != ST_OK) log_line(LOG_WARN, "ckpt", "%s", why.text);
 }
 
@@ -56,7 +56,7 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
         if (earlier_run_find(whole_run, from, h->precedes_move, local)) from = local;
     }
     if (address_is(from)) {
-        fetched_folder(s->run_dir, folder);
+        hot_start_fetched_folder(s->run_dir, folder);
         enum status fetched = h->in_run_dir ? fetch_checkpoints(from, folder, FETCH_CHOSEN, local, err)
                                             : fetch_for_reading(from, FETCH_CHOSEN, local, err);
         if (fetched != ST_OK) return error_wrap(err, fetched, "hot_start.from");
@@ -73,7 +73,7 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
                                     "checkpoint");
     if (*err->hint) return st; /* it suits the cause */
     return error_hint(err, st,
-                      "set hot_start.from to a checkpoint or a run directory; `mtps ckpt verify` "
+                      "set hot_start.from to a checkpoint, a run directory or a folder of vectors; `mtps ckpt verify` "
                       "checks a checkpoint for damage");
 }
 

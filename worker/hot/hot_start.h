@@ -11,6 +11,8 @@
 #ifndef MTPS_WORKER_HOT_HOT_START_H
 #define MTPS_WORKER_HOT_HOT_START_H
 
+#include <limits.h>
+
 #include "worker/client/client.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
@@ -33,6 +35,8 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
                            struct error *err) MUST_USE;
 enum status hot_start_open(const char *path, struct hot_start *h, struct error *err) MUST_USE;
 void hot_start_close(struct hot_start *h);
+/* The folder in a run directory to which a source is fetched or imported. */
+void hot_start_fetched_folder(const char *run_dir, char out[PATH_MAX]);
 /* Deletes what has been fetched to the run directory. */
 void hot_start_discard_fetched(const char *run_dir);
 

@@ -15,6 +15,7 @@
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "cli/job/kept_erasures.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/decisions.h"
@@ -127,7 +128,7 @@ static enum status open_checkpoint(struct following *g, struct error *err)
     const char *own = g->plan->checkpoint;
     struct hot_start *hot = g->f->hot;
     if (g->j->is_server || hot->ckpt) return ST_OK;
-    if (!own) return g->j->leader ? hot_start_find(g->j->settings, false, hot, err) : ST_OK;
+    if (!own) return g->j->leader ? vector_start_find(g->j->settings, false, hot, err) : ST_OK;
     if (!g->plan->configures) return ckpt_open(own, false, &g->resumed, err);
     TRY(hot_start_open(own, hot, err));
     ckpt_trust(hot->ckpt);

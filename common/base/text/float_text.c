@@ -8,39 +8,63 @@
 
 enum { MOST_DECIMALS = 12 };
 
-/* Rounds a magnitude to nine digits, of which *decimals stand behind the point. A float has
+/* Rounds a magnitude from 1e-4 to below 1e9 to nine digits, of which *decimals stand behind the point. A float has
  * 24 bits and 5^12 has 28, so every product is exact. The floats just below a power of ten
  * are too far from it to be rounded up to ten digits. */
 static uint32_t nine_digits(double magnitude, int *decimals)
 {
-    static const double powers[MOST_DECIMALS + 1] = {1e0, 1e1, 1e2, 1e3,  1e4,  1e5, 1e6,
-                                                     1e7, 1e8, 1e9, 1e10, 1e11, 1e12};
-    int n = MOST_DECIMALS;
-    while (magnitude * powers[n] >= 1e9) n--;
+    static const double powers[MOST_DECIMALS + 2] = {1e0, 1e1, 1e2, 1e3,  1e4,  1e5,  1e6,
+                                                     1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13};
+    uint64_t bits;
+    memcpy(&bits, &magnitude, sizeof bits);
+    /* 1233 / 4096 is about the logarithm of 2, so this is right or one too large. */
+    int n = 8 + 5 - ((((int)(bits >> 52) - 1023) * 1233 + 5 * 4096) >> 12);
+    n -= magnitude * powers[n] >= 1e9;
     *decimals = n;
-    double scaled = magnitude * powers[n];
-    uint32_t whole = (uint32_t)scaled;
-    double rest = scaled - whole;
-    return whole + (rest == 0.5 ? whole % 2 : rest > 0.5); /* ties go to the even digit */
+    /* Adding 2^52 rounds to a whole number, with ties to the even one, and leaves it in the low bits. */
+    const double rounded = magnitude * powers[n] + 0x1p52;
+    memcpy(&bits, &rounded, sizeof bits);
+    return (uint32_t)bits;
 }
 
+/* The eight digits of a number as the bytes of a word, with the first digit lowest. */
+static uint64_t spread_digits(uint32_t number)
+{
+    const uint64_t fours = number / 10000 | (uint64_t)(number % 10000) << 32;
+    const uint64_t hundreds = (fours * 10486 >> 20) & UINT64_C(0x0000007f0000007f);
+    const uint64_t twos = hundreds | (fours - 100 * hundreds) << 16;
+    const uint64_t tens = (twos * 103 >> 10) & UINT64_C(0x000f000f000f000f);
+    return tens | (twos - 10 * tens) << 8;
+}
+
+/* Weights have random signs and lengths, so neither decides a branch. */
 size_t float_text(float value, char out[FLOAT_TEXT_BYTES])
 {
-    double magnitude = fabs((double)value);
-    bool has_no_exponent = magnitude >= 1e-4 && magnitude < 1e9;
-    if (!has_no_exponent) return (size_t)snprintf(out, FLOAT_TEXT_BYTES, "%.9g", (double)value);
-    int decimals;
-    uint32_t digits = nine_digits(magnitude, &decimals);
-    for (; decimals > 0 && digits % 10 == 0; decimals--) digits /= 10;
-
-    char text[FLOAT_TEXT_BYTES], *end = text + sizeof text, *at = end; /* from the right */
-    for (int i = 0; i < decimals; i++, digits /= 10) *--at = (char)('0' + digits % 10);
-    if (decimals) *--at = '.';
-    do *--at = (char)('0' + digits % 10);
-    while (digits /= 10);
-    if (value < 0) *--at = '-';
-    size_t n = (size_t)(end - at);
-    memcpy(out, at, n);
-    out[n] = '\0';
-    return n;
+    const double magnitude = fabs((double)value);
+    const bool has_no_exponent = magnitude >= 1e-4 && magnitude < 1e9;
+    if (!has_no_exponent && value != 0) return (size_t)snprintf(out, FLOAT_TEXT_BYTES, "%.9g", (double)value);
+    int decimals = 8;
+    const uint32_t digits = value != 0 ? nine_digits(magnitude, &decimals) : 0;
+    const char first = (char)('0' + digits / 100000000);
+    const uint64_t rest = spread_digits(digits % 100000000), text = rest | UINT64_C(0x3030303030303030);
+    const int zeros = rest ? __builtin_clzll(rest) / 8 : 8; /* at the end */
+    *out = '-';
+    char *at = out + (signbit(value) != 0);
+    if (decimals > 8) {
+        memcpy(at, "0.000000", 8);
+        at += decimals - 7;
+        *at = first;
+        memcpy(at + 1, &text, 8);
+        at += 9 - zeros;
+    } else {
+        const uint64_t fraction = decimals ? text >> 8 * (8 - decimals) : 0;
+        *at = first;
+        memcpy(at + 1, &text, 8);
+        at += 9 - decimals;
+        *at = '.';
+        memcpy(at + 1, &fraction, 8);
+        at += decimals > zeros ? 1 + decimals - zeros : 0;
+    }
+    *at = '\0';
+    return (size_t)(at - out);
 }

@@ -1,11 +1,15 @@
 /* A feature's `dim` is short for the `dim` of its table, so one value can be written in several
  * places. Where they disagree, the highest layer wins, as it does for any other key, and the
  * others are removed. Places of one layer that disagree stay, for check_features() to report. */
+#include "common/config/load/dims.h"
+
+#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
+#include "common/config/load/retrieval_defaults.h"
 
 struct dims {
     struct arena *arena;
@@ -88,4 +92,91 @@ enum status dims_override(struct arena *a, struct node *root, struct error *err)
     if (st == ST_OK) st = enter_all(&d, root);
     text_set_close(&d.tables);
     return st;
+}
+
+/* ---- dims from imported vectors ---- */
+
+static const struct node *member(const struct node *map, const char *key)
+{
+    return map && map->kind == NODE_MAP ? node_get(map, key) : NULL;
+}
+
+static bool is_set(const struct node *value)
+{
+    return value && !node_is_null(value);
+}
+
+static bool reads_table(struct arena *a, const struct node *feature, const char *table)
+{
+    const struct node *named = member(feature, "table");
+    struct name_list names = {0};
+    struct error ignored; /* loading has checked the names */
+    if (named) return named->text && !strcmp(named->text, table);
+    if (element_names(a, feature, &names, &ignored) != ST_OK) return false;
+    for (size_t i = 0; i < names.n; i++)
+        if (!strcmp(names.v[i], table) || !fnmatch(names.v[i], table, 0)) return true;
+    return false;
+}
+
+/* Whether a feature reads the table, and has this key unless it is NULL. */
+static bool has_reader(struct arena *a, const struct node *root, const char *table, const char *key)
+{
+    const struct node *features = member(root, "features");
+    for (size_t i = 0; features && i < features->n; i++)
+        if ((!key || member(features->items[i], key)) && reads_table(a, features->items[i], table)) return true;
+    return false;
+}
+
+static bool has_dim(struct arena *a, const struct node *root, const char *table)
+{
+    return member(member(member(root, "tables"), table), "dim") || has_reader(a, root, table, "dim");
+}
+
+/* Gives the mapping under a key, which is added if need be. NULL if memory is short. */
+static struct node *open_map(struct arena *a, struct node *parent, const char *key)
+{
+    struct node *map = parent ? node_get(parent, key) : NULL;
+    if (!parent || (map && map->kind == NODE_MAP)) return map;
+    map = node_map(a, parent->at);
+    return map && node_put(a, parent, key, parent->at, map) ? map : NULL;
+}
+
+static enum status put_dim(struct arena *a, struct node *root, const char *table, const char *dim, struct error *err)
+{
+    struct node *entry = open_map(a, open_map(a, root, "tables"), table);
+    struct node *value = entry && dim ? node_scalar(a, dim, strlen(dim), true, entry->at) : NULL;
+    return value && node_put(a, entry, "dim", entry->at, value) ? ST_OK : config_no_memory(err);
+}
+
+bool dims_may_follow_source(const struct settings *s)
+{
+    return s->tree->written && s->hot_start.resize != HOT_RESIZE_PAD && s->hot_start.resize != HOT_RESIZE_CUT;
+}
+
+bool dims_is_written(const struct settings *s, const char *table)
+{
+    return has_dim(s->arena, s->tree->written, table);
+}
+
+enum status dims_write(struct settings *s, const struct table_dim *dims, size_t n, struct error *err)
+{
+    struct node *written = node_copy(s->arena, s->tree->written); /* copies of the settings share the tree */
+    if (!written) return config_no_memory(err);
+    for (size_t i = 0; i < n; i++)
+        TRY(put_dim(s->arena, written, dims[i].table, arena_printf(s->arena, "%zu", dims[i].dim), err));
+    s->tree->written = written;
+    return settings_inherit_apart(s, (struct inherited){0}, INHERIT_WEIGHTS, err);
+}
+
+enum status dims_keep(struct arena *a, struct node *root, const struct node *earlier, struct error *err)
+{
+    const struct node *tables = member(earlier, "tables"), *usual = member(member(tables, "default"), "dim");
+    if (!tables || !is_set(member(member(earlier, "hot_start"), "from"))) return ST_OK;
+    for (size_t i = 0; i < tables->n; i++) {
+        const char *name = tables->keys[i]->text;
+        const struct node *dim = member(tables->items[i], "dim");
+        if (!dim || node_equal(dim, usual) || is_set(member(tables->items[i], "vectors"))) continue;
+        if (!has_dim(a, root, name) && has_reader(a, root, name, NULL)) TRY(put_dim(a, root, name, dim->text, err));
+    }
+    return ST_OK;
 }

@@ -4,6 +4,7 @@
 #include "common/base/os/file.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
+#include "common/config/load/dims.h"
 #include "common/config/load/hot_mode.h"
 #include "common/config/load/hot_stop.h"
 #include "common/config/load/open_keys.h"
@@ -306,6 +307,7 @@ static enum status inherit_keys(struct settings *s, struct inherited from, enum 
     TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
+    if (how == INHERIT_RUN) TRY(dims_keep(s->arena, root, earlier, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;
     decisions_copy(&before, s);

@@ -286,6 +286,13 @@ static enum status make_scratch(struct error *err)
     return ST_OK;
 }
 
+enum status fetch_scratch_path(const char *name, char out[PATH_MAX], struct error *err)
+{
+    TRY(make_scratch(err));
+    snprintf(out, PATH_MAX, "%s/%s", scratch, name);
+    return ST_OK;
+}
+
 /* A link in the temporary folder remembers the outcome of each fetch. */
 enum status fetch_for_reading(const char *path, enum fetch_scope scope, char out[PATH_MAX], struct error *err)
 {

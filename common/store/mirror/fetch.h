@@ -26,5 +26,7 @@ enum status fetch_checkpoints(const char *address, const char *folder, enum fetc
 /* The same into a temporary folder, which goes when the process exits. An address is fetched once
  * in a process. A path is given back as it is. Only the main thread may call this. */
 enum status fetch_for_reading(const char *path, enum fetch_scope scope, char out[PATH_MAX], struct error *err) MUST_USE;
+/* Gives the path of something else in that temporary folder. */
+enum status fetch_scratch_path(const char *name, char out[PATH_MAX], struct error *err) MUST_USE;
 
 #endif

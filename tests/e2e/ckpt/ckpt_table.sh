@@ -75,21 +75,21 @@ bad() { # CODE PATTERN SENTENCE CSV ARGS...
     expect_error "$code" "$pattern" "$sentence" "$MTPS" ckpt import --table user --csv bad.csv -o runs/bad-import "$@"
     check "and nothing is left" test -z "$(find runs/bad-import -name 'step-*' -o -name '.tmp-*' 2>/dev/null)"
 }
-bad 65 'bad.csv: empty' "an empty file" ''
-bad 65 "bad.csv:1: the first column is named 'name'" "another header" 'name,a\nx,1\n'
-bad 65 'bad.csv:1: the header has no column for embedding values' "no values" 'id,count\nx,1\n'
-bad 65 "bad.csv:3: column 2: 'one' is not a finite number" "a word" 'id,a\nx,1\ny,one\n'
-bad 65 "bad.csv:2: column 2: 'inf' is not a finite number" "infinity" 'id,a\nx,inf\n'
-bad 65 'bad.csv:2: the line has 3 fields, but the header has 2' "a row that is too long" 'id,a\nx,1,2\n'
+bad 66 'bad.csv: the file is empty' "an empty file" ''
+bad 65 "bad.csv: has no column 'id' or 'key'" "another header" 'name,a\nx,1\n'
+bad 65 'bad.csv: has no column for embedding values' "no values" 'id,count\nx,1\n'
+bad 65 "bad.csv:3: column a: 'one' is not a finite number" "a word" 'id,a\nx,1\ny,one\n'
+bad 65 "bad.csv:2: column a: .*not finite" "infinity" 'id,a\nx,inf\n'
+bad 65 'bad.csv:2:.*3 columns' "a row that is too long" 'id,a\nx,1,2\n'
 bad 65 'rows 1 and 3 have the same id' "an id twice" 'id,a\nx,1\ny,2\nx,3\n'
 bad 65 "'-1' is not a valid key" "a negative key" 'key,a\n-1,1\n'
 bad 65 "'18446744073709551616' is not a valid key" "a key of 65 bits" 'key,a\n18446744073709551616,1\n'
-bad 78 'dim is 8 in the checkpoint, 1 in the csv' "another dim" 'id,a\nx,1\n' runs/old
+bad 78 'dim is 8 in the checkpoint, but 1 in the file' "another dim" 'id,a\nx,1\n' runs/old
 expect_error 73 'already contains checkpoints' "a run directory in use" "$MTPS" ckpt import --table user --csv pretrained.csv -o runs/old
 expect_error 66 'none.csv' "no file" "$MTPS" ckpt import --table user --csv none.csv -o runs/bad-import
 expect_error 64 'table: given twice' "two tables" "$MTPS" ckpt import --table user --csv user.csv --table item --csv user.csv -o runs/two
 expect_error 64 'csv: given twice' "two files" "$MTPS" ckpt import --table user --csv user.csv --csv pretrained.csv -o runs/two
 check "  write nothing" test ! -e runs/two
 expect_error 64 'table: given twice' "a dump of two tables" "$MTPS" ckpt dump --table user --table item runs/old
-expect_error 64 'csv is missing' "no csv" "$MTPS" ckpt import --table user -o runs/bad-import
+expect_error 64 'vectors is missing' "no file" "$MTPS" ckpt import --table user -o runs/bad-import
 finish

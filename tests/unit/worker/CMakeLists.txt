@@ -27,4 +27,3 @@ mtps_test(unit hot_report LINK mtps::worker mtps::math PkgConfig::JANSSON SOURCE
 mtps_test(unit hot_start LINK mtps::worker mtps::ps mtps::math SOURCES hot_sample.c)
 mtps_test(unit deal LINK mtps::worker)
 mtps_test(unit row_cache LINK mtps::worker)
-mtps_test(unit table_csv LINK mtps::worker)

@@ -220,6 +220,13 @@ static void choose_perturb(struct planning *pl, struct hot_target *t)
     }
 }
 
+static enum status other_dim_of_vectors(struct planning *pl, const struct hot_target *t, size_t dim, size_t old)
+{
+    error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but its imported vectors have dim %zu", t->name, dim, old);
+    return error_hint(pl->err, ST_MISMATCH, "remove the table's own dim, so that the vectors give it, or set "
+                      "hot_start.resize=%s", dim < old ? "cut" : "pad");
+}
+
 static enum status other_shape(struct planning *pl, const struct hot_target *t)
 {
     size_t dim = t->cols / t->members, old = t->source_cols / t->source_members;
@@ -227,6 +234,8 @@ static enum status other_shape(struct planning *pl, const struct hot_target *t)
         error_set(pl->err, ST_MISMATCH,
                   "hot_start: %s: model.members is %zu with dim %zu, but the checkpoint has %zu "
                   "members with dim %zu", t->name, t->members, dim, t->source_members, old);
+    else if (t->is_table && hot_is_imported(pl->ckpt))
+        return other_dim_of_vectors(pl, t, dim, old);
     else if (t->is_table)
         error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but the checkpoint has dim %zu",
                   t->name, dim, old);
@@ -310,6 +319,12 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
         t->reason = "a wide (linear) table in one model, but embeddings in the other";
         return ST_OK;
     }
+    /* A dump has its model's wide tables too, with a weight for each of that model's tasks. */
+    const bool is_wide = !strncmp(t->name, "table/wide/", strlen("table/wide/"));
+    if (is_wide && hot_is_imported(pl->ckpt) && t->source_cols != t->cols && t->source_cols * members_of(&pl->now) != t->cols) {
+        t->reason = "its imported weights are for another number of tasks";
+        return ST_OK;
+    }
     t->reason = "";
     t->action = HOT_LOADED;
     /* A table without state (imported, or of sgd) has none to keep. */
@@ -357,6 +372,12 @@ static enum status plan_tensor(struct planning *pl, struct hot_target *t)
         return ST_OK;
     }
     if (!t->source) return is_new && hot_is_gate(t) ? plan_new_gate(pl, t) : ST_OK;
+    /* A dump has its model's wide tables too, with a weight for each of that model's tasks. */
+    const bool is_wide = !strncmp(t->name, "table/wide/", strlen("table/wide/"));
+    if (is_wide && hot_is_imported(pl->ckpt) && t->source_cols != t->cols && t->source_cols * members_of(&pl->now) != t->cols) {
+        t->reason = "its imported weights are for another number of tasks";
+        return ST_OK;
+    }
     t->reason = "";
     t->action = HOT_LOADED;
     t->keep_state = pl->h->state_dense == HOT_KEEP;

@@ -161,6 +161,7 @@ static enum status old_column(struct planning *pl, const char *task, int *out)
 enum status hot_task_columns(struct planning *pl, struct hot_target *t)
 {
     size_t cols = t->cols / t->members, old = t->source_cols / t->source_members;
+    if (hot_is_imported(pl->ckpt)) return ST_OK; /* its columns have no names */
     if (!has_all_tasks(&pl->now, t->name, cols) || !has_all_tasks(&pl->then, t->source, old))
         return ST_OK;
     int *columns = arena_take(pl->p->arena, cols, sizeof *columns);

@@ -32,7 +32,7 @@ static enum status measure(struct ckpt *c, size_t table, double *out, struct err
 static bool is_scaled(const struct planning *pl, const struct hot_target *t)
 {
     return t->action == HOT_LOADED && !t->holds_vectors && t->optimizer.lr > 0 && !rates_keep_rows(pl->p, t) &&
-           !hot_is_by_task(&pl->now, t->name) && ckpt_table_is_imported(pl->ckpt, ckpt_table(pl->ckpt, t->place)->name);
+           !hot_is_by_task(&pl->now, t->name);
 }
 
 enum status hot_scale_imported(struct planning *pl)

@@ -20,6 +20,8 @@ void hot_source_describe(const struct ckpt *source, json_t *plan)
     json_object_set_new(plan, "step", json_integer((json_int_t)meta->step));
     json_object_set_new(plan, "sha256", json_string(ckpt_sha256(source)));
     json_object_set_new(plan, "run_uuid", json_string(meta->run_uuid));
+    if (!strcmp(meta->run_uuid, CKPT_IMPORT_UUID) && *meta->data_digest)
+        json_object_set_new(plan, "vectors", json_string(meta->data_digest));
     if (manifest_read(ckpt_path(source), &m, NULL) != ST_OK) return;
     digest_hex(&m.digest, digest);
     json_object_set_new(plan, "digest", json_string(digest));

@@ -7,7 +7,8 @@
 #include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* Adds the members that identify the source to a plan: step, sha256, run_uuid and digest. */
+/* Adds the members that identify the source to a plan: step, sha256, run_uuid and digest, and for a folder of vectors
+ * its digest as `vectors`. */
 void hot_source_describe(const struct ckpt *source, json_t *plan);
 
 /* Reads the plan of a run's hot start (a new reference), or gives NULL. */

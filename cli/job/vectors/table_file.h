@@ -1,0 +1,30 @@
+/* Reads the file of an embedding table, in any format that the readers of training data know. Its columns are:
+ *
+ *   id, or the table's name   the id; a missing one stands for all missing values
+ *   key                       the key itself, which is used unless the model can make it of the id
+ *   vector, or w0, w1, ...    the weights; without these names, all other columns are the weights
+ *   count, last_step          optional
+ *
+ * worker/ckpt/table_dump.h writes such files. The path may also be a folder of parts, as Spark writes it. */
+#ifndef MTPS_CLI_JOB_VECTORS_TABLE_FILE_H
+#define MTPS_CLI_JOB_VECTORS_TABLE_FILE_H
+
+#include "worker/ckpt/keyed_ids.h"
+#include "worker/ckpt/keyed_rows.h"
+
+struct table_file {
+    const char *table, *path;
+};
+
+/* Gives sorted rows. Their dim is 0 if the file has a list column and no rows. ST_DATA names the row of a number that
+ * is not finite, of a vector of another length, or of a repeated id. If the rule has no model, an id such as 1005.0
+ * gets its vector both as written and normalized. */
+enum status table_file_read(struct table_file file, struct id_rule rule, struct keyed_rows *out,
+                            struct error *err) MUST_USE;
+
+typedef enum status table_id_visitor(void *arg, struct text id, uint64_t key, struct error *err);
+/* Visits only the ids, with their keys. ST_NOINPUT if the file has no ids. */
+enum status table_file_visit_ids(struct table_file file, struct id_rule rule, table_id_visitor *visit, void *arg,
+                                 struct error *err) MUST_USE;
+
+#endif

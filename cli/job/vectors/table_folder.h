@@ -1,0 +1,44 @@
+/* A folder of vectors has a file for each embedding table (table_file.h), whose name is that of the table:
+ *
+ *   user_id.parquet   item.csv.gz   wide/item.parquet   own_dim/like/item.parquet   author/part-00000.parquet
+ *
+ * A name's '%', and any '/' or leading '.' that is its own, are written as %25, %2F and %2E. Files with other
+ * endings are no tables. One file may stand for a folder that has only this file. */
+#ifndef MTPS_CLI_JOB_VECTORS_TABLE_FOLDER_H
+#define MTPS_CLI_JOB_VECTORS_TABLE_FOLDER_H
+
+#include "cli/job/vectors/table_file.h"
+
+/* Zeroed, it is empty. Close it also after a failure. */
+struct table_folder {
+    struct table_file *files; /* [n] */
+    size_t n, capacity;
+    struct table_file foreign; /* the first file in another program's format, such as .npy; or else zeroed */
+    struct keyed_rows *rows;   /* [n_rows] once they are read */
+    size_t n_rows;
+    struct arena arena;
+};
+
+/* Whether the path has such files, and is neither a run nor a checkpoint. */
+bool table_folder_is(const char *path);
+/* ST_NOINPUT if there is no table, and ST_DATA if one has two files, or if all files are foreign. */
+enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
+/* Gives ST_DATA for f->foreign. */
+enum status table_folder_refuse_foreign(const struct table_folder *f, struct error *err) MUST_USE;
+/* Adds a file under a name of the caller's choice. Both texts are borrowed. */
+enum status table_folder_add(struct table_folder *f, struct table_file file, struct error *err) MUST_USE;
+/* The file of a table, or NULL. */
+const struct table_file *table_folder_find(const struct table_folder *f, const char *table);
+/* Reads all files, with the ids as this model reads them. `schema` may be NULL. A file whose dim is unknown, because
+ * it has no rows, is left out. */
+enum status table_folder_read(struct table_folder *f, const struct schema *schema, struct error *err) MUST_USE;
+void table_folder_close(struct table_folder *f);
+
+/* A hash of the tables' names, and of samples of their files. */
+enum { TABLE_FOLDER_DIGEST = 17 };
+void table_folder_digest(const struct table_folder *f, char out[TABLE_FOLDER_DIGEST]);
+
+/* Appends the path of a table's file without its ending. */
+void table_folder_put_stem(const char *folder, const char *table, struct buffer *out);
+
+#endif

@@ -1,0 +1,18 @@
+/* A hot start from vectors. A folder of them (table_folder.h) is imported into a temporary checkpoint, which the hot
+ * start then reads like any other. A resumed run needs neither. */
+#ifndef MTPS_CLI_JOB_VECTORS_VECTOR_START_H
+#define MTPS_CLI_JOB_VECTORS_VECTOR_START_H
+
+#include "worker/hot/hot_start.h"
+
+/* Does what hot_start_find() does, but hot_start.from may also name a folder of vectors. */
+enum status vector_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err) MUST_USE;
+
+/* Gives each table whose vectors were imported into `source` their dim, unless the configuration has one for that very
+ * table, or resizes. If the model needs equal dims, the other tables follow. */
+enum status vector_start_take_dims(struct settings *s, struct ckpt *source, struct error *err) MUST_USE;
+
+/* Whether `from` is a folder that has other vectors than those which the run began from. */
+bool vector_start_has_changed(const char *run_dir, const char *from);
+
+#endif

@@ -1,0 +1,61 @@
+/* The embedding rows of one table in memory, on their way into or out of a checkpoint. They stay where they were
+ * added, and only their keys are sorted. */
+#ifndef MTPS_WORKER_CKPT_KEYED_ROWS_H
+#define MTPS_WORKER_CKPT_KEYED_ROWS_H
+
+#include <stdbool.h>
+
+#include "common/base/mem.h"
+
+struct keyed_row {
+    uint64_t count, last_step;
+    float weights[]; /* [dim] */
+};
+
+struct keyed_place {
+    uint64_t key;
+    size_t row;
+};
+
+/* Set `name` and `dim`, and zero the rest. */
+struct keyed_rows {
+    const char *name; /* borrowed */
+    size_t dim;
+    size_t n_rows;
+    struct keyed_place *places; /* [n_places] several keys may have one row */
+    size_t n_places;
+    bool has_count, has_last_step; /* otherwise these members of the rows are 0 */
+    bool lacks_counts;             /* some row has a count of 0 */
+    bool has_hashes;               /* the keys are hashes of ids */
+
+    /* private */
+    char **chunks;
+    size_t n_chunks, max_chunks, max_places, row_bytes;
+    unsigned chunk_bits;
+};
+
+/* Adds an uninitialised row with its key. NULL if memory is short. */
+struct keyed_row *keyed_rows_add(struct keyed_rows *t, uint64_t key) MUST_USE;
+/* Gives a row a further key. False if memory is short. */
+bool keyed_rows_add_key(struct keyed_rows *t, struct keyed_place place) MUST_USE;
+/* Brings the places into (bucket, key) order. Equal keys keep their order. False if memory is short. */
+bool keyed_rows_sort(struct keyed_rows *t) MUST_USE;
+void keyed_rows_close(struct keyed_rows *t);
+
+static inline struct keyed_row *keyed_rows_at(const struct keyed_rows *t, size_t row)
+{
+    const size_t within = row & (((size_t)1 << t->chunk_bits) - 1);
+    return (void *)(t->chunks[row >> t->chunk_bits] + within * t->row_bytes);
+}
+
+/* Prefetches the row of a later place, for a caller who goes through the sorted places. */
+ALWAYS_INLINE void keyed_rows_prefetch(const struct keyed_rows *t, size_t place)
+{
+    enum { AHEAD = 12, LINE = 64 };
+    if (place + AHEAD >= t->n_places) return;
+    const char *row = (const char *)keyed_rows_at(t, t->places[place + AHEAD].row);
+    for (size_t i = 0; i < t->row_bytes; i += LINE) PREFETCH(row + i);
+    PREFETCH(row + t->row_bytes - 1);
+}
+
+#endif
