@@ -424,8 +424,10 @@ enum status feature_numbers(const struct schema *s, size_t feature,
     int64_t digits;
     if (!f->n)
         *out = NAN;
-    else if (f->typed)
-        return field_float(s, f, p->column, s->features[feature].name, x, out, err);
+    else if (f->typed && f->typed->kind == DATUM_INT)
+        *out = (float)(double)f->typed->i;
+    else if (f->typed && (f->typed->kind == DATUM_REAL || f->typed->kind == DATUM_FLOAT32) && fabs(f->typed->f) < 0x1p53)
+        *out = (float)f->typed->f + 0.0f;
     else if (f->n == 1 && values_digits(f->v[0], &digits))
         *out = (float)(double)digits;
     else

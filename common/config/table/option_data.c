@@ -52,10 +52,11 @@ static const struct option reading_rows[] = {
     {"short_rows", OPTION_BOOL, .def = "false", AT(source_cfg, short_rows), .needs = {NEED_CSV_FILES},
      .help = "Accepts csv and tsv rows with too few fields, and treats the absent values as "
              "missing. Otherwise such a row is a bad row."},
-    {"skip_empty_rows", OPTION_BOOL, .def = "auto", AT(source_cfg, skip_empty_rows), .needs = {NEED_CSV_FILES},
-     .word = "auto", FLAG(source_cfg, predicts_empty_rows),
-     .help = "Skips csv and tsv lines that hold only separators, as spreadsheets save an empty row. "
-             "With auto, `predict` and `recommend` still answer each. With false, they are examples without values."},
+    {"skip_empty_rows", OPTION_BOOL, .def = "auto", AT(source_cfg, skip_empty_rows), .word = "auto",
+     FLAG(source_cfg, predicts_empty_rows),
+     .help =
+         "Skips csv and tsv lines that hold only separators, and rows of JSON Lines and Parquet in which every value is null. "
+         "With auto, `predict` and `recommend` still answer each. With false, they are examples without values."},
     {"missing", OPTION_STRINGS, .def = "[\"\"]", AT(source_cfg, missing),
      .help = "Strings that count as a missing value. They are compared exactly, after `trim`. "
              "\"NA\" is not missing by default, because it is a real value in some data."},

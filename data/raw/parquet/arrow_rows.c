@@ -24,7 +24,8 @@ struct cell {
 struct plain_column {
     const struct arrow_column *column;
     const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
-    const char *values;  /* numbers, or the 32-bit offsets of strings */
+    const char *values;  /* numbers, or the offsets of strings */
+    size_t width;        /* of one of them */
     const char *data;
     uint64_t base;
     struct raw_field *field;
@@ -302,7 +303,7 @@ static bool add_plain(struct arrow_rows *r, size_t index)
         return false;
     const bool coded = c->type == ARROW_DICTIONARY && c->width == 4 && !c->children->valid;
     const struct arrow_column *of = coded ? c->children : c;
-    const struct plain_column plain = {c,        coded ? c->values : NULL, of->values,         of->data,
+    const struct plain_column plain = {c,        coded ? c->values : NULL, of->values,         of->width, of->data,
                                        of->base, &r->cells.fields[i],      &r->cells.rooms[i], cell};
     const bool stays_typed = form->use != COLUMN_TEXT && !field_marks_numbers(form);
     const bool is_number = form->use == COLUMN_FLOAT || form->use == COLUMN_NUMBER;
@@ -310,7 +311,7 @@ static bool add_plain(struct arrow_rows *r, size_t index)
     plain.room->text = empty;
     if (coded && form->use == COLUMN_KEY && of->type == ARROW_STRING && find_keys(r, cell, of))
         r->keys[r->n_keys++] = plain;
-    else if (of->type == ARROW_STRING && of->width == 4 && of->ascii)
+    else if (of->type == ARROW_STRING && of->ascii)
         r->strings[r->n_strings++] = plain;
     else if (c->type == ARROW_INT && stays_typed)
         r->integers[r->n_integers++] = plain;
@@ -428,10 +429,10 @@ static void put_strings(struct arrow_rows *r, size_t row)
             p->field->n = 0;
             continue;
         }
-        const char *own = (p->indices ? p->indices : p->values) + 4 * row;
-        const char *offsets = p->indices ? p->values + 4 * arrow_load(own, 4) : own;
-        uint64_t begin = arrow_load(offsets, 4);
-        p->room->text = (struct text){p->data + (begin - p->base), arrow_load(offsets + 4, 4) - begin};
+        const char *own = p->indices ? p->indices + 4 * row : p->values + p->width * row;
+        const char *offsets = p->indices ? p->values + p->width * arrow_load(own, 4) : own;
+        uint64_t begin = arrow_load(offsets, p->width);
+        p->room->text = (struct text){p->data + (begin - p->base), arrow_load(offsets + p->width, p->width) - begin};
         __builtin_prefetch(own + PREFETCH_BYTES);
         __builtin_prefetch(p->room->text.s + PREFETCH_BYTES);
         p->field->n = values_screen_present(&r->screen, p->cell->form->is_numeric, &p->room->text);
@@ -461,13 +462,13 @@ static void set_number(const struct plain_column *p, enum datum_kind kind, bool 
 static void put_numbers(struct arrow_rows *r, size_t row)
 {
     for (const struct plain_column *p = r->integers, *end = p + r->n_integers; p < end; p++) {
-        __builtin_prefetch(p->values + p->column->width * row + PREFETCH_BYTES);
+        __builtin_prefetch(p->values + p->width * row + PREFETCH_BYTES);
         p->room->datum.i = arrow_signed(p->column, row);
         set_number(p, DATUM_INT, arrow_is_valid(p->column, row));
     }
     for (const struct plain_column *p = r->floats, *end = p + r->n_floats; p < end; p++) {
-        const bool is_double = p->column->width == sizeof(double);
-        const char *at = p->values + p->column->width * row;
+        const bool is_double = p->width == sizeof(double);
+        const char *at = p->values + p->width * row;
         float single = 0;
         double x = 0;
         __builtin_prefetch(at + PREFETCH_BYTES);

@@ -21,7 +21,7 @@ from typing import IO, TYPE_CHECKING, Any
 from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, send
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     Path = tuple[str, ...]  # names from a column down to a value; "" is the element of a list or map
 
@@ -75,7 +75,8 @@ class File:
         file = self.open()
         self.meta, self.schema = file.metadata, file.schema_arrow
         self.has_dictionaries = any(map(pa.types.is_dictionary, self.schema.types))
-        self.strings = {(column.name,) for column in self.schema if column.type in (pa.string(), pa.binary())}
+        kinds = (pa.string(), pa.large_string(), pa.binary())
+        self.strings = {(column.name,) for column in self.schema if column.type in kinds}
         self.rows = [self.meta.row_group(g).num_rows for g in range(self.meta.num_row_groups)]
         self.leaves = [path for column in self.schema for path in self._leaves(column.type, (column.name,))]
         logical = {path: str(self.meta.schema.column(i).logical_type).lower() for i, path in enumerate(self.leaves)}
@@ -153,10 +154,45 @@ class File:
         columns = [c.dictionary_decode() if len(getattr(c, "dictionary", ())) > len(c) else c for c in batch.columns]
         return batch.from_arrays(columns, batch.schema.names)
 
+    def is_full(self, group: int) -> bool:
+        """Whether the statistics of a row group show that each row has a value. Those of nested columns may not."""
+        meta = self.meta.row_group(group)
+        statistics = (meta.column(i).statistics for i, path in enumerate(self.leaves) if len(path) == 1)
+        return any(s is not None and s.has_null_count and not s.null_count for s in statistics)
+
+    def empty_rows(self, group: int) -> int:
+        """A bit for each row of the group that is null in all columns, also in those that nobody has chosen."""
+        empty = 0 if self.is_full(group) else (1 << self.rows[group]) - 1
+        for name in self.schema.names if empty else ():
+            first = 0
+            for batch in self.open(metadata=self.meta).iter_batches(BATCH_ROWS, [group], [name], use_threads=False):
+                for rows in of_pyarrow(batch, BATCH_ROWS):
+                    for c in rows.children:
+                        valid = int.from_bytes(c.valid, "little") >> c.first_bit if c.valid else -1
+                        empty &= ~((valid & (1 << c.length) - 1) << first)
+                    first += rows.length
+            if not empty:
+                break
+        return empty
+
+    def marked_batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
+        """batches() in which the empty rows are null."""
+        for group in groups:
+            empty = self.empty_rows(group)
+            for batch in self.batches(chosen, range(group, group + 1)):
+                if own := empty & (everything := (1 << batch.length) - 1):
+                    batch.valid, batch.first_bit = (own ^ everything).to_bytes(-(-batch.length // 8), "little"), 0
+                empty >>= batch.length
+                yield batch
+
     def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
         used = self.used(chosen)
         # One row group at a time: pyarrow cannot join the dictionaries of nested columns.
         for group in groups:
+            if not chosen:
+                n = self.rows[group]
+                yield from (Column("+s", min(BATCH_ROWS, n - first)) for first in range(0, n, BATCH_ROWS))
+                continue
             rows, dictionaries = self._plan(used, group)
             file = self.open(metadata=self.meta, read_dictionary=dictionaries)
             for batch in file.iter_batches(rows, [group], chosen, use_threads=False):
@@ -220,12 +256,12 @@ def joined(spans: list[tuple[int, int]]) -> list[bytes]:
     return [struct.pack("=2Q", *span) for span in ends]
 
 
-def sparse_batches(to: Connection, file: File, chosen: list[str], groups: range) -> Iterator[Column]:
+def sparse_batches(to: Connection, file: File, chosen: list[str], groups: range, marks: bool) -> Iterator[Column]:
     """Has mtps fetch the chosen columns of some row groups at a time, and then decodes those."""
     used, first, size = file.used(chosen), groups.start, 0
     spans: list[tuple[int, int]] = []
     for group in groups:
-        more = file.spans(used, group)
+        more = file.spans(range(len(file.leaves)) if marks and not file.is_full(group) else used, group)
         spans += more
         size += sum(n for _, n in more)
         # The first group comes alone, since a look at the first rows needs no more.
@@ -233,20 +269,18 @@ def sparse_batches(to: Connection, file: File, chosen: list[str], groups: range)
             continue
         to.send(SPANS, joined(spans))
         to.wait()
-        yield from file.batches(chosen, range(first, group + 1))
+        yield from (file.marked_batches if marks else file.batches)(chosen, range(first, group + 1))
         first, size, spans = group + 1, 0, []
 
 
 def send_rows(to: Connection, file: File, chosen: list[str], groups: range, request: dict[str, Any]) -> None:
     limit = request.get("sample", float("inf"))
-    batches: Callable[[list[str], range], Iterable[Column]] = file.batches
+    marks = "marks_empty" in request
     if "sparse" in request:
-        batches = functools.partial(sparse_batches, to, file)
-    rows = sum(file.rows[groups.start : groups.stop])
-    if not chosen:
-        for first in range(0, rows, BATCH_ROWS):
-            to.send(BATCH, encode(Column("+s", min(BATCH_ROWS, rows - first))))
-    for i, batch in enumerate(batches(chosen, groups) if chosen and rows else ()):
+        batches = sparse_batches(to, file, chosen, groups, marks)
+    else:
+        batches = (file.marked_batches if marks else file.batches)(chosen, groups)
+    for i, batch in enumerate(batches if sum(file.rows[groups.start : groups.stop]) else ()):
         if file.formats:
             retype(batch, file.formats)
         to.send(BATCH, encode(batch))

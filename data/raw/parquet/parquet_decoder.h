@@ -6,7 +6,8 @@
  *
  *   other members     messages of the answer, before MESSAGE_END or MESSAGE_ERROR
  *   none              GROUPS
- *   "columns": [...]  GROUPS, then batches with the columns that these names need
+ *   "columns": [...]  GROUPS, then batches with the columns that these names need;
+ *                     with "marks_empty", a row that is null in all columns of the file is null
  *   "sample": N       an empty batch with all columns, then about N rows of the maps
  *
  * With "sparse": true the file has only its footer. MESSAGE_SPANS then says which bytes the next

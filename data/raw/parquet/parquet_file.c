@@ -124,7 +124,7 @@ static enum status ask(struct parquet_file *f, const struct parquet_selection *s
             if (i) buffer_puts(&b, ",");
             json_quote(raw_text_of(s->columns[i]), JSON_QUOTE_LOSSLESS, add_bytes, &b);
         }
-        buffer_puts(&b, "]");
+        buffer_puts(&b, s->marks_empty ? "],\"marks_empty\":true" : "]");
     }
     buffer_puts(&b, f->input.object ? ",\"sparse\":true}" : "}");
     const int fd = f->input.object ? f->sparse.fd : f->input.fd;

@@ -21,6 +21,7 @@ struct parquet_selection {
     uint64_t begin, end;        /* row groups; `end` may be beyond the last one */
     const char *const *columns; /* [n_columns] at least these are in the batches */
     size_t n_columns;
+    bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
     bool only_groups; /* no batches are wanted */
     /* If not 0, the batches show all columns, and about so many rows of the maps. */
     uint64_t sample;

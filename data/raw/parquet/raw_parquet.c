@@ -21,8 +21,9 @@ struct parquet_rows {
     struct parquet_file file;
     struct arrow_rows *rows;
     const char *path;
-    size_t next, n; /* rows of the current batch */
-    uint64_t given; /* rows of the range so far, including bad ones */
+    const struct arrow_column *root; /* of the current batch */
+    size_t next, n;                  /* its rows */
+    uint64_t given;                  /* rows of the range so far, including bad ones */
 };
 
 /* ---- ranges ---- */
@@ -148,7 +149,8 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
 {
     struct parquet_rows *r = self;
     const struct parquet_selection wanted = {range->begin, range->end, r->spec.want->names,
-                                             .n_columns = r->spec.want->n};
+                                             .n_columns = r->spec.want->n,
+                                             .marks_empty = r->spec.want->source->skip_empty_rows};
     r->path = path;
     r->next = r->n = r->given = 0;
     TRY(raw_convert_check(r->spec.form, path, err));
@@ -176,7 +178,8 @@ static enum status next_batch(struct parquet_rows *r, struct error *err)
     enum status st = arrow_rows_bind(r->rows, batch, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", r->path);
     if (!r->given) warn_of_absent_column(r);
-    r->n = batch->columns->n;
+    r->root = batch->columns;
+    r->n = r->root->n;
     return ST_OK;
 }
 
@@ -190,7 +193,9 @@ static enum status next(void *self, struct raw_row *row, struct error *err)
         if (r->next == r->n) TRY(next_batch(r, err));
         if (!r->n) return ST_OK;
         row->line = r->file.rows_before + ++r->given;
-        TRY(arrow_rows_get(r->rows, r->next++, &row->fields, &fault, err));
+        const size_t i = r->next++;
+        if (!arrow_is_valid(r->root, i)) continue; /* an empty row */
+        TRY(arrow_rows_get(r->rows, i, &row->fields, &fault, err));
         if (row->fields) return ST_OK;
         bad_rows_add(r->spec.bad, r->path, row->line, 0, fault.why, fault.excerpt);
         TRY(bad_rows_check(r->spec.bad, false, err));

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# The typed values of Parquet and JSON Lines train the model that their texts in a CSV file do.
+. "${TOP:?}/tests/e2e/lib.sh"
+python=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh test)"
+export MTPS_PYTHON=$python
+
+"$python" - <<'PY' || exit 1
+import json, random
+import pyarrow as pa, pyarrow.parquet as pq
+
+dice = random.Random(1)
+rows = [{"user": dice.choice([-1, -7, 17, 2**40]), "size": dice.choice([0.7, 54.781, 3.0, -1.0, None]),
+         "seen": dice.choice([[-1, 0], [-1], [5, None, 6], []]), "liked": [[dice.randrange(5), dice.choice([2, 3])]],
+         "topics": [{"id": dice.choice("ab"), "weight": dice.choice([1.234, 0.5])}], "note": None, "click": dice.randrange(2)}
+        for _ in range(300)]
+types = {"size": pa.float32(), "note": pa.string()}
+empty = dict.fromkeys(rows[0])
+gappy = [empty, *rows[:100], empty, empty, *rows[100:], empty]
+for name, some in ("plain", rows), ("gappy", gappy), ("noted", [*gappy, empty | {"note": "x"}]):
+    table = pa.table({c: pa.array([row[c] for row in some], types.get(c)) for c in empty})
+    pq.write_table(table, name + ".parquet", row_group_size=70, write_statistics=name != "noted")
+    open(name + ".jsonl", "w").writelines(json.dumps(row) + "\n" for row in some)
+with open("plain.csv", "w") as out:
+    print("user;size;seen;liked;topics;click", file=out)
+    for r in rows:
+        size = "" if r["size"] is None else str(r["size"]).replace(".", ",")
+        topic = "{id}:{weight}".format(**r["topics"][0]).replace(".", ",")
+        seen = ",".join("" if item is None else str(item) for item in r["seen"])
+        print(r["user"], size, seen, "%d:%d" % tuple(r["liked"][0]), topic, r["click"], sep=";", file=out)
+PY
+cat >job.yaml <<'YAML'
+version: 2
+data: {train: plain.csv, decimal: comma, missing: ["", "-1"]}
+features:
+  - {name: user}
+  - {name: size, kind: dense}
+  - {name: size_id, column: size}
+  - {name: seen, split: ","}
+  - {name: liked, split: "|", weight_split: ":"}
+  - {name: topics, split: "|", weight_split: ":"}
+tasks: {click: {label: click}}
+model: {type: lr}
+cluster: {threads: 1}
+YAML
+
+expect_exit 0 "the CSV file trains" "$MTPS" train -q job.yaml --run-dir csv
+"$MTPS" predict -q csv plain.csv -o want.csv
+for file in {plain,gappy}.{parquet,jsonl}; do
+    expect_exit 0 "$file trains" "$MTPS" train -q job.yaml --set "data.train.files=[$file]" --run-dir "run-$file"
+    "$MTPS" predict -q "run-$file" plain.csv -o got.csv
+    same_bytes "and gives the same model" want.csv got.csv
+done
+for format in parquet jsonl; do
+    same "predict keeps the empty rows of $format" 305 "$("$MTPS" predict -q csv "gappy.$format" | wc -l)"
+    same "a value in a column that nothing reads keeps its row" 302 \
+        "$("$MTPS" predict -q csv "noted.$format" --set data.skip_empty_rows=true | wc -l)"
+done
+finish
