@@ -248,7 +248,7 @@ static enum status open_verifying(struct verifying *v, struct mtps_model *model,
     v->trainer = fopen(path, "re");
     if (!v->trainer || getline(&v->line, &v->line_room, v->trainer) < 0)
         return error_set(err, ST_IO, "%s: cannot read it", path);
-    return verify_onnx_open(model, &v->onnx, v->why, err);
+    return ST_OK;
 }
 
 static void close_verifying(struct verifying *v)
@@ -462,6 +462,8 @@ static enum status verify(struct args *a, struct mtps_model *model, const struct
     struct verifying v;
     double promise = promise_of(a, model);
     enum status st = open_verifying(&v, model, path, err);
+    if (a->precision) snprintf(v.why, sizeof v.why, "it has no scores in bf16 to compare");
+    if (st == ST_OK && !a->precision) st = verify_onnx_open(model, &v.onnx, v.why, err);
     if (st == ST_OK) st = score_with_library(&v, s, err);
     if (st == ST_OK && model->counters.n) st = compare_counters(&v, ckpt, err);
     if (st == ST_OK) st = show(a, &v, promise, err);

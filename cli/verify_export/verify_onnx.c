@@ -32,6 +32,8 @@ static const char script[] =
     "    sys.exit(3)\n"
     "folder, rows, step = sys.argv[1], int(sys.argv[2]), 256\n"
     "open(folder + '/started', 'w').close()\n"
+    "if not rows:\n"
+    "    sys.exit(0)\n"
     "o = ort.SessionOptions()\n"
     "o.log_severity_level = 3\n"
     "s = ort.InferenceSession(folder + '/model.onnx', o, providers=['CPUExecutionProvider'])\n"
@@ -73,7 +75,6 @@ struct verify_onnx {
     struct arena arena; /* owns the arrays that do not grow */
     struct mtps_model *m;
     char folder[PATH_MAX];
-    size_t graph_bytes;
     struct onnx_input *features, *durations; /* [n_features], [n_tasks] */
     float *scores;                       /* [rows, n_tasks] of the rows that are compared */
     size_t rows, max_scores;
@@ -108,20 +109,28 @@ static enum status cannot_write(const struct verify_onnx *v, struct error *err)
     return error_set(err, ST_IO, "%s: cannot write: %s", v->folder, strerror(errno));
 }
 
-static enum status write_graph(struct verify_onnx *v, char why[256], struct error *err)
+static const struct onnx_options with_tables = {.tables = true};
+
+/* A model that ONNX cannot hold is no error: `why` gets the reason. */
+static enum status unless_unsupported(enum status st, const struct error *e, char why[256], struct error *err)
+{
+    if (st != ST_USAGE && st != ST_CANTCREATE) return st == ST_OK ? st : error_set(err, st, "%s", e->text);
+    snprintf(why, 256, "%.250s", e->text);
+    return ST_OK;
+}
+
+static enum status write_graph(const struct verify_onnx *v, char why[256], struct error *err)
 {
     char path[PATH_MAX + 64], *bytes;
     size_t n;
     struct error e;
-    struct onnx_options opt = {.tables = true};
-    enum status st = onnx_write(v->m, &opt, &bytes, &n, &e);
-    if (st == ST_USAGE || st == ST_CANTCREATE) snprintf(why, 256, "%.250s", e.text);
-    if (st == ST_USAGE || st == ST_CANTCREATE) return ST_OK;
-    if (st != ST_OK) return error_set(err, st, "%s", e.text);
+    enum status st = onnx_write(v->m, &with_tables, &bytes, &n, &e);
+    if (st != ST_OK) return unless_unsupported(st, &e, why, err);
     snprintf(path, sizeof path, "%s/model.onnx", v->folder);
-    v->graph_bytes = n;
     st = file_write_atomic(path, bytes, n, err);
     mem_free(bytes);
+    /* The runtime holds the file and its own copy of the constants. */
+    memory_use_expect(2 * n, "the graph in ONNX Runtime", NULL);
     return st;
 }
 
@@ -168,9 +177,11 @@ static enum status make(struct verify_onnx *v, char why[256], struct error *err)
     ARENA_ARRAY(&v->arena, v->row_got, tasks + v->m->named.n);
     ARENA_ARRAY(&v->arena, v->row_named, v->m->named.n + 1);
     TRY(arena_status(&v->arena, "comparison with ONNX Runtime", err));
+    struct error e;
+    TRY(unless_unsupported(onnx_check(v->m, &with_tables, &e), &e, why, err));
+    if (*why) return ST_OK;
     TRY(scratch_folder("onnx", v->folder, sizeof v->folder, err));
-    TRY(write_graph(v, why, err));
-    return *why ? ST_OK : open_streams(v, err);
+    return open_streams(v, err);
 }
 
 enum status verify_onnx_open(struct mtps_model *m, struct verify_onnx **out, char why[256], struct error *err)
@@ -292,16 +303,15 @@ static bool has_started(const struct verify_onnx *v)
     return file_exists(path);
 }
 
-static enum status run_script(const struct verify_onnx *v, char why[256], struct error *err)
+/* With 0 rows, the script only shows whether there is a runtime. */
+static enum status run_script(const struct verify_onnx *v, size_t n_rows, char why[256], struct error *err)
 {
     const char *python = getenv("MTPS_PYTHON");
     char rows[32];
     pid_t pid;
     if (!python || !*python) python = "python3";
-    snprintf(rows, sizeof rows, "%zu", v->rows);
+    snprintf(rows, sizeof rows, "%zu", n_rows);
     const char *const argv[] = {python, "-c", script, v->folder, rows, NULL};
-    /* The runtime holds the file and its own copy of the constants. */
-    memory_use_expect(2 * v->graph_bytes, "the graph in ONNX Runtime, if Python has that", NULL);
     if (child_start(&(struct child_spec){.argv = argv}, &pid, NULL) != ST_OK) {
         snprintf(why, 256, "%.100s cannot be started: %s", python, strerror(errno));
         return ST_OK;
@@ -362,6 +372,10 @@ enum status verify_onnx_run(struct verify_onnx *v, struct mtps_scorer *s, double
     *rows = v->rows;
     *why = '\0';
     if (!ok) return cannot_write(v, err);
-    TRY(run_script(v, why, err));
+    /* The graph is a second copy of all embedding rows, so it is built only for a runtime that is there. */
+    TRY(run_script(v, 0, why, err));
+    if (*why || !v->rows) return ST_OK;
+    TRY(write_graph(v, why, err));
+    if (!*why) TRY(run_script(v, v->rows, why, err));
     return *why ? ST_OK : read_scores(v, s, most, err);
 }

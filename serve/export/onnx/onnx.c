@@ -445,13 +445,22 @@ static uint64_t expected_bytes(const struct mtps_model *m, const struct onnx_opt
     return bytes;
 }
 
+enum status onnx_check(struct mtps_model *m, const struct onnx_options *opt, struct error *err)
+{
+    uint64_t bytes = 0; /* of the embedding rows alone */
+    TRY(check(m, err));
+    TRY(onnx_check_calibration(m, opt, err));
+    for (size_t t = 0; opt->tables && t < m->kinds->n; t++)
+        bytes += m->tables.v[t].keys.n * m->tables.v[t].dim * sizeof(float);
+    return onnx_check_size(bytes, err);
+}
+
 enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, char **bytes, size_t *n,
                        struct error *err)
 {
     struct onnx o;
     float *params;
-    TRY(check(m, err));
-    TRY(onnx_check_calibration(m, opt, err));
+    TRY(onnx_check(m, opt, err));
     const uint64_t expected = smaller(expected_bytes(m, opt), INT32_MAX);
     memory_use_expect(expected + model_n_params(m->model) * sizeof *params, "the ONNX graph", NULL);
     TRY(loaded_params(m, &params, err));

@@ -32,6 +32,8 @@ struct onnx_options {
  * ST_USAGE when the model is not a whole one with f32 rows, or two of these names are one. */
 enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, char **bytes, size_t *n,
                        struct error *err) MUST_USE;
+/* Gives those errors of onnx_write() that show without building the graph, such as tables above 2 GiB. */
+enum status onnx_check(struct mtps_model *m, const struct onnx_options *opt, struct error *err) MUST_USE;
 
 /* Whether a block reads the items of this input of the model, and not only their pooled vector. */
 bool onnx_reads_items(const struct mtps_model *m, size_t input);

@@ -70,6 +70,15 @@ static void prepend(struct buffer *to, struct buffer *front)
     buffer_close(front);
 }
 
+enum status onnx_check_size(uint64_t bytes, struct error *err)
+{
+    if (bytes <= MOST_BYTES) return ST_OK;
+    error_set(err, ST_CANTCREATE, "ONNX: the model exceeds the format's limit of 2 GiB");
+    return error_hint(err, ST_CANTCREATE,
+                      "pass --onnx-rows N, with N below the number of embedding rows, to write the tables as "
+                      "separate files");
+}
+
 /* The constants are nearly all of a large model, so the rest is put around them. */
 enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *n,
                         struct error *err)
@@ -78,12 +87,7 @@ enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *
     if (!o->failed) TRY(check_names(o, err));
     protobuf_text(&o->nodes, 2, name); /* .name follows .node = 1 */
     const uint64_t graph = o->nodes.n + model->n + o->inputs.n + o->outputs.n;
-    if (o->is_too_large || graph > MOST_BYTES) {
-        error_set(err, ST_CANTCREATE, "ONNX: the model exceeds the format's limit of 2 GiB");
-        return error_hint(err, ST_CANTCREATE,
-                          "pass --onnx-rows N, with N below the number of embedding rows, to write the tables as "
-                          "separate files");
-    }
+    TRY(onnx_check_size(o->is_too_large ? UINT64_MAX : graph, err));
     protobuf_int(&head, 1, IR_VERSION);
     protobuf_text(&head, 2, "mtps"); /* producer_name */
     protobuf_text(&head, 3, MTPS_VERSION);

@@ -40,6 +40,8 @@ struct onnx {
 /* expected_bytes: about the size of the whole model. */
 enum status onnx_init(struct onnx *o, uint64_t expected_bytes, struct error *err) MUST_USE;
 void onnx_close(struct onnx *o);
+/* ST_CANTCREATE if a graph of so many bytes is too large for the format. */
+enum status onnx_check_size(uint64_t bytes, struct error *err) MUST_USE;
 /* The whole model, once; text is mem_free'd. ST_USAGE when two inputs or outputs have one name;
  * ST_CANTCREATE beyond 2 GiB, which protocol buffers cannot hold. */
 enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *n,

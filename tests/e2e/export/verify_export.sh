@@ -85,6 +85,7 @@ head -c $(($4 * 12)) /dev/zero >"$3/out"
 SH
 chmod +x python
 export MTPS_PYTHON=$PWD/python
+expect_exit 0 "scores in bf16 are not held to those of ONNX" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --precision bf16
 expect_exit 1 "other scores of ONNX Runtime" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
 check "are not well" grep -q '^FAILED' "$out"
 expect_exit 1 "nor with left-out rows" "$MTPS" verify-export --ckpt runs/small --bundle b/most
@@ -101,6 +102,9 @@ same "does so behind the library's figures" 3 "$(grep -c 'bit-identical' "$out")
 expect_error 70 'ONNX Runtime failed' "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
 same "has them, too" "false 1000" "$(json ok <"$out") $(json rows <"$out")"
 check "and what failed" grep -q '"onnx_failed":"ONNX Runtime failed' "$out"
+printf '#!/bin/sh\nls "$3" >>seen; exit 3\n' >python
+expect_exit 0 "a Python without a runtime" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
+same "gets no graph" inputs "$(grep -xE 'inputs|model.onnx' seen)"
 for program in 'exit 1' 'exit 3' 'kill -9 $$'; do
     printf '#!/bin/sh\n%s\n' "$program" >python
     expect_exit 0 "a program that is no Python with ONNX Runtime ($program)" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
