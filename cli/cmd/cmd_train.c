@@ -182,6 +182,7 @@ static const struct cli_syntax command_line = {
 static enum status derive_config(struct args *a, bool tells, struct error *err)
 {
     a->config = a->common;
+    if (a->run.is_trial) return ST_OK;
     if (a->next.source) return next_run_open(&a->next, &a->arena, tells, &a->config, err);
     if (!a->named_run) return stored_config_unpublish(&a->config, &a->arena, tells, err);
     const struct named_run run = {a->named_run, &a->run, &a->arena, tells};

@@ -43,7 +43,7 @@ struct report {
     char valid[256];     /* the latest validation, for terminals */
     char faults[HEALTH_FAULTS_SIZE]; /* in the latest evaluation; earlier ones may pass */
     bool warned[N_FILES];
-    bool is_on_trial;
+    bool is_on_trial, has_only_metrics;
     json_t *old_status; /* from before the trial, or NULL */
 };
 
@@ -86,6 +86,7 @@ static enum status put_json(const char *dir, const char *name, const json_t *doc
 static void write_json(struct report *r, enum report_file file, const json_t *doc, bool last)
 {
     struct error err;
+    if (r->has_only_metrics) return;
     if (put_json(r->dir, file_names[file], doc, last, &err) != ST_OK) warn(r, file, err.text);
 }
 
@@ -154,6 +155,7 @@ void report_accept(struct report *r)
     char path[4096];
     snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, r->dir);
     if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
+    if (r->has_only_metrics) return;
     r->tensorboard = tensorboard_open(r->dir, clock_unix_seconds());
     if (!r->tensorboard) warn(r, FILE_EVENTS, strerror(errno));
     tensorboard_add_hparams(r->tensorboard, r->settings, clock_unix_seconds());
@@ -172,6 +174,14 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
     }
     report_accept(r);
     *out = r;
+    return ST_OK;
+}
+
+enum status report_open_metrics(const char *run_dir, const struct settings *s, struct report **out, struct error *err)
+{
+    TRY(report_open_on_trial(run_dir, s, out, err));
+    (*out)->has_only_metrics = true;
+    report_accept(*out);
     return ST_OK;
 }
 

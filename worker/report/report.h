@@ -36,6 +36,9 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
 enum status report_open_on_trial(const char *run_dir, const struct settings *s, struct report **out,
                                  struct error *err) MUST_USE;
 void report_accept(struct report *r);
+/* Opens a report that writes only metrics.jsonl. */
+enum status report_open_metrics(const char *run_dir, const struct settings *s, struct report **out,
+                                struct error *err) MUST_USE;
 void report_close(struct report *r);
 /* Writes config.yaml again, after the settings have changed. r must not be NULL. */
 enum status report_settings(struct report *r, struct error *err) MUST_USE;

@@ -72,6 +72,7 @@ static enum status enter(void *training, struct error *err)
     TRY(place_find_resume(s, a->resume, &p->start.resume, err));
     TRY(decide_origin(s, &p->start, err));
     open_keys_tell_losses(s, true);
+    if (a->is_trial) return report_open_metrics(s->run_dir, s, &p->report, err);
     const bool has_work = p->start.resume || (s->holdout && holdout_has_begun(s));
     TRY((has_work ? report_open_on_trial : report_open)(s->run_dir, s, &p->report, err));
     report_state(p->report, "preparing", 0, NULL);
@@ -266,7 +267,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
     struct train_state start;
     struct resume_spec origin = job_resume_spec(j, &p->start.ckpt, &p->start.hot);
     origin.shares_damage = a->sequel.replaces_source && !p->start.ckpt;
-    describe(j);
+    if (!a->is_trial) describe(j);
     const enum status loaded = resume_load(&origin, &start, err);
     if (origin.shares_damage && saver_may_be_damage(loaded)) {
         p->loading = loaded;
@@ -295,7 +296,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                             .held_out = p->held_out,
                             .until = step_to_stop(j, a->until, start.step),
                             .skips_eval = a->skips_eval,
-                            .is_trial = a->is_trial && !a->is_earlier,
+                            .is_trial = a->is_trial,
                             .publish = j->settings->follow.publish && !a->is_earlier ? publish_result : NULL,
                             .publish_arg = p,
                             .sequel = a->sequel,
@@ -333,7 +334,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (!start->resume && s->pretrain.settings) TRY(pretrain(a, j, p, err));
     TRY(decide(a, j, p, err));
     if (p->is_skipped) return ST_OK;
-    TRY(job_agree(j, j->leader ? commit(j, p, err) : ST_OK, "run directory", err));
+    TRY(job_agree(j, j->leader && !a->is_trial ? commit(j, p, err) : ST_OK, "run directory", err));
     if (s->holdout) TRY(hold_out(a, j, p, err));
     const struct resume_spec origin = job_resume_spec(j, &start->ckpt, &start->hot);
     TRY(job_agree(j, j->leader ? resume_report_hot(&origin, err) : ST_OK, "planning the hot start", err));
