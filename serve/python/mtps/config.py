@@ -219,14 +219,18 @@ def file_of(config: ConfigLike) -> str:
     else:
         raise TypeError(f"a configuration must be a path, a dict or the result of init(), not {type(config).__name__}")
     folder = os.path.join(_FOLDER, hashlib.blake2b(text.encode(), digest_size=6).hexdigest())
-    os.makedirs(folder, exist_ok=True)
     path = os.path.join(folder, f"{name}.yaml")
+    per_call.value(("configuration", path), lambda: _save(path, text))
+    return path
+
+
+def _save(path: str, text: str) -> None:
+    os.makedirs(os.path.dirname(path), exist_ok=True)
     # Another process of a parallel search may be reading the same file.
     own = f"{path}.{os.getpid()}-{threading.get_ident()}"
     with open(own, "w", encoding="utf-8") as file:
         file.write(text)
     os.replace(own, path)
-    return path
 
 
 def _absolute(config: Mapping[str, Any]) -> dict[str, Any]:

@@ -422,7 +422,8 @@ class Estimator(Routing, Shorthands):
         self._id_types: dict[str, type] = dict(before._id_types) if before else {}
         if isinstance(rows, Table):
             self._warn_of_rounded_ids(self._inputs(rows))
-            self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in names})
+            given = {*names}
+            self._id_types.update({name: inputs.id_type(rows[name]) for name in self.model_.inputs if name in given})
 
     def _warn_of_unused(self, X: Data, rows: Data, join: Joins, reasons: Mapping[str, str], remedy: str) -> None:
         """reasons: why a draft has left out columns, also those of files"""

@@ -6,7 +6,7 @@ import contextlib
 import os
 import uuid
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Optional
 
 from mtps import tables
@@ -106,6 +106,11 @@ def with_weights(rows: Data, weights: Any) -> tuple[Data, Optional[str]]:
     return with_column(rows, column, weights), column
 
 
+def holders(names: Iterable[str]) -> set[str]:
+    """All columns for which holds() is true with one of the names."""
+    return {name[:end] for name in names for end, letter in enumerate(name + ".") if letter == "."}
+
+
 def holds(column: str, name: str) -> bool:
     """The column `user` may be a struct with the input `user.age`."""
     return name == column or name.startswith(column + ".")
@@ -121,8 +126,8 @@ def require(rows: Table, names: Sequence[str]) -> None:
 
 def id_type(column: Any) -> type:
     """The type of a column's first value that is not missing."""
-    for first in range(0, len(column), 1024):
-        for value in _foreign._column_values(tables.rows_of(column, first, 1024)):
+    for first in (0, *range(1, len(column), 1024)):  # the first value usually tells
+        for value in _foreign._column_values(tables.rows_of(column, first, 1024 if first else 1)):
             if isinstance(value, uuid.UUID):
                 return uuid.UUID
             if not _foreign._is_missing(value := _foreign._python(value)):

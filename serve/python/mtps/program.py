@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Optional
 
-from mtps import notices, processes
+from mtps import notices, per_call, processes
 from mtps.progress import Progress, open_progress
 
 PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
@@ -93,8 +93,8 @@ def call(
 
     An interrupt (Ctrl-C, the stop button) sends SIGTERM: the program saves a checkpoint, from
     which the same call later resumes. A second interrupt kills it."""
-    environment = {**program_environment(), "MTPS_PROGRESS": "json", "MTPS_CAUSES": "json"}
-    command = [os.path.abspath(find()), *words]
+    environment = {**per_call.value("environment", program_environment), "MTPS_PROGRESS": "json", "MTPS_CAUSES": "json"}
+    command = [os.path.abspath(per_call.value("program", find)), *words]
     with contextlib.closing(open_progress(progress is not False)) as shown:
         with processes.running(command, environment, home) as process:
             messages, errors = _read_log(process.log(), shown, reword)

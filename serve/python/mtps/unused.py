@@ -38,12 +38,14 @@ def among(columns: Iterable[str], used: Sequence[str], settings: Mapping[str, An
     read = "\n".join(_expressions({**settings, "model": None}))
     plain = [f for f in settings.get("features", ()) if not any(map(f.get, ("column", "cross", "expr", "except")))]
     patterns = [name for feature in plain for name in texts(feature.get("names") or feature.get("name", ()))]
+    groups = [pattern for pattern in patterns if re.search(r"[*?[]", pattern)]
+    known = {*inputs.holders(used), *({*patterns} - {*groups})}
     return [
         column
         for column in dict.fromkeys(columns)
-        if not any(inputs.holds(column, name) for name in used)
-        and not any(fnmatch.fnmatchcase(column, pattern) for pattern in patterns)
-        and not re.search(rf"(?<![\w.]){re.escape(column)}(?![\w(])", read)
+        if column not in known
+        and not any(fnmatch.fnmatchcase(column, pattern) for pattern in groups)
+        and not (column in read and re.search(rf"(?<![\w.]){re.escape(column)}(?![\w(])", read))
     ]
 
 

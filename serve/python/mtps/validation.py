@@ -85,8 +85,9 @@ def labelled(given: EvalSet, rows: Data, y: Any, tasks: Mapping[str, str], class
         if not len(own):
             raise ValueError("X has no rows")
         label_names = [] if y is None else labels.split(y)[0] or []
-        for name in names if isinstance(own, Table) else ():
-            if name not in (*own.columns, *label_names):
+        present = {*(own.columns if isinstance(own, Table) else names), *label_names}
+        for name in names:
+            if name not in present:
                 raise ValueError(f"X has no column '{name}', which the training rows have")
         if y is not None:
             own = labels.attach_known(own, _of_tasks(given.y, label_names, list(tasks)), tasks, classes)
