@@ -304,35 +304,26 @@ static enum status find_table(const struct server_table *table, const struct ckp
                               const struct wire_load *how, size_t *out, struct error *err)
 {
     const char *name = how ? how->source : table->name;
-    for (size_t i = 0; i < ckpt_n_tables(c); i++) {
-        const struct ckpt_table *saved = ckpt_table(c, i);
-        if (strcmp(saved->name, name) != 0) continue;
-        *out = i;
-        bool resize = how && (how->resize || how->n_columns || is_repeated(how));
-        bool takes_any_slots = how && (!how->keep_state || carries_sums(table, saved, how));
-        if (takes_any_slots && (resize || saved->dim == table->dim)) return ST_OK;
-        if (resize || saved->dim == table->dim)
-            return check_slots(table, saved, resize, err);
-        return error_set(err, ST_MISMATCH,
-                         "table %s: dim is %zu in the checkpoint, %zu in the "
-                         "configuration",
-                         table->name, saved->dim, table->dim);
-    }
-    return error_set(err, ST_MISMATCH, "table %s is not in the checkpoint", name);
+    *out = ckpt_find_table(c, name);
+    if (*out == SIZE_MAX) return error_set(err, ST_MISMATCH, "table %s is not in the checkpoint", name);
+    const struct ckpt_table *saved = ckpt_table(c, *out);
+    bool resize = how && (how->resize || how->n_columns || is_repeated(how));
+    bool takes_any_slots = how && (!how->keep_state || carries_sums(table, saved, how));
+    if (resize || saved->dim == table->dim) return takes_any_slots ? ST_OK : check_slots(table, saved, resize, err);
+    return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, %zu in the configuration", table->name,
+                     saved->dim, table->dim);
 }
 
 /* Behind the rows. A checkpoint of a table that admitted all at once has none. */
 static enum status load_waiting(struct sink *sink, struct ckpt *c, struct error *err)
 {
     struct server *s = sink->server;
-    size_t i = 0, n = ckpt_n_tables(c);
     if (!s->tables[sink->table].waiting) return ST_OK;
     char *name = ckpt_waiting_name(sink->saved->name);
     if (!name) return mem_error(err, "table name", strlen(sink->saved->name));
-    while (i < n && strcmp(ckpt_table(c, i)->name, name) != 0) i++;
+    const size_t i = ckpt_find_table(c, name);
     mem_free(name);
-    return i < n ? ckpt_read_rows(c, i, sink->shard->buckets, sink_waiting, sink, err)
-                 : ST_OK;
+    return i == SIZE_MAX ? ST_OK : ckpt_read_rows(c, i, sink->shard->buckets, sink_waiting, sink, err);
 }
 
 /* Keys are spread evenly over buckets, up to chance. With rows that may be left out the table grows as it must. */
@@ -350,15 +341,13 @@ static enum status load_copies(struct sink sink, struct ckpt *c, struct error *e
 {
     struct server_table copies = sink.server->tables[sink.table];
     copies.name = copies.copies;
-    for (size_t i = 0; copies.name && i < ckpt_n_tables(c); i++) {
-        sink.saved = ckpt_table(c, i);
-        if (strcmp(sink.saved->name, copies.name) != 0) continue;
-        TRY(find_table(&copies, c, NULL, &i, err)); /* checks the shape */
-        sink.into = sink.shard->copies[sink.table];
-        const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, &sink};
-        return ckpt_replay(c, i, sink.shard->buckets, &replay, err);
-    }
-    return ST_OK;
+    size_t i;
+    if (!copies.name || ckpt_find_table(c, copies.name) == SIZE_MAX) return ST_OK;
+    TRY(find_table(&copies, c, NULL, &i, err)); /* checks the shape */
+    sink.saved = ckpt_table(c, i);
+    sink.into = sink.shard->copies[sink.table];
+    const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, &sink};
+    return ckpt_replay(c, i, sink.shard->buckets, &replay, err);
 }
 
 static enum status load_table(struct sink *sink, struct ckpt *c, struct error *err)

@@ -25,14 +25,6 @@ static json_t *number(uint64_t v)
     return json_integer((json_int_t)v);
 }
 
-/* Gives SIZE_MAX if the checkpoint has no such table. */
-static size_t find_table(const struct ckpt *c, const char *name)
-{
-    for (size_t i = 0; i < ckpt_n_tables(c); i++)
-        if (!strcmp(ckpt_table(c, i)->name, name)) return i;
-    return SIZE_MAX;
-}
-
 /* ---- tables ---- */
 
 /* Reports a table or tensor whose values cannot be compared, and why. */
@@ -73,7 +65,7 @@ static enum status compare_rows(struct diff *d, struct error *err)
 {
     for (size_t a = 0; a < ckpt_n_tables(d->a); a++) {
         const struct ckpt_table *t = ckpt_table(d->a, a);
-        size_t b = find_table(d->b, t->name);
+        size_t b = ckpt_find_table(d->b, t->name);
         if (b != SIZE_MAX && t->dim == ckpt_table(d->b, b)->dim)
             TRY(ckpt_diff_rows(d->a, a, d->b, b, &d->changes[a], err));
     }
@@ -104,7 +96,7 @@ static void diff_tables(struct diff *d)
 {
     for (size_t i = 0; i < ckpt_n_tables(d->a); i++) {
         const char *name = ckpt_table(d->a, i)->name;
-        size_t other = find_table(d->b, name);
+        size_t other = ckpt_find_table(d->b, name);
         if (other == SIZE_MAX)
             report_mismatch(d, d->tables, "table ", name, "only in the first checkpoint");
         else
@@ -112,7 +104,7 @@ static void diff_tables(struct diff *d)
     }
     for (size_t i = 0; i < ckpt_n_tables(d->b); i++) {
         const char *name = ckpt_table(d->b, i)->name;
-        if (find_table(d->a, name) == SIZE_MAX)
+        if (ckpt_find_table(d->a, name) == SIZE_MAX)
             report_mismatch(d, d->tables, "table ", name, "only in the second checkpoint");
     }
 }

@@ -255,11 +255,12 @@ static void expect_model(const struct job *j, const struct ckpt *ckpt, const str
     enum { DENSE_COPIES = 3, SCORE_BYTES = 12, GROUP_BYTES = 8 };
     const struct session *s = j->session;
     uint64_t tables = 0;
-    for (size_t i = 0; i < ckpt_n_tables(ckpt); i++)
-        for (size_t t = 0; t < s->tables->n; t++)
-            if (!strcmp(ckpt_table(ckpt, i)->name, s->tables->name[t]))
-                tables += (keys ? keys[t].n : ckpt_table_rows(ckpt, i)) *
-                          table_shape_row_bytes(&(struct table_shape){.dim = s->tables->dim[t]});
+    for (size_t t = 0; t < s->tables->n; t++) {
+        const size_t i = ckpt_find_table(ckpt, s->tables->name[t]);
+        if (i == SIZE_MAX) continue;
+        tables += (keys ? keys[t].n : ckpt_table_rows(ckpt, i)) *
+                  table_shape_row_bytes(&(struct table_shape){.dim = s->tables->dim[t]});
+    }
     const uint64_t measured = s->eval && !(s->spec.uses & SESSION_INPUT) ? dataset_rows(s->eval) : 0;
     const uint64_t scores = measured * (j->settings->n_scores * SCORE_BYTES + GROUP_BYTES + METRIC_SORTED_ROW_BYTES);
     memory_use_expect(tables / (j->net ? j->topology.n_servers : 1) + scores / j->crew.n_workers +

@@ -37,19 +37,21 @@ static void number_inputs(size_t n_features, struct model_tables *t)
     for (size_t i = 0; i < n_features; i++) t->wide_input[i] = t->wide[i] ? t->n_inputs++ : SIZE_MAX;
 }
 
-/* The rows of a table are either weights or embeddings. */
+/* The rows of a table are either weights or embeddings. `are_weights` has a flag for each table. */
 static enum status check_own(const struct schema *schema, const struct model_tables *t,
-                             size_t table, struct error *err)
+                             const bool *are_weights, struct error *err)
 {
-    if (vector_table_is(schema, table)) {
-        config_fail(err, schema->tables[table]->vectors.at,
-                    "tables.%s.vectors: a linear block learns a weight for each id, "
-                    "so it cannot read vectors", schema->table_names[table]);
-        return error_hint(err, ST_USAGE, "leave the features of this table out of the block, and give them to an mlp");
-    }
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
-        if (f->kind != FEATURE_ID || f->table != table || !t->deep[i] || t->own[i]) continue;
+        if (f->kind != FEATURE_ID || !t->deep[i] || !are_weights[f->table]) continue;
+        const size_t table = f->table;
+        if (vector_table_is(schema, table)) {
+            config_fail(err, schema->tables[table]->vectors.at,
+                        "tables.%s.vectors: a linear block learns a weight for each id, "
+                        "so it cannot read vectors", schema->table_names[table]);
+            return error_hint(err, ST_USAGE, "leave the features of this table out of the block, and give them to an mlp");
+        }
+        if (t->own[i]) continue;
         config_fail(err, f->cfg->at, "features.%s: a block reads its embedding, but a linear block "
                                      "takes the rows of its table %s as weights",
                     f->name, schema->table_names[table]);
@@ -74,14 +76,14 @@ static enum status check_segments(const struct schema *schema, const struct mode
 
 /* ---- tables ---- */
 
-/* Has a table of the schema a feature of this kind? */
-static bool is_read(const struct schema *schema, const bool *by, size_t table)
+/* For each table of the schema, whether it has one of the features that `by` marks. NULL if memory runs out. */
+static bool *tables_read(const struct schema *schema, const bool *by, struct arena *arena)
 {
-    for (size_t i = 0; i < schema->n_features; i++) {
-        const struct schema_feature *f = &schema->features[i];
-        if (f->kind == FEATURE_ID && f->table == table && by[i]) return true;
-    }
-    return false;
+    bool *is_read;
+    if (!ARENA_ARRAY(arena, is_read, schema->n_tables + 1)) return NULL;
+    for (size_t i = 0; i < schema->n_features; i++)
+        if (schema->features[i].kind == FEATURE_ID && by[i]) is_read[schema->features[i].table] = true;
+    return is_read;
 }
 
 static size_t add_table(struct model_tables *t, const char *name, size_t dim,
@@ -162,12 +164,14 @@ static enum status add_own_tables(const struct task_cfg *cfg, size_t task, const
 static enum status add_tables(const struct settings *s, const struct schema *schema,
                               struct model_tables *t, struct error *err)
 {
+    const bool *deep = tables_read(schema, t->deep, t->arena), *own = tables_read(schema, t->own, t->arena);
+    const bool *wide = tables_read(schema, t->wide, t->arena);
+    if (!deep || !own || !wide) return no_memory(err);
+    TRY(check_own(schema, t, own, err));
     for (size_t i = 0; i < schema->n_tables; i++) {
         t->deep_table[i] = t->wide_table[i] = SIZE_MAX;
-        if (!is_read(schema, t->deep, i)) continue;
-        bool are_weights = is_read(schema, t->own, i);
-        if (are_weights) TRY(check_own(schema, t, i, err));
-        size_t dim = are_weights ? s->n_ranking_tasks : schema->tables[i]->dim;
+        if (!deep[i]) continue;
+        size_t dim = own[i] ? s->n_ranking_tasks : schema->tables[i]->dim;
         t->deep_table[i] = add_table(t, schema->table_names[i], dim, i);
         t->is_given[t->deep_table[i]] = vector_table_is(schema, i);
     }
@@ -175,7 +179,7 @@ static enum status add_tables(const struct settings *s, const struct schema *sch
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         if (s->tasks[k].own_dim > 0) TRY(add_own_tables(&s->tasks[k], k, schema, t, err));
     for (size_t i = 0; i < schema->n_tables; i++)
-        if (is_read(schema, t->wide, i)) TRY(add_wide(s, schema, i, t, err));
+        if (wide[i]) TRY(add_wide(s, schema, i, t, err));
     t->same &= t->n == schema->n_tables;
     return ST_OK;
 }
@@ -192,6 +196,7 @@ static enum status make(const struct settings *s, const struct schema *schema,
     t->dim = arena_take(t->arena, n, sizeof *t->dim);
     t->source = arena_take(t->arena, n, sizeof *t->source);
     t->is_given = arena_take(t->arena, n, sizeof *t->is_given);
+    t->floats_of_id = arena_take(t->arena, n, sizeof *t->floats_of_id);
     t->deep_table = arena_take(t->arena, n, sizeof *t->deep_table);
     t->wide_table = arena_take(t->arena, n, sizeof *t->wide_table);
     t->deep = arena_take(t->arena, schema->n_features, sizeof *t->deep);
@@ -208,6 +213,7 @@ static enum status make(const struct settings *s, const struct schema *schema,
     TRY(add_tables(s, schema, t, err));
     for (size_t i = 0; i < t->n && s->model.members > 1; i++)
         if (!t->is_given[i]) t->dim[i] *= s->model.members;
+    for (size_t i = 0; i < t->n; i++) t->floats_of_id[t->source[i]] += t->dim[i];
     return ST_OK;
 }
 

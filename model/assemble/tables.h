@@ -38,6 +38,7 @@ struct model_tables {
     struct graph *graph; /* the model's, without the numbers of levels */
     size_t *deep_table;  /* [n tables of the schema] place among these; SIZE_MAX: none */
     size_t *wide_table;
+    size_t *floats_of_id; /* [n tables of the schema] the sum of the dims of the tables made from it */
     struct arena *arena; /* owns it all */
 };
 

@@ -108,9 +108,8 @@ static enum status find_tables(struct export *e, struct error *err)
     e->shape.dim = e->dim = mem_zeroed(e->kinds->n + 1, sizeof *e->dim);
     if (!e->table || !e->kept || !e->dim) return mem_error(err, "tables", e->kinds->n);
     for (size_t t = 0; t < e->kinds->n; t++) {
-        size_t i = 0;
-        while (i < ckpt_n_tables(e->ckpt) && strcmp(ckpt_table(e->ckpt, i)->name, e->kinds->name[t]) != 0) i++;
-        if (i == ckpt_n_tables(e->ckpt))
+        const size_t i = ckpt_find_table(e->ckpt, e->kinds->name[t]);
+        if (i == SIZE_MAX)
             return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", e->kinds->name[t]);
         e->table[t] = i;
         e->dim[t] = ckpt_table(e->ckpt, i)->dim;

@@ -447,9 +447,8 @@ static enum status check_tables(const struct session *s, struct ckpt *ckpt, stru
 {
     for (size_t t = 0; t < s->tables->n; t++) {
         const char *name = s->tables->name[t];
-        size_t i = 0;
-        while (i < ckpt_n_tables(ckpt) && strcmp(ckpt_table(ckpt, i)->name, name)) i++;
-        if (i == ckpt_n_tables(ckpt))
+        const size_t i = ckpt_find_table(ckpt, name);
+        if (i == SIZE_MAX)
             return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", name);
         if (ckpt_table(ckpt, i)->dim != s->tables->dim[t])
             return error_set(err, ST_MISMATCH,

@@ -19,9 +19,7 @@ static double keys_per_example(const struct session *s)
     double keys = 0;
     for (size_t i = 0; i < s->schema->n_ids; i++) {
         const size_t source = s->schema->features[s->schema->plan->ids[i]].table;
-        size_t floats = 0;
-        for (size_t t = 0; t < s->tables->n; t++)
-            if (s->tables->source[t] == source) floats += s->tables->dim[t];
+        const size_t floats = s->tables->floats_of_id[source];
         keys += fit_distinct_share(s->fit, i) * (1 + (double)floats / FLOATS_PER_KEY);
     }
     return keys;

@@ -21,9 +21,20 @@ static const struct {
                     [DAY] = {{"day", "dd", "dayofmonth"}, 31, "-"}, [HOUR] = {{"hour", "hr", "hourofday"}, 23, " "},
                     [MINUTE] = {{"minute", "min"}, 59, ":"},        [SECOND] = {{"second", "sec"}, 60, ":"}};
 
+/* The columns that could be one part of a time. They are listed once, because a wide table has many dates to complete. */
+struct candidates {
+    struct candidate {
+        struct guess_column *column;
+        const char *stem; /* NULL for a time of day whose name has no known ending */
+    } * v;
+    size_t n;
+};
+enum { CLOCK = N_UNITS, N_KINDS }; /* a whole time of day comes after the units */
+
 struct time_parts {
     struct guess *g;
     const struct guess_request *q;
+    const struct candidates *candidates; /* [N_KINDS] */
     struct guess_column *v[N_UNITS];
     size_t n;
     const char *stem;      /* what the names share: "order" for order_date and order_time */
@@ -104,12 +115,25 @@ static bool is_free(const struct time_parts *t, const struct guess_column *c)
            !guess_contains(q->labels.v, q->labels.n, c->name);
 }
 
+/* False if memory runs out. */
+static bool list_candidates(const struct time_parts *t, size_t kind, struct candidates *out)
+{
+    WORD_LIST(endings, "time", "timeofday", "timestamp", "timeutc", "clock", "hour", "tm");
+    struct guess *g = t->g;
+    if (!ARENA_ARRAY(g->arena, out->v, g->n_columns + 1)) return false;
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (!is_free(t, c) || !(kind == CLOCK ? times_are_of_day(c) : holds_unit(c->profile, kind))) continue;
+        const char *stem = stem_of(g, c->name, kind == CLOCK ? endings : units[kind].words);
+        if (stem || kind == CLOCK) out->v[out->n++] = (struct candidate){c, stem};
+    }
+    return true;
+}
+
 /* ---- the parts of one time ---- */
 
 static bool shares_stem(const struct time_parts *t, const char *stem)
 {
-    return stem &&
-           (!strcmp(stem, t->stem) || (!*stem && is_stem_of_event(t->stem)) || (!*t->stem && is_stem_of_event(stem)));
+    return !strcmp(stem, t->stem) || (!*stem && is_stem_of_event(t->stem)) || (!*t->stem && is_stem_of_event(stem));
 }
 
 static void add_part(struct time_parts *t, struct guess_column *c, enum unit unit)
@@ -121,11 +145,10 @@ static void add_part(struct time_parts *t, struct guess_column *c, enum unit uni
 
 static bool add_unit(struct time_parts *t, enum unit unit)
 {
-    struct guess *g = t->g;
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        if (!is_free(t, c) || !holds_unit(c->profile, unit) || !shares_stem(t, stem_of(g, c->name, units[unit].words)))
-            continue;
-        add_part(t, c, unit);
+    const struct candidates *all = &t->candidates[unit];
+    for (const struct candidate *c = all->v; c < all->v + all->n; c++) {
+        if (!shares_stem(t, c->stem)) continue;
+        add_part(t, c->column, unit);
         return true;
     }
     return false;
@@ -134,15 +157,12 @@ static bool add_unit(struct time_parts *t, enum unit unit)
 /* Names in other languages have no known ending, so the column after the date counts too. */
 static bool add_time_of_day(struct time_parts *t)
 {
-    WORD_LIST(endings, "time", "timeofday", "timestamp", "timeutc", "clock", "hour", "tm");
-    struct guess *g = t->g;
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        if (!is_free(t, c) || !times_are_of_day(c)) continue;
-        const char *stem = stem_of(g, c->name, endings);
-        bool is_asked = t->q->time && !strcmp(t->q->time, c->name);
-        bool belongs = stem ? shares_stem(t, stem) : c == t->v[t->n - 1] + 1;
+    const struct candidates *all = &t->candidates[CLOCK];
+    for (const struct candidate *c = all->v; c < all->v + all->n; c++) {
+        bool is_asked = t->q->time && !strcmp(t->q->time, c->column->name);
+        bool belongs = c->stem ? shares_stem(t, c->stem) : c->column == t->v[t->n - 1] + 1;
         if (!belongs && !(is_asked && is_stem_of_event(t->stem))) continue;
-        add_part(t, c, HOUR);
+        add_part(t, c->column, HOUR);
         return true;
     }
     return false;
@@ -218,9 +238,13 @@ static struct guess_column *take_parts(const struct time_parts *t)
 struct guess_column *times_join_parts(struct guess *g, struct guess_request *q)
 {
     struct time_parts best = {0};
+    struct candidates candidates[N_KINDS] = {{0}};
+    const struct time_parts none = {.g = g, .q = q, .candidates = candidates};
     if (!q->time && has_whole_time(g)) return NULL;
+    for (size_t kind = MONTH; kind < N_KINDS; kind++)
+        if (!list_candidates(&none, kind, &candidates[kind])) return NULL;
     for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        struct time_parts t = {.g = g, .q = q};
+        struct time_parts t = none;
         if (!find_parts(&t, c)) continue;
         bool is_plain = name_says(c->name, ROLE_TIME) == NAME_PLAIN;
         if (!best.n || is_plain || is_stem_of_event(t.stem) > is_stem_of_event(best.stem)) best = t;

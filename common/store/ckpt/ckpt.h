@@ -205,6 +205,7 @@ const struct ckpt *ckpt_base(const struct ckpt *c);
 const struct ckpt_meta *ckpt_meta(const struct ckpt *c);
 size_t ckpt_n_tables(const struct ckpt *c);
 const struct ckpt_table *ckpt_table(const struct ckpt *c, size_t i);
+size_t ckpt_find_table(const struct ckpt *c, const char *name); /* its index, or SIZE_MAX */
 uint64_t ckpt_table_rows(const struct ckpt *c, size_t i); /* with those of the base */
 size_t ckpt_n_files(const struct ckpt *c); /* in its own folder */
 const struct ckpt_file_info *ckpt_file(const struct ckpt *c, size_t i);

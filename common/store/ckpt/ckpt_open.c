@@ -1,4 +1,5 @@
 /* An open checkpoint: manifest, tensors and state. */
+#include "common/base/containers/name_index.h"
 #include "common/base/containers/array.h"
 #include "common/base/cpu_account.h"
 #include "common/base/os/memory_use.h"
@@ -31,6 +32,7 @@ struct array_list {
 struct ckpt {
     char *path;
     struct manifest m;
+    struct name_index tables;
     struct ckpt *base; /* of an incremental one */
     struct ckpt_files *files; /* sparse ones */
     struct array_list tensors; /* "NAME" */
@@ -53,6 +55,7 @@ void ckpt_close(struct ckpt *c)
         arrays_free(&c->tensors);
         arrays_free(&c->slots);
         arrays_free(&c->state);
+        name_index_close(&c->tables);
         ckpt_files_free(c->files);
         manifest_close(&c->m);
         mem_free(c->path);
@@ -89,6 +92,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
 {
     TRY((hashes == ROWS_ONLY ? manifest_read_without_tensors : manifest_read)(c->path, &c->m, err));
     TRY(check_name(c, err));
+    for (size_t i = 0; i < c->m.n_tables; i++) TRY(name_index_add(&c->tables, c->m.tables[i].name, i, err));
     c->files = ckpt_files_new(c->m.n_sparse);
     if (!c->files) return mem_error(err, c->path, c->m.n_sparse);
     if (hashes == STATE_ONLY) return compare_hash(c, 0, c->m.n_sparse + 1, err);
@@ -274,6 +278,11 @@ size_t ckpt_n_tables(const struct ckpt *c)
 const struct ckpt_table *ckpt_table(const struct ckpt *c, size_t i)
 {
     return &c->m.tables[i];
+}
+
+size_t ckpt_find_table(const struct ckpt *c, const char *name)
+{
+    return name_index_find(&c->tables, name);
 }
 
 uint64_t ckpt_table_rows(const struct ckpt *c, size_t i)

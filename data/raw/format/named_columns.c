@@ -2,15 +2,58 @@
 
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/source_settings.h"
 #include "data/feature/expr/expr.h"
 
 enum { NAME_BYTES = 256 };
+
+/* ---- names in any capitals ---- */
+
+static int compare_caseless(const void *x, const void *y)
+{
+    const struct text *a = x, *b = y;
+    if (a->n != b->n) return a->n < b->n ? -1 : 1;
+    return a->n ? strncasecmp(a->s, b->s, a->n) : 0;
+}
+
+/* Takes the names from `texts`, or else from `strings`. The caller frees out->v. */
+static enum status caseless_make(struct caseless_names *out, const struct text *texts, const char *const *strings,
+                                 size_t n, struct error *err)
+{
+    out->v = mem_array(n + 1, sizeof *out->v);
+    if (!out->v) return mem_error(err, "column names", n * sizeof *out->v);
+    for (out->n = 0; out->n < n; out->n++) out->v[out->n] = texts ? texts[out->n] : raw_text_of(strings[out->n]);
+    qsort(out->v, n, sizeof *out->v, compare_caseless);
+    return ST_OK;
+}
+
+/* The place of the first name whose comparison with this one gives at least `order`. */
+static size_t caseless_bound(const struct caseless_names *all, struct text name, int order)
+{
+    size_t low = 0, high = all->n;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (compare_caseless(&all->v[middle], &name) < order)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Those of the names that equal this one in any capitals. */
+static struct caseless_names alike(const struct caseless_names *all, struct text name)
+{
+    const size_t first = caseless_bound(all, name, 0), end = caseless_bound(all, name, 1);
+    return (struct caseless_names){first < end ? all->v + first : NULL, end - first};
+}
 
 /* ---- collecting ---- */
 
@@ -103,49 +146,38 @@ static void add_data(struct collecting *x, const struct data_cfg *d)
     }
 }
 
+static void add_settings(struct collecting *x, const struct settings *s)
+{
+    add_data(x, &s->data);
+    for (size_t i = 0; i < s->n_features; i++) add_feature(x, &s->features[i]);
+    for (size_t i = 0; i < s->n_tables; i++) add_name(x, s->tables[i].vectors.text);
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        ADD_EXPRESSIONS(x, &t->label, &t->present, &t->row_weight, &t->duration);
+    }
+    if (s->retrieve) add_names(x, &s->retrieve->columns);
+    add_expression(x, &s->calibration.by);
+}
+
 enum status named_columns_open(struct named_columns *c, const struct source_cfg *source, struct error *err)
 {
     const struct settings *s = source_settings(source), *draft = source_draft(source);
     struct collecting x = {c, ST_OK, err};
     *c = (struct named_columns){.settings = s ? s : draft, .source = source};
     if (draft) add_names(&x, &draft->data.train.columns);
-    if (!s) return x.st;
-    add_data(&x, &s->data);
-    for (size_t i = 0; i < s->n_features; i++) add_feature(&x, &s->features[i]);
-    for (size_t i = 0; i < s->n_tables; i++) add_name(&x, s->tables[i].vectors.text);
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        const struct task_cfg *t = &s->tasks[k];
-        ADD_EXPRESSIONS(&x, &t->label, &t->present, &t->row_weight, &t->duration);
-    }
-    if (s->retrieve) add_names(&x, &s->retrieve->columns);
-    add_expression(&x, &s->calibration.by);
-    return x.st;
+    if (s) add_settings(&x, s);
+    return x.st == ST_OK ? caseless_make(&c->caseless, NULL, c->names.v, c->names.n, err) : x.st;
 }
 
 void named_columns_close(struct named_columns *c)
 {
     raw_names_close(&c->names);
     raw_names_close(&c->patterns);
+    mem_free(c->caseless.v);
+    c->caseless = (struct caseless_names){0};
 }
 
 /* ---- looking up ---- */
-
-static bool is_alike(struct text a, struct text b)
-{
-    return a.n == b.n && !strncasecmp(a.s, b.s, a.n);
-}
-
-/* The number of names that equal this one in any capitals. *last is one of them. */
-static size_t count_alike(const char *const *names, size_t n, struct text name, const char **last)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (!is_alike(raw_text_of(names[i]), name)) continue;
-        count += !count || strcmp(*last, names[i]) != 0;
-        *last = names[i];
-    }
-    return count;
-}
 
 bool named_columns_has(const struct named_columns *c, struct text name)
 {
@@ -154,25 +186,16 @@ bool named_columns_has(const struct named_columns *c, struct text name)
 
 bool named_columns_has_in_any_case(const struct named_columns *c, struct text name)
 {
-    const char *found = NULL;
-    return count_alike(c->names.v, c->names.n, name, &found) > 0;
+    return alike(&c->caseless, name).n > 0;
 }
 
 /* ---- capitals ---- */
 
 struct header {
-    const struct text *names;
-    size_t n;
+    struct caseless_names names, wanted;
     const char *path;
     bool has_exact_name;
 };
-
-static size_t count_in_header(const struct header *h, struct text name)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < h->n; i++) count += is_alike(h->names[i], name);
-    return count;
-}
 
 static bool is_folder_column(const char *path, const char *name)
 {
@@ -185,9 +208,8 @@ static bool lacks_key(const struct header *h, const struct join_cfg *join)
 {
     for (size_t k = 0; k < join->keys.n; k++) {
         const struct text key = raw_text_of(join->keys.v[k]);
-        if (count_in_header(h, key) != 1 || is_folder_column(h->path, key.s)) continue;
-        for (size_t i = 0; i < h->n; i++)
-            if (is_alike(h->names[i], key) && !raw_text_equal(h->names[i], key)) return true;
+        const struct caseless_names found = alike(&h->names, key);
+        if (found.n == 1 && !raw_text_equal(found.v[0], key) && !is_folder_column(h->path, key.s)) return true;
     }
     return false;
 }
@@ -226,32 +248,42 @@ bool named_columns_has_pattern(const struct named_columns *c, struct text name)
 }
 
 /* NULL if the name stays. */
-static const char *spelling(const struct named_columns *c, const struct header *h, const struct list_cfg *wanted,
-                            struct text name, char room[NAME_BYTES])
+static const char *spelling(const struct named_columns *c, const struct header *h, struct text name,
+                            char room[NAME_BYTES])
 {
-    const char *found = NULL;
     if (!name.n || named_columns_has(c, name)) return NULL;
     const bool is_feature = named_columns_has_pattern(c, name);
     if (is_feature && h->has_exact_name) return NULL;
-    size_t n = count_alike(c->names.v, c->names.n, name, &found);
-    if (!n && c->patterns.n) n = count_alike(wanted->v, wanted->n, name, &found);
-    if (n) return n == 1 ? found : NULL;
+    struct caseless_names found = alike(&c->caseless, name);
+    if (!found.n) found = alike(&h->wanted, name);
+    for (size_t i = 1; i < found.n; i++)
+        if (!raw_text_equal(found.v[i], found.v[0])) return NULL;
+    if (found.n) return found.v[0].s;
     /* A file that spells other names as configured has left this one out of the group. */
     if (is_feature || h->has_exact_name) return NULL;
     return fits_pattern(c, name, tolower, room) || fits_pattern(c, name, toupper, room) ? room : NULL;
 }
 
-void named_columns_respell(const struct named_columns *c, const char *path, const struct list_cfg *wanted,
-                           const struct text *header, size_t n)
+static void respell(const struct named_columns *c, const struct header *h, const struct text *header)
 {
-    struct header h = {header, n, path, false};
     char room[NAME_BYTES];
-    if (!c->settings) return;
-    for (size_t i = 0; i < n; i++) h.has_exact_name |= named_columns_has(c, header[i]);
-    if (!may_respell(c, &h)) return;
-    for (size_t i = 0; i < n; i++) {
-        const char *name = spelling(c, &h, wanted, header[i], room);
-        if (name && count_in_header(&h, header[i]) == 1 && !is_folder_column(path, name))
+    for (size_t i = 0; i < h->names.n; i++) {
+        const char *name = spelling(c, h, header[i], room);
+        if (name && alike(&h->names, header[i]).n == 1 && !is_folder_column(h->path, name))
             memcpy((char *)header[i].s, name, header[i].n);
     }
+}
+
+enum status named_columns_respell(const struct named_columns *c, const char *path, const struct list_cfg *wanted,
+                                  const struct text *header, size_t n, struct error *err)
+{
+    struct header h = {.path = path};
+    if (!c->settings) return ST_OK;
+    for (size_t i = 0; i < n; i++) h.has_exact_name |= named_columns_has(c, header[i]);
+    enum status st = caseless_make(&h.names, header, NULL, n, err);
+    if (st == ST_OK && c->patterns.n) st = caseless_make(&h.wanted, NULL, wanted->v, wanted->n, err);
+    if (st == ST_OK && may_respell(c, &h)) respell(c, &h, header);
+    mem_free(h.names.v);
+    mem_free(h.wanted.v);
+    return st;
 }

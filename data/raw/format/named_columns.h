@@ -6,12 +6,19 @@
 #include "common/config/settings.h"
 #include "data/raw/raw_names.h"
 
+/* Borrowed names, sorted so that those which differ only in their capitals are neighbours. */
+struct caseless_names {
+    struct text *v;
+    size_t n;
+};
+
 /* A zeroed struct names nothing. */
 struct named_columns {
     const struct settings *settings;
     const struct source_cfg *source;
-    struct raw_names names;    /* without those of columns that mtps makes */
-    struct raw_names patterns; /* of groups of features */
+    struct raw_names names;         /* without those of columns that mtps makes */
+    struct raw_names patterns;      /* of groups of features */
+    struct caseless_names caseless; /* the same as `names` */
 };
 
 /* Borrows the source. Call named_columns_close() even if this fails. */
@@ -25,7 +32,7 @@ bool named_columns_has_pattern(const struct named_columns *c, struct text name);
 /* Rewrites in place those of the file's n names that differ from a configured one only in their
  * capitals, unless that could take a column from its present owner. `wanted` are further names,
  * which a reader has from the patterns. */
-void named_columns_respell(const struct named_columns *c, const char *path, const struct list_cfg *wanted,
-                           const struct text *header, size_t n);
+enum status named_columns_respell(const struct named_columns *c, const char *path, const struct list_cfg *wanted,
+                                  const struct text *header, size_t n, struct error *err) MUST_USE;
 
 #endif

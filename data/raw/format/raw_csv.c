@@ -167,9 +167,9 @@ static enum status respell_header(struct raw_csv *c, struct error *err)
     struct text *names = mem_array(c->split.n + 1, sizeof *names);
     if (!names) return mem_error(err, "header", c->split.n);
     for (size_t i = 0; i < c->split.n; i++) names[i] = header_name(c, i);
-    named_columns_respell(&c->named, c->path, &wanted, names, c->split.n);
+    const enum status st = named_columns_respell(&c->named, c->path, &wanted, names, c->split.n, err);
     mem_free(names);
-    return ST_OK;
+    return st;
 }
 
 /* Is each name of the header one of `columns`, too? Then the file has its own order. A name
