@@ -52,7 +52,7 @@ static size_t caseless_bound(const struct caseless_names *all, struct text name,
 static struct caseless_names alike(const struct caseless_names *all, struct text name)
 {
     const size_t first = caseless_bound(all, name, 0), end = caseless_bound(all, name, 1);
-    return (struct caseless_names){first < end ? all->v + first : NULL, end - first};
+    return first < end ? (struct caseless_names){all->v + first, end - first} : (struct caseless_names){0};
 }
 
 /* ---- collecting ---- */
