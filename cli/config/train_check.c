@@ -11,11 +11,13 @@
 #include "common/config/presets/presets.h"
 #include "common/config/rules/rules.h"
 #include "common/math/optim.h"
+#include "data/counters/warnings.h"
 #include "data/feature/user_side.h"
 #include "data/raw/join/moments.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble/count.h"
+#include "model/assemble/own_label.h"
 #include "model/assemble/trial.h"
 #include "ps/table/table.h"
 #include "serve/publish/version_writer.h"
@@ -98,6 +100,11 @@ static enum status check_model(const struct schema *schema, const struct raw_col
     const struct settings *s = schema->settings;
     TRY(check_items(schema, t->tables, err));
     TRY(train_check_table_memory(s, t->tables, err));
+    /* A hot start keeps the features that it loads. */
+    if (!s->hot_start.from && !s->pretrain.settings) {
+        TRY(own_label_check_columns(schema, t->tables->graph, err));
+        TRY(counter_check_sampling(schema, err));
+    }
     if (!t->model) return ST_OK;
     TRY(model_limits_check(t->model, schema, t->tables, err));
     TRY(check_hot_patterns(s, t, err));
