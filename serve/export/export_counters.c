@@ -25,8 +25,7 @@
 
 /* Those of data.counters, and the one that retrieve.seen may add. */
 enum { MOST_COUNTERS = 256 + 1 };
-/* States of so many bytes are packed. Fewer are quickly sorted into tables that need no decoding, and that older
- * servers can read. */
+/* States of so many bytes are packed. Fewer are quickly sorted into tables that need no decoding. */
 enum { PACKED_BYTES = 32 << 20 };
 
 static const char *option_name(const struct export *e)

@@ -99,7 +99,8 @@ def check_requests(t, want, counters):
     want = [{name: score for name, score in row.items() if "|" not in name} for row in want]
     with server(t) as ask:
         inputs = {tensor["name"] for tensor in ask("/v2/models/m")["inputs"]}
-        rows = [{k: v for k, v in {**row, **more}.items() if k in inputs and v}
+        # A counter that the bundle has left out must be sent, if only as null.
+        rows = [{k: v or None for k, v in {**row, **more}.items() if k in inputs and (v or k in more)}
                 for row, more in zip(t.asked_rows, counters, strict=True)]
         compare(":predict", ask("/v1/models/m:predict", {"instances": rows})["predictions"], want)
         # A request to rank has one user, so it is compared with whole rows of that user.

@@ -166,7 +166,7 @@ def compare_statistics(n_seeds):
                 means = values.mean(1)
                 same(what, [got["mean"], got["sd"]], [means[i], values[i].std(ddof=1)], *METRIC_TOLERANCE)
                 if got.get("best"):
-                    cost = abs(means - 1) if name == "pcoc" else means if name in ("logloss", "mae", "rmse") else -means
+                    cost = abs(means - 1) if name == "pcoc" else means if name in ("logloss", "log_mse", "mae", "rmse") else -means
                     same(f"{what}, as the best", cost[i], cost.min(), *METRIC_TOLERANCE)
                 if (values[i] - values[0]).std() > METRIC_TOLERANCE[1]:
                     test = t_test(values[i], values[0])

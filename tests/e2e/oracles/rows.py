@@ -20,6 +20,7 @@ from sql_log import Log, db
 # Tolerances are relative and absolute. A value is one float32, and weights and scores are sums of about a thousand.
 VALUE_TOLERANCE, WEIGHT_TOLERANCE, SCORE_TOLERANCE = (1e-6, 1e-5), (2e-4, 2e-7), (2e-4, 5e-5)
 LEAST_CHANCE, RAREST_LABEL = 1e-5, 0.001
+LEAST_UNTESTED_ROWS = 100  # test rows are not trained on if so many other rows remain
 BINARY_TASKS, TASKS_OF_EVENTS = ["click", "like", "long"], ["like", "long", "spent"]
 
 
@@ -132,7 +133,10 @@ def compare_training(config, truth, ranks):
     model = train(config, "run", ranks=ranks)
     numbers = model.sparse["rid/keys"].astype(int)
     is_trained = np.isin(np.arange(len(labels)), numbers)
-    row_weights *= sampling_weights(config, labels, np.array(truth["is_trained"]), is_trained)[:, None]
+    is_wanted, is_tested = np.array(truth["is_trained"]), np.array(truth["is_tested"])
+    if (is_trained & ~is_tested).sum() >= LEAST_UNTESTED_ROWS:
+        is_wanted &= ~is_tested
+    row_weights *= sampling_weights(config, labels, is_wanted, is_trained)[:, None]
     x = scipy.sparse.hstack([columns_of(feature, truth, is_trained, model) for feature in config["features"]]).tocsr()
     coefficients, scores = fit_linear_model(config, x, labels, row_weights, len(numbers))
     # rid is the first feature, so a row's number is also its column.

@@ -75,12 +75,13 @@ class Job:
         self.log, self.split = log, dice.choice(["where", "newest", "files", "valid"])
         self.in_test_files = IS_LATE if self.split == "files" else "false"
         log.join(self.in_test_files)
-        counters = [Counter(dice, f"counter{i}") for i in range(dice.randint(1, 4))]
+        is_sampled = dice.random() < 0.15  # counters would miss the negatives that such files lack
+        counters = [Counter(dice, f"counter{i}") for i in range(0 if is_sampled else dice.randint(1, 4))]
         features, tasks = list(draw_features(dice, counters)), draw_tasks(dice)
         data = self.write_files() | {"time": "ts", "counters": [counter.keys for counter in counters], "bad_rows": {"max": 0},
                                      "shuffle": dice.random() < 0.5, "one_pass": dice.random() < 0.2}
-        if dice.random() < 0.4:
-            data["negatives"] = {"keep": dice.choice([0.3, 0.5, 1]), "sampled": dice.choice([1, 0.25])}
+        if is_sampled or dice.random() < 0.3:
+            data["negatives"] = {"keep": dice.choice([0.3, 0.5, 1]), "sampled": 0.25 if is_sampled else 1}
             data["negatives"] |= maybe(dice, 0.7, tasks=dice.choice([["click"], ["like", "long"]]))
         sgd = {"optimizer": {"sgd": {"lr": 1}}}
         self.config = {

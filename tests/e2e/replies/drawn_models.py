@@ -198,7 +198,7 @@ class Model(Trial):
         with mock.patch.dict(os.environ, {"MTPS_ALWAYS_PACK": "1"} if dice.random() < 0.5 else {}):
             forms = self.draw_versions(name)
         bundle = (folder / f"{versions_in(folder)[-1]}/model.mtps").read_bytes()
-        if b'"packed_counters"' in bundle:
+        if b'"family/' in bundle:
             forms.add("packed counters")
         if b'"projected": 1' not in bundle:  # an ensemble only warns
             forms.discard("--project")
