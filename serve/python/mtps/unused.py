@@ -37,7 +37,7 @@ def among(columns: Iterable[str], used: Sequence[str], settings: Mapping[str, An
     """used: the inputs of scoring. Training also reads labels, weights, filters and the like."""
     read = "\n".join(_expressions({**settings, "model": None}))
     plain = [f for f in settings.get("features", ()) if not any(map(f.get, ("column", "cross", "expr", "except")))]
-    patterns = [name for feature in plain for name in texts(feature.get("names") or feature.get("name", ()))]
+    patterns = [str(name) for feature in plain for name in texts(feature.get("names") or feature.get("name", ()))]
     groups = [pattern for pattern in patterns if re.search(r"[*?[]", pattern)]
     known = {*inputs.holders(used), *({*patterns} - {*groups})}
     return [
