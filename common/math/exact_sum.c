@@ -53,6 +53,29 @@ void exact_sum_add_product(struct exact_sum *s, double x, double y, uint32_t tim
     exact_sum_add(s, fma(x, y, -product), times);
 }
 
+/* The mantissas of each exponent are first added as integers. */
+void exact_sum_add_floats(struct exact_sum *sum, struct exact_sum *squares, const float *x, const uint32_t *times,
+                          size_t n)
+{
+    enum { FRACTION_BITS = 23, EXPONENTS = 256, UNIT = 127 + FRACTION_BITS };
+    int64_t sums[EXPONENTS] = {0}, of_squares[EXPONENTS] = {0};
+    for (size_t i = 0; i < n; i++) {
+        uint32_t bits;
+        memcpy(&bits, &x[i], sizeof bits);
+        const uint32_t exponent = bits >> FRACTION_BITS & (EXPONENTS - 1), one = 1U << FRACTION_BITS;
+        const int64_t mantissa = exponent ? (bits & (one - 1)) | one : 2 * (bits & (one - 1));
+        sums[exponent] += (bits >> 31 ? -mantissa : mantissa) * times[i];
+        of_squares[exponent] += mantissa * mantissa * times[i];
+    }
+    for (int e = 0; e < EXPONENTS - 1; e++) { /* the last exponent is that of NaN */
+        if (!of_squares[e]) continue;
+        const int64_t low = of_squares[e] % DIGIT_BASE;
+        exact_sum_add(sum, ldexp((double)sums[e], e - UNIT), 1);
+        exact_sum_add(squares, ldexp((double)low, 2 * (e - UNIT)), 1);
+        exact_sum_add(squares, ldexp((double)(of_squares[e] - low), 2 * (e - UNIT)), 1);
+    }
+}
+
 void exact_sum_merge(struct exact_sum *s, const struct exact_sum *more)
 {
     for (size_t i = 0; i < EXACT_SUM_DIGITS; i++) s->digits[i] += more->digits[i];

@@ -7,6 +7,7 @@
 #ifndef MTPS_MATH_EXACT_SUM_H
 #define MTPS_MATH_EXACT_SUM_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 enum { EXACT_SUM_DIGITS = 24 };
@@ -20,6 +21,11 @@ struct exact_sum {
 void exact_sum_add(struct exact_sum *s, double x, uint32_t times);
 /* Adds x * y * times. */
 void exact_sum_add_product(struct exact_sum *s, double x, double y, uint32_t times);
+/* Adds x[i] * times[i] to `sum`, and its square as often to `squares`, for all x[i] that are not NaN. It is several times
+ * faster than single additions. The x[i] are not infinite, and `times` adds up to at most EXACT_SUM_FLOATS. */
+enum { EXACT_SUM_FLOATS = 1 << 15 };
+void exact_sum_add_floats(struct exact_sum *sum, struct exact_sum *squares, const float *x, const uint32_t *times,
+                          size_t n);
 void exact_sum_merge(struct exact_sum *s, const struct exact_sum *more);
 
 /* The sum, within one unit of the last place. Equal sums give equal results. */

@@ -238,6 +238,13 @@ static bool may_have_gap(struct text word)
     return (unsigned char)word.s[word.n - 4] >= 0x80 && word.s[word.n - 1] >= '0' && word.s[word.n - 1] <= '9';
 }
 
+/* Whether a short text begins as no number, time or truth value does. */
+static bool is_short_word(struct text t)
+{
+    const char first = t.n ? (char)(t.s[0] | 0x20) : '\0';
+    return t.n < 8 && first >= 'a' && first <= 'z' && first != 't' && first != 'f' && (t.n < 4 || !may_have_gap(t));
+}
+
 /* Most ids are the hash of a column's text as it is. */
 enum status feature_id(const struct schema *s, size_t feature,
                        const struct raw_field *fields, struct feature_scratch *x,
@@ -257,7 +264,7 @@ enum status feature_id(const struct schema *s, size_t feature,
     int64_t number;
     if (x->notes)
         feature_note_id(s, x, p->column, t);
-    else if (values_is_word(t) ? may_have_gap(t) : !values_digits(t, &number))
+    else if (values_is_word(t) ? may_have_gap(t) : !values_digits(t, &number) && !is_short_word(t))
         return any_id(s, feature, fields, x, key, err);
     *key = hash_id(t.s, t.n);
     return ST_OK;

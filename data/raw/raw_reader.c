@@ -29,6 +29,12 @@ struct raw_reader {
     struct raw_row row;
 };
 
+bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t)
+{
+    const struct field_form form = raw_wanted_form(want, i);
+    return field_text_is_present(&form, t);
+}
+
 static enum status refuse_mixed_markers(struct error *err)
 {
     error_set(err, ST_USAGE, "only some of the files are those of data.eval, which has its own `missing`");

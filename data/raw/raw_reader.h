@@ -55,11 +55,7 @@ static inline struct field_form raw_wanted_form(const struct raw_wanted *want, s
 }
 
 /* Trims a text of wanted column i, and returns whether it is a value. */
-static inline bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t)
-{
-    const struct field_form form = raw_wanted_form(want, i);
-    return field_text_is_present(&form, t);
-}
+bool raw_wanted_present(const struct raw_wanted *want, size_t i, struct text *t);
 
 /* The same for a column without its own markers, by the source's screen. */
 static inline bool raw_wanted_screen(const struct raw_wanted *want, size_t i, const struct values_screen *screen,

@@ -108,12 +108,18 @@ static bool count_numbers(struct summary *s, const struct page_slice *slice, siz
             if (!histogram_add(&s->histograms[q - n_dense], c->numbers[v], counts[v])) return false;
             continue;
         }
-        if (needs_mean) exact_sum_add(&t->raw, x, counts[v]);
-        if (stage == NO_STAGE) continue;
+        if (stage == NO_STAGE || stage == 0) continue;
         x = fit_transform_first(&r->fit->columns[q], x, stage);
         exact_sum_add(&t->sum, x, counts[v]);
         exact_sum_add_product(&t->squares, x, x, counts[v]);
     }
+    if (!needs_mean && stage != 0) return true;
+    _Static_assert((int)PAGE_ROWS <= (int)EXACT_SUM_FLOATS, "a page is added at once");
+    struct exact_sum raw = {0}, squares = {0};
+    exact_sum_add_floats(&raw, &squares, c->numbers, counts, c->n_values);
+    if (needs_mean) exact_sum_merge(&t->raw, &raw);
+    if (stage == 0) exact_sum_merge(&t->sum, &raw);
+    if (stage == 0) exact_sum_merge(&t->squares, &squares);
     return true;
 }
 

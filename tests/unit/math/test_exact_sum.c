@@ -110,6 +110,28 @@ static void test_deviations(UNUSED void **state)
     }
 }
 
+static void test_many_floats_equal_single_additions(UNUSED void **state)
+{
+    struct rng r = rng_make(1, RNG_TEST, 0);
+    for (int scale = -170; scale <= 100; scale += 18) {
+        struct exact_sum sum = {0}, squares = {0}, want_sum = {0}, want_squares = {0};
+        float x[N];
+        uint32_t times[N];
+        for (size_t i = 0; i < N; i++) {
+            const double mantissa = (double)(rng_u64(&r, i, 0) >> 39) - 0x1p24;
+            x[i] = i % 100 ? (float)ldexp(mantissa, scale + (int)(i % 3)) : NAN;
+            times[i] = (uint32_t)(rng_u64(&r, i, 1) % (EXACT_SUM_FLOATS / N));
+            if (isnan(x[i])) continue;
+            exact_sum_add(&want_sum, (double)x[i], times[i]);
+            exact_sum_add_product(&want_squares, (double)x[i], (double)x[i], times[i]);
+        }
+        exact_sum_add_floats(&sum, &squares, x, times, N);
+        const double mean = exact_sum_value(&want_sum) / N;
+        assert_true(mean != 0 && exact_sum_value(&sum) / N == mean);
+        assert_true(exact_sum_value(&squares) == exact_sum_value(&want_squares));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_sums_of_scaled_integers),
@@ -117,6 +139,7 @@ int main(void)
                                        cmocka_unit_test(test_products_are_not_rounded),
                                        cmocka_unit_test(test_terms_out_of_range),
                                        cmocka_unit_test(test_carries),
+                                       cmocka_unit_test(test_many_floats_equal_single_additions),
                                        cmocka_unit_test(test_deviations)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
