@@ -105,7 +105,7 @@ static enum status settle_feature(struct settling *x, const char *name, struct e
 static void tell_features(struct settling *x)
 {
     static const char *const words[] = {[PLAIN_NUMBER] = "numbers",
-                                        [PLAIN_LIST] = "lists of ids",
+                                        [PLAIN_LIST] = "lists",
                                         [PLAIN_VECTOR] = "vectors",
                                         [PLAIN_ID_AND_NUMBER] = "ids or quantities, and are read as both"};
     for (size_t as = PLAIN_NUMBER; as < N_PLAIN_KINDS; as++) {

@@ -26,6 +26,10 @@ static const char *split_key(struct guess *g, const char *separator)
 static struct plain_reading read_list(struct guess *g, const struct guess_column *c, const char *separator)
 {
     const bool has_weights = c->weighted || c->said == SAID_BAG;
+    if (c->has_fractions && !has_weights)
+        return (struct plain_reading){
+            PLAIN_LIST, guess_print(g, "{%s, bucketize: %d, pool: mean}", split_key(g, separator), PLAIN_BUCKETS),
+            "its cells hold several numbers with fractions", NULL};
     const char *keys =
         guess_print(g, "{%s%s, pool: %s}", split_key(g, separator), has_weights ? ", weight_split: \":\"" : "",
                     has_weights && !c->counted ? "sum" : "mean");

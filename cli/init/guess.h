@@ -86,6 +86,7 @@ struct guess_column {
     const char *why;   /* GUESS_OUT: the reason */
     const char *split; /* GUESS_LIST in csv: what parts the values of a cell */
     bool weighted;     /* GUESS_LIST: its items are id:weight */
+    bool has_fractions; /* GUESS_LIST: its items are numbers such as 0.25, which make no ids */
     bool counted; /* GUESS_LIST: weights are large, so that they say how much of it all */
     double per_row;    /* GUESS_LIST: values of a row, on average */
     uint64_t most;     /* GUESS_LIST: values of the longest */

@@ -71,6 +71,7 @@ struct list_profile {
     uint64_t fewest, most;
     uint64_t plain;    /* pieces that look like an id or a name */
     uint64_t digits;   /* pieces with a digit */
+    uint64_t numbers, fractions; /* pieces that are numbers; of these, those that are not whole */
     uint64_t weighted; /* id:weight, of which the id is looked at */
     uint64_t large;    /* weights above 1000 */
     uint64_t clocks;   /* 12:30 */

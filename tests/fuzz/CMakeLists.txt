@@ -36,6 +36,7 @@ mtps_fuzz(config common/config LINK mtps::config MORE ${CMAKE_SOURCE_DIR}/config
 mtps_fuzz(counter data/counters LINK mtps::infer_core mtps::raw m)
 mtps_fuzz(table_log data/raw LINK mtps::raw)
 mtps_fuzz(expression data/feature LINK mtps::feature)
+mtps_fuzz(json_row data/raw LINK mtps::raw)
 mtps_fuzz(journal worker LINK mtps::worker)
 mtps_fuzz(lane_shares worker LINK mtps::worker)
 mtps_fuzz(shapes common/store LINK mtps::store PkgConfig::JANSSON)

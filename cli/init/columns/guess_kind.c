@@ -192,6 +192,7 @@ static void set_list(struct guess *g, struct guess_column *c, size_t separator)
     c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
     c->most = l->most;
     c->distinct = l->tally.n;
+    c->has_fractions = l->numbers == l->pieces && !guess_few(l->fractions, l->pieces);
 }
 
 static bool take_list(struct guess *g, struct guess_column *c)

@@ -124,6 +124,10 @@ static enum status add_piece(struct list_profile *l, struct text piece, char sep
     l->pieces++;
     l->plain += plain;
     l->digits += digits;
+    struct value number;
+    const bool is_number = !weighted && text_number(piece, &number);
+    l->numbers += is_number;
+    l->fractions += is_number && number.kind == VALUE_FLOAT && number.f != floor(number.f);
     size_t place;
     return tally_add(&l->tally, hash_id(piece.s, piece.n), (double)NAN, &place, err);
 }

@@ -193,7 +193,7 @@ bool guess_is_embedded(const struct guess *g, const struct guess_column *c)
 
 bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c)
 {
-    return guess_is_embedded(g, c) && is_rare(g, c);
+    return guess_is_embedded(g, c) && !c->has_fractions && is_rare(g, c);
 }
 
 /* A network soon learns how a few values of the context combine, so these need no products. */
@@ -337,7 +337,7 @@ static void write_lists(struct guess *g, struct buffer *b)
             write_history(c, b);
             continue;
         }
-        const bool has_numbers = wrapped_columns_has_numbers(c) && !c->weighted && c->said == SAID_NOTHING;
+        const bool has_numbers = (c->has_fractions || wrapped_columns_has_numbers(c)) && !c->weighted && c->said == SAID_NOTHING;
         text_comment(b, 2,
                      "A list of %s (%.1f per row on average, %s%llu distinct), pooled "
                      "as the %s of their embeddings.",

@@ -20,6 +20,8 @@ for name, some in ("plain", rows), ("gappy", gappy), ("noted", [*gappy, empty | 
     table = pa.table({c: pa.array([row[c] for row in some], types.get(c)) for c in empty})
     pq.write_table(table, name + ".parquet", row_group_size=70, write_statistics=name != "noted")
     open(name + ".jsonl", "w").writelines(json.dumps(row) + "\n" for row in some)
+prices = [[round(dice.uniform(1, 99), 2) for _ in range(dice.randrange(1, 6))] for _ in rows]
+pq.write_table(pa.table({"prices": prices, "click": [row["click"] for row in rows]}), "prices.parquet")
 with open("plain.csv", "w") as out:
     print("user;size;seen;liked;topics;click", file=out)
     for r in rows:
@@ -54,5 +56,11 @@ for format in parquet jsonl; do
     same "predict keeps the empty rows of $format" 305 "$("$MTPS" predict -q csv "gappy.$format" | wc -l)"
     same "a value in a column that nothing reads keeps its row" 302 \
         "$("$MTPS" predict -q csv "noted.$format" --set data.skip_empty_rows=true | wc -l)"
+done
+
+echo '{data: {train: prices.parquet}, features: [prices], tasks: [click], model: lr}' >short.yaml
+expect_exit 0 "lists of floats are drafted" "$MTPS" init --quick --data prices.parquet --label click -o draft.yaml
+for job in short draft; do
+    same "the $job file puts them into buckets" 1 "$("$MTPS" config show "$job.yaml" 2>/dev/null | grep -c 'bucketize: 32')"
 done
 finish
