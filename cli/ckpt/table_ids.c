@@ -7,7 +7,7 @@
 #include "cli/job/stored/run_home.h"
 #include "cli/job/vectors/table_folder.h"
 #include "common/base/containers/array.h"
-#include "common/base/containers/sets.h"
+#include "common/base/containers/key_set_find_all.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/ckpt/ckpt_imported.h"
@@ -50,6 +50,8 @@ void table_model_close(struct table_model *m)
 
 /* ---- ids in the data ---- */
 
+enum { AT_ONCE = 256 }; /* keys that are looked up together, which hides the misses of the cache */
+
 /* A table whose ids are sought. */
 struct target {
     const char *name;
@@ -57,6 +59,7 @@ struct target {
     struct key_set stored; /* its keys */
     bool *is_named;        /* [stored.n] */
     struct keyed_ids *out;
+    struct keyed_ids waiting; /* for their look-up */
 };
 
 /* A feature whose values may be ids of a target. */
@@ -88,7 +91,6 @@ static size_t n_unnamed(const struct target *t)
 
 static enum status read_keys(struct target *t, struct ckpt *c, size_t table, struct error *err)
 {
-    enum { AT_ONCE = 1024 };
     struct ckpt_walk *w;
     struct ckpt_rows rows;
     enum status st;
@@ -109,13 +111,36 @@ static bool lacks_name(const struct target *t, uint64_t key)
     return at != SET_NONE && !t->is_named[at];
 }
 
+/* Keeps those waiting ids whose rows have none yet. */
+static enum status settle_waiting(struct target *t, struct error *err)
+{
+    struct keyed_ids *waiting = &t->waiting;
+    uint32_t places[AT_ONCE];
+    key_set_find_all(&t->stored, waiting->keys, waiting->n, places);
+    for (size_t i = 0; i < waiting->n; i++)
+        if (places[i] != SET_NONE) PREFETCH(&t->is_named[places[i]]);
+    for (size_t i = 0; i < waiting->n; i++) {
+        if (places[i] == SET_NONE || t->is_named[places[i]]) continue;
+        t->is_named[places[i]] = true;
+        TRY(keyed_ids_add(t->out, keyed_ids_get(waiting, i), waiting->keys[i], err));
+    }
+    waiting->n = 0;
+    buffer_clear(&waiting->texts);
+    return ST_OK;
+}
+
 static enum status name_key(void *target, struct text id, uint64_t key, struct error *err)
 {
     struct target *t = target;
-    const uint32_t at = key_set_find(&t->stored, key);
-    if (at == SET_NONE || t->is_named[at]) return ST_OK;
-    t->is_named[at] = true;
-    return keyed_ids_add(t->out, id, key, err);
+    TRY(keyed_ids_add(&t->waiting, id, key, err));
+    return t->waiting.n == AT_ONCE ? settle_waiting(t, err) : ST_OK;
+}
+
+/* Ends the search of some files, which has given `st`. The ids that they have given count also after a failure. */
+static enum status settle_all(struct search *s, enum status st, struct error *err)
+{
+    for (size_t i = 0; i < s->n_targets; i++) TRY(settle_waiting(&s->targets[i], err));
+    return st;
 }
 
 static void need_column(struct search *s, size_t column)
@@ -242,6 +267,7 @@ static enum status plan_search(struct search *s, struct target *t, struct error 
 {
     const size_t n_before = s->n_leads;
     TRY(name_key(t, raw_text_of("missing"), feature_missing_key(), err));
+    TRY(settle_waiting(t, err));
     if (!n_unnamed(t)) return ST_OK;
     /* A history is costly to compute, and repeats the ids of the feature whose table it shares. */
     TRY(add_leads(s, t, false, err));
@@ -261,7 +287,7 @@ static enum status search(struct search *s, const struct table_model *m, const s
     TRY(arena_status(&s->arena, "ids", err));
     for (struct target *t = s->targets; t < s->targets + s->n_targets; t++)
         if (id_rule_table(s->schema, t->name) != SIZE_MAX) TRY(plan_search(s, t, err));
-    return s->n_leads ? search_source(s, source, err) : ST_OK;
+    return settle_all(s, s->n_leads ? search_source(s, source, err) : ST_OK, err);
 }
 
 /* ---- ids in all that a checkpoint descends from ---- */
@@ -308,7 +334,7 @@ static enum status search_vectors(struct search *s, const struct table_origin *o
         if (file && n_unnamed(t)) st = table_file_visit_ids(*file, t->rule, name_key, t, err);
     }
     table_folder_close(&folder);
-    return st;
+    return settle_all(s, st, err);
 }
 
 /* Other files may have the same ids, so a failure counts only if some are missing in the end. */
@@ -376,6 +402,7 @@ enum status table_ids_find(const struct table_model *m, const struct source_cfg 
     for (size_t i = 0; i < s.n_targets; i++) {
         key_set_close(&s.targets[i].stored);
         mem_free(s.targets[i].is_named);
+        keyed_ids_close(&s.targets[i].waiting);
     }
     mem_free(s.leads);
     buffer_close(&s.pair);

@@ -269,7 +269,41 @@ def dumped_table() -> pyarrow.Table:
     return pyarrow.csv.read_csv("dump.csv", convert_options=pyarrow.csv.ConvertOptions(column_types=types))
 
 
+@fixture
+def vectors() -> pyarrow.Table:
+    """Two million ids with 32 weights each, which are also in the folder `vectors`."""
+    rng, n, dim = np.random.default_rng(1), 2_000_000, 32
+    ends = np.arange(0, dim * n + 1, dim, dtype="int32")
+    lists = pyarrow.ListArray.from_arrays(ends, rng.standard_normal(dim * n, dtype="float32"))
+    table = pyarrow.table({"id": rng.permutation(n), "vector": lists})
+    os.mkdir("vectors")
+    pyarrow.parquet.write_table(table, "vectors/item.parquet")
+    return table
+
+
+@fixture
+def vector_folder() -> str:
+    vectors()
+    return "vectors"
+
+
+@fixture
+def imported_vectors() -> str:
+    command("ckpt", "import", vector_folder(), "-o", "imported")
+    return "imported"
+
+
 def tables() -> Iterator[Row]:
+    yield (
+        "vectors-in",
+        Job("mtps ckpt import", lambda: command("ckpt", "import", vector_folder(), "-o", "out")),
+        Job("pyarrow's read_table", lambda: pyarrow.parquet.read_table(f"{vector_folder()}/item.parquet")),
+    )
+    yield (
+        "vectors-out",
+        Job("mtps ckpt dump --with-ids", lambda: command("ckpt", "dump", imported_vectors(), "--with-ids", "-o", "out/")),
+        Job("pyarrow's write_table", lambda: pyarrow.parquet.write_table(vectors(), "out.parquet")),
+    )
     write = Job("pyarrow's write_csv", lambda: pyarrow.csv.write_csv(dumped_table(), "out.csv"))
     dump = Job("mtps ckpt dump", lambda: command("ckpt", "dump", table_run(), "--table=ids", "-o", "out.csv"))
     yield "table-dump", dump, write

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/containers/key_set_copy.h"
+#include "common/base/containers/key_set_find_all.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 
@@ -115,22 +116,37 @@ uint32_t key_set_add(struct key_set *s, uint64_t key)
     return add_key(s, key, hash_mix(key) & (s->n_slots - 1));
 }
 
-/* For each group, all slots are prefetched first, and then the keys that they point to. */
+/* Finds the first slots of a group of keys. All slots are prefetched first, and then the keys that they point to. */
+ALWAYS_INLINE void prefetch_group(const struct key_set *s, const uint64_t *keys, size_t n, size_t *slot)
+{
+    for (size_t i = 0; i < n; i++) {
+        slot[i] = hash_mix(keys[i]) & (s->n_slots - 1);
+        PREFETCH(&s->slots[slot[i]]);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (s->slots[slot[i]]) PREFETCH(&s->keys[s->slots[slot[i]] - 1]);
+}
+
 bool key_set_add_all(struct key_set *s, const uint64_t *keys, size_t n, uint32_t *codes)
 {
     size_t slot[GROUP];
     for (size_t first = 0; first < n; first += GROUP) {
         size_t some = n - first < GROUP ? n - first : GROUP;
         if (!grow_keys(s, some)) return false;
-        for (size_t i = 0; i < some; i++) {
-            slot[i] = hash_mix(keys[first + i]) & (s->n_slots - 1);
-            PREFETCH(&s->slots[slot[i]]);
-        }
-        for (size_t i = 0; i < some; i++)
-            if (s->slots[slot[i]]) PREFETCH(&s->keys[s->slots[slot[i]] - 1]);
+        prefetch_group(s, keys + first, some, slot);
         for (size_t i = 0; i < some; i++) codes[first + i] = add_key(s, keys[first + i], slot[i]);
     }
     return true;
+}
+
+void key_set_find_all(const struct key_set *s, const uint64_t *keys, size_t n, uint32_t *codes)
+{
+    size_t slot[GROUP];
+    for (size_t first = 0; first < n; first += GROUP) {
+        size_t some = n - first < GROUP ? n - first : GROUP;
+        if (s->n_slots) prefetch_group(s, keys + first, some, slot);
+        for (size_t i = first; i < first + some; i++) codes[i] = key_set_find(s, keys[i]);
+    }
 }
 
 void key_set_freeze(struct key_set *s)
