@@ -7,7 +7,7 @@
 enum { FLOAT_TEXT_BYTES = 24 };
 
 /* Writes what printf's "%.9g" writes in the C locale, with a final 0, and returns the
- * length. It may overwrite all of `out`. It is much faster than printf for 0, and for magnitudes from 1e-4 to 1e9. */
+ * length. It may overwrite all of `out`. It is much faster than printf below 1e9. */
 size_t float_text(float value, char out[FLOAT_TEXT_BYTES]);
 
 #endif

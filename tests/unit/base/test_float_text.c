@@ -39,7 +39,7 @@ static void floats_of_any_size_are_written_as_by_printf(void **state)
 static void neighbours_of_powers_of_ten_keep_nine_digits(void **state)
 {
     (void)state;
-    for (int exponent = -6; exponent <= 10; exponent++) {
+    for (int exponent = -45; exponent <= 10; exponent++) {
         float below = (float)pow(10, exponent), above = below;
         for (int i = 0; i < 20; i++) {
             compare(below);
