@@ -177,7 +177,8 @@ static enum status write_table(struct dumping *d, const struct sought_ids *t, st
     struct table_dump out = {.ckpt = d->ckpt,
                              .table = t->table,
                              .ids = wants_ids(d->args) ? &t->ids : NULL,
-                             .has_keys = d->to_folder && needs_keys(&t->ids)};
+                             .has_keys = d->to_folder && needs_keys(&t->ids),
+                             .keeps_order = !d->to_folder || d->args->ids};
     TRY(d->to_folder ? open_in_folder(d, &out, err) : table_dump_open(&out, d->args->dump.form, err));
     enum status st = table_dump_write(&out, err);
     if (st == ST_OK && out.ids) st = check_ids(d, &out, err);

@@ -86,7 +86,7 @@ def write_vectors(old: pd.DataFrame, log: Log, spread: float, seed: int, folder:
         torch.nn.functional.binary_cross_entropy_with_logits(logits, labels[batch]).backward()
         optimizer.step()
     folder.mkdir(exist_ok=True)
-    for name, (_, ids), table in zip(log.ids, coded, tables):
+    for name, (_, ids), table in zip(log.ids, coded, tables, strict=True):
         pd.DataFrame({"id": ids, "vector": list(table.detach().numpy())}).to_parquet(folder / f"{name}.parquet")
 
 

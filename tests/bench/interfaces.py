@@ -301,7 +301,7 @@ def tables() -> Iterator[Row]:
     )
     yield (
         "vectors-out",
-        Job("mtps ckpt dump --with-ids", lambda: command("ckpt", "dump", imported_vectors(), "--with-ids", "-o", "out/")),
+        Job("mtps ckpt dump", lambda: command("ckpt", "dump", imported_vectors(), "--with-ids", "-o", "out/")),
         Job("pyarrow's write_table", lambda: pyarrow.parquet.write_table(vectors(), "out.parquet")),
     )
     write = Job("pyarrow's write_csv", lambda: pyarrow.csv.write_csv(dumped_table(), "out.csv"))

@@ -60,31 +60,61 @@ static enum status put_rows(void *dump, const struct ckpt_rows *rows, struct err
 
 /* ---- by id ---- */
 
-/* The rows of the ids. Their keys are sorted, and then merged with those of the checkpoint. */
+/* The keys of the ids are sorted, and then merged with those of the checkpoint. */
 struct chosen {
-    struct keyed_rows rows; /* [n ids] in the order of the ids */
-    bool *found;            /* [n ids] */
+    struct table_dump *dump;
+    struct keyed_rows rows; /* a place for each id, and with keeps_order also a row */
+    bool *found;            /* [n ids] with keeps_order */
     size_t next;            /* of the places */
 };
 
-static enum status keep_chosen(void *arg, const struct ckpt_rows *rows, UNUSED struct error *err)
+static enum status put_id(struct table_dump *d, size_t id, const struct keyed_row *uses, const float *weights,
+                          struct error *err)
 {
-    struct chosen *c = arg;
-    const struct keyed_rows *t = &c->rows;
-    for (size_t i = 0; i < rows->n && c->next < t->n_places;) {
-        const struct keyed_place *place = &t->places[c->next];
-        if (place->key == rows->keys[i]) {
-            struct keyed_row *row = keyed_rows_at(t, place->row);
-            keyed_rows_prefetch(t, c->next);
-            *row = (struct keyed_row){rows->count[i], rows->last_step[i]};
-            if (t->dim) memcpy(row->weights, rows->weights + i * t->dim, t->dim * sizeof(float));
-            c->found[place->row] = true;
+    row_encoder_text(&d->encoder, keyed_ids_get(d->ids, id));
+    if (d->has_keys) row_encoder_whole(&d->encoder, d->ids->keys[id]);
+    return put_values(d, uses->count, uses->last_step, weights, err);
+}
+
+/* The end of an id's text is fetched first, and some rows later the text itself. */
+ALWAYS_INLINE void prefetch_id(const struct chosen *c)
+{
+    enum { AHEAD = 8 };
+    const struct keyed_place *places = c->rows.places + c->next;
+    if (c->next + AHEAD + AHEAD >= c->rows.n_places) return;
+    PREFETCH(&c->dump->ids->ends[places[AHEAD + AHEAD].row]);
+    PREFETCH(keyed_ids_get(c->dump->ids, places[AHEAD].row).s);
+}
+
+/* Takes row i of the checkpoint's rows for the next id. */
+static enum status take_row(struct chosen *c, const struct ckpt_rows *rows, size_t i, struct error *err)
+{
+    const size_t dim = c->rows.dim;
+    const size_t id = c->rows.places[c->next++].row;
+    const struct keyed_row uses = {rows->count[i], rows->last_step[i]};
+    if (!c->dump->keeps_order) {
+        prefetch_id(c);
+        return put_id(c->dump, id, &uses, dim ? rows->weights + i * dim : NULL, err);
+    }
+    struct keyed_row *row = keyed_rows_at(&c->rows, id);
+    keyed_rows_prefetch(&c->rows, c->next);
+    *row = uses;
+    if (dim) memcpy(row->weights, rows->weights + i * dim, dim * sizeof(float));
+    c->found[id] = true;
+    return ST_OK;
+}
+
+static enum status merge_rows(void *chosen, const struct ckpt_rows *rows, struct error *err)
+{
+    struct chosen *c = chosen;
+    for (size_t i = 0; i < rows->n && c->next < c->rows.n_places;) {
+        const uint64_t key = c->rows.places[c->next].key;
+        if (key == rows->keys[i])
+            TRY(take_row(c, rows, i, err));
+        else if (partition_before(key, rows->keys[i]))
             c->next++;
-        } else if (partition_before(place->key, rows->keys[i])) {
-            c->next++;
-        } else {
+        else
             i++;
-        }
     }
     return ST_OK;
 }
@@ -93,16 +123,15 @@ static enum status put_chosen(struct table_dump *d, struct chosen *c, struct err
 {
     const struct keyed_ids *ids = d->ids;
     bool fits = c->found != NULL;
-    for (size_t i = 0; fits && i < ids->n; i++) fits = keyed_rows_add(&c->rows, ids->keys[i]) != NULL;
+    for (size_t i = 0; fits && i < ids->n; i++)
+        fits = d->keeps_order ? keyed_rows_add(&c->rows, ids->keys[i]) != NULL
+                              : keyed_rows_add_key(&c->rows, (struct keyed_place){ids->keys[i], i});
     if (!fits || !keyed_rows_sort(&c->rows))
-        return mem_error(err, "the vectors of the ids", ids->n * c->rows.row_bytes);
-    TRY(ckpt_read_rows(d->ckpt, d->table, (struct range){0, N_BUCKETS}, keep_chosen, c, err));
-    for (size_t i = 0; i < ids->n; i++) {
-        if (!c->found[i]) continue;
+        return mem_error(err, "the vectors of the ids", ids->n * (c->rows.row_bytes + sizeof *c->rows.places));
+    TRY(ckpt_read_rows(d->ckpt, d->table, (struct range){0, N_BUCKETS}, merge_rows, c, err));
+    for (size_t i = 0; d->keeps_order && i < ids->n; i++) {
         const struct keyed_row *row = keyed_rows_at(&c->rows, i);
-        row_encoder_text(&d->encoder, keyed_ids_get(ids, i));
-        if (d->has_keys) row_encoder_whole(&d->encoder, ids->keys[i]);
-        TRY(put_values(d, row->count, row->last_step, row->weights, err));
+        if (c->found[i]) TRY(put_id(d, i, row, row->weights, err));
     }
     return ST_OK;
 }
@@ -110,7 +139,7 @@ static enum status put_chosen(struct table_dump *d, struct chosen *c, struct err
 enum status table_dump_write(struct table_dump *d, struct error *err)
 {
     if (!d->ids) return ckpt_read_rows(d->ckpt, d->table, (struct range){0, N_BUCKETS}, put_rows, d, err);
-    struct chosen chosen = {.rows.dim = d->dim, .found = mem_zeroed(d->ids->n, sizeof(bool))};
+    struct chosen chosen = {d, .rows.dim = d->dim, .found = mem_zeroed(d->ids->n, sizeof(bool))};
     const enum status st = put_chosen(d, &chosen, err);
     keyed_rows_close(&chosen.rows);
     mem_free(chosen.found);

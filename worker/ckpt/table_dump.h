@@ -7,13 +7,14 @@
 #include "data/writer/row_file.h"
 #include "worker/ckpt/keyed_ids.h"
 
-/* Set the first four members, and zero the rest. It must not be moved while it is open. */
+/* Set the first five members, and zero the rest. It must not be moved while it is open. */
 struct table_dump {
     struct ckpt *ckpt;
     size_t table;
-    /* The ids whose rows are written in this order; NULL: all rows, in the order of buckets and keys. */
-    const struct keyed_ids *ids;
-    bool has_keys; /* beside the ids */
+    const struct keyed_ids *ids; /* whose rows are written; NULL: all rows are */
+    bool has_keys;               /* beside the ids */
+    /* The rows have the order of the ids, and so must all be in memory. Otherwise they have that of the checkpoint. */
+    bool keeps_order;
 
     size_t n_rows; /* so far; an id without a row is left out */
     size_t dim;
