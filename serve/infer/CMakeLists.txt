@@ -2,7 +2,7 @@
 mtps_library(infer_core
   SOURCES
     api.c bundle.c capture.c chunk.c chunk_keys.c counter_states.c embeddings.c loaded.c loaded_sides.c loaded_tables.c
-    input_needs.c learnt_items.c loaded_inputs.c lookup.c meter.c named.c named_load.c row_parser.c row_typed.c scorer.c version_parts.c
+    input_needs.c learnt_items.c loaded_inputs.c lookup.c meter.c named.c named_load.c row_parser.c row_values.c scorer.c version_parts.c
     deferred_counters.c deferred_features.c sent_vectors.c totals_cache.c training_profile.c
     counter_ages.c damage.c loaded_history.c packed_states.c paged.c pieces.c row_features.c row_history.c shown.c
     rank/item_cache.c rank/item_groups.c rank/item_reader.c rank/rank.c rank/ranker.c rank/recent_items.c

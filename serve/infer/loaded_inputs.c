@@ -11,6 +11,7 @@
 #include "common/kinds/loss.h"
 #include "data/feature/column_kinds.h"
 #include "data/feature/feature_uses.h"
+#include "data/feature/number_lists.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
 #include "data/feature/values/values.h"
@@ -56,15 +57,15 @@ static void read_as(const struct mtps_model *m, struct loaded_column *l, int own
     const bool is_stored = m->inputs.joins && owner >= 0 && m->inputs.joins[owner].table.n_cells;
     const bool is_json = source->format == SOURCE_JSONL;
     const bool has_json_requests = is_json && !m->reads_requests_as_csv;
-    l->values = source->values;
-    l->alone = own != NULL;
-    l->missing = own ? own : &source->missing;
+    l->read.values = source->values;
+    l->read.alone = own != NULL;
+    l->read.missing = own ? own : &source->missing;
     const bool trims_files = source->trim && (!is_json || source->items.given); /* `items` writes csv */
     const bool trims_requests = has_json_requests ? trims_files : source->trim;
     l->trim = is_stored ? trims_files : trims_requests;
     l->trims_sent = trims_requests && !l->trim;
     l->list = source->format == SOURCE_SLOT;
-    l->has_arrays = has_json_requests && values_normalized(source->values);
+    l->read.joins = !has_json_requests;
 }
 
 /* Notes how a column is read, and whether the bundle fills it. It gets no input here. */
@@ -118,10 +119,10 @@ static void use_feature(struct mtps_model *m, size_t i)
     struct loaded_column *l = &m->inputs.columns[p->column];
     bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
     if (f->multi && !f->cfg->split) l->list = true; /* the list of a counter has no separator */
-    if (!l->list && f->multi) l->joint = f->cfg->split;
-    if (!l->list && vector && !l->joint) l->joint = ",";
-    if (f->weighted) l->pair = f->cfg->weight_split;
-    if (many && (l->list || l->joint)) l->form.is_list = 1;
+    if (!l->list && f->multi) l->read.split = f->cfg->split;
+    if (!l->list && vector && !l->read.split) l->read.split = ",";
+    if (f->weighted) l->read.pair = f->cfg->weight_split;
+    if (many && (l->list || l->read.split)) l->form.is_list = 1;
     if (f->weighted) l->form.is_weighted = 1;
 }
 
@@ -139,9 +140,9 @@ static enum status use_list_functions(struct mtps_model *m, const struct schema_
         struct loaded_column *l = &m->inputs.columns[e->inputs[i]];
         struct text split = expr_column_split(e->expr, i);
         if (split.s) l->form.is_list |= l->list;
-        if (!split.s || l->list || l->joint) continue;
-        l->joint = arena_strndup(m->arena, split.s, split.n);
-        if (!l->joint) return loaded_no_memory(err);
+        if (!split.s || l->list || l->read.split) continue;
+        l->read.split = arena_strndup(m->arena, split.s, split.n);
+        if (!l->read.split) return loaded_no_memory(err);
         l->form.is_list = 1;
     }
     return ST_OK;
@@ -153,9 +154,9 @@ static void share_joints(struct mtps_model *m)
     const struct schema_plan *p = m->schema->plan;
     for (size_t c = 0; c < p->n_columns; c++)
         for (size_t d = first_column(m, p->columns[c].name); d != SIZE_MAX; d = p->columns[d].next)
-            if (!m->inputs.columns[d].joint && m->inputs.columns[d].form.name) {
-                m->inputs.columns[d].joint = m->inputs.columns[c].joint;
-                m->inputs.columns[d].pair = m->inputs.columns[c].pair;
+            if (!m->inputs.columns[d].read.split && m->inputs.columns[d].form.name) {
+                m->inputs.columns[d].read.split = m->inputs.columns[c].read.split;
+                m->inputs.columns[d].read.pair = m->inputs.columns[c].read.pair;
             }
 }
 
@@ -179,7 +180,7 @@ static enum status find_numeric(struct mtps_model *m, struct error *err)
     if (!names || !kinds) return loaded_no_memory(err);
     for (size_t c = 0; c < p->n_columns; c++) names[c] = p->columns[c].name;
     TRY(column_kinds(&m->settings->data.train, names, p->n_columns, kinds, err));
-    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].is_numeric = column_kind_is_numeric(&kinds[c]);
+    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].read.is_numeric = column_kind_is_numeric(&kinds[c]);
     return ST_OK;
 }
 
@@ -192,8 +193,8 @@ static enum status find_typed(struct mtps_model *m, struct error *err)
     if (m->history.n_counters) find_counter_uses(m, uses);
     for (size_t c = 0; c < n; c++) {
         struct loaded_column *l = &m->inputs.columns[c];
-        l->use = m->named.is_column[c] ? COLUMN_TEXT : uses[c];
-        l->vector = l->use == COLUMN_VECTOR && !l->list;
+        l->read.use = m->named.is_column[c] ? COLUMN_TEXT : uses[c];
+        l->vector = l->read.use == COLUMN_VECTOR && !l->list;
     }
     return find_numeric(m, err);
 }
@@ -222,12 +223,12 @@ static enum status describe_sent_counter(struct mtps_model *m, struct loaded_col
     const struct counter_cfg *counter = l->form.name ? counter_named(&m->settings->data, l->form.name) : NULL;
     if (!counter || counter->kind == COUNTER_LIST || !was_computed(m, counter->name)) return ST_OK;
     struct list_cfg *markers = arena_take(m->arena, 1, sizeof *markers);
-    const char **texts = arena_take(m->arena, l->missing->n + 1, sizeof *texts);
+    const char **texts = arena_take(m->arena, l->read.missing->n + 1, sizeof *texts);
     if (!markers || !texts) return loaded_no_memory(err);
     markers->v = texts;
-    for (size_t i = 0; i < l->missing->n; i++)
-        if (counter->gives == COUNTER_SECONDS || !is_zero(l->missing->v[i])) texts[markers->n++] = l->missing->v[i];
-    l->missing = markers;
+    for (size_t i = 0; i < l->read.missing->n; i++)
+        if (counter->gives == COUNTER_SECONDS || !is_zero(l->read.missing->v[i])) texts[markers->n++] = l->read.missing->v[i];
+    l->read.missing = markers;
     l->is_counted = true;
     return ST_OK;
 }
@@ -247,8 +248,8 @@ static enum status describe_exploded(struct mtps_model *m, size_t column, struct
     both->v = texts;
     for (size_t i = 0; i < c->missing->n; i++) texts[both->n++] = c->missing->v[i];
     for (size_t i = 0; i < train->missing.n; i++) texts[both->n++] = train->missing.v[i];
-    l->missing = both;
-    l->alone = false;
+    l->read.missing = both;
+    l->read.alone = false;
     return ST_OK;
 }
 
@@ -261,7 +262,8 @@ static void describe_sent_vectors(struct mtps_model *m)
         l->is_only_sent = l->vector = true;
         l->form.is_list = l->form.is_number = 1;
         l->list = false;
-        l->joint = ",";
+        l->read.use = COLUMN_VECTOR;
+        l->read.split = ",";
     }
 }
 
@@ -422,6 +424,27 @@ static void add_time_inputs(struct mtps_model *m)
         }
 }
 
+/* Completes the columns' forms, once all their readers are known. Clocks, counters, the lists of a user's items and
+ * slots read texts. */
+static void finish_forms(struct mtps_model *m)
+{
+    const struct loaded_history *h = &m->history;
+    struct loaded_column *columns = m->inputs.columns;
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
+        struct loaded_column *l = &columns[c];
+        if (!l->form.name) continue;
+        const bool is_single = l->read.use == COLUMN_FLOAT || l->read.use == COLUMN_NUMBER || l->read.use == COLUMN_KEY;
+        if (h->events.columns[c] || (l->list && !is_single)) l->read.use = COLUMN_TEXT;
+        l->read.keeps_gaps = l->form.is_number && l->form.is_list && number_list_split(m->schema, l->form.name);
+        l->read.has_comma_items = l->read.split && l->read.values->decimal == DECIMAL_COMMA && !l->read.is_numeric &&
+                                  strchr(l->read.split, ',');
+    }
+    for (size_t i = 0; i < h->n_reader_columns; i++) columns[h->reader_columns[i]].read.use = COLUMN_TEXT;
+    for (size_t i = 0; i < m->catalogue.n_lists; i++) columns[m->catalogue.lists[i].column].read.use = COLUMN_TEXT;
+    for (size_t i = 0; i < h->n_clocks; i++)
+        for (size_t k = 0; k < h->clocks[i].time.n; k++) columns[h->clocks[i].time.inputs[k]].read.use = COLUMN_TEXT;
+}
+
 /* ---- optional inputs ---- */
 
 /* Gives a column the place of its name in a wide row, which is a new one for the first column
@@ -536,6 +559,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
         TRY(describe_exploded(m, c, err));
         TRY(describe_sent_counter(m, &m->inputs.columns[c], err));
     }
+    finish_forms(m);
     TRY(find_sides(m, check, err));
     add_time_inputs(m);
     TRY(add_optional_inputs(m, err));
@@ -618,8 +642,8 @@ static void read_from(struct loaded_column *l, const struct loaded_origin *origi
                       const struct list_cfg *own)
 {
     if (!origin->source && !origin->is_counted) return;
-    l->missing = origin->source && own ? own : markers;
-    l->alone = own || origin->is_counted;
+    l->read.missing = origin->source && own ? own : markers;
+    l->read.alone = own || origin->is_counted;
     l->list |= origin->source && origin->source->format == SOURCE_SLOT;
     l->is_counted = origin->is_counted;
     l->trim = l->trims_sent = false;

@@ -10,7 +10,7 @@
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 
 #include "common/config/settings.h"
-#include "data/feature/feature_uses.h"
+#include "data/feature/field.h"
 #include "data/feature/values/side_table.h"
 #include "serve/infer/include/mtps.h"
 
@@ -23,21 +23,13 @@ struct loaded_column {
     struct loaded_join *join;             /* NULL: none */
     const char *side;                     /* the side table's column ... */
     size_t cell;                          /* ... and its place in a row */
-    const struct values_cfg *values;
-    const struct list_cfg *missing; /* texts that mean missing */
-    bool alone;                     /* ... and no others */
-    bool is_numeric;                /* ... and match as numbers */
+    struct field_form read;               /* how a value becomes its field */
     bool trim;
-    bool trims_sent; /* a request's text is trimmed even without `trim`, unlike a side table's cell */
-    bool list;       /* slot data: any number of texts */
-    /* As in JSON Lines, a list is not compared with `missing` as a whole, unless it has one item. */
-    bool has_arrays;
-    bool is_counted;     /* its values are a counter's numbers, even if they are sent */
-    enum column_use use; /* the form in which its readers take such a number */
-    bool vector;         /* only vectors read it, so a list of numbers needs no text */
-    bool is_only_sent;   /* an optional input that the bundle does not fill (sent_vectors.h) */
-    const char *joint;   /* csv: what joins a list's values to one text; NULL: no list */
-    const char *pair;    /* what stands between a value of a list and its weight; NULL: none */
+    bool trims_sent;   /* a request's text is trimmed even without `trim`, unlike a side table's cell */
+    bool list;         /* slot data: any number of texts */
+    bool is_counted;   /* its values are a counter's numbers, even if they are sent */
+    bool vector;       /* only vectors read it */
+    bool is_only_sent; /* an optional input that the bundle does not fill (sent_vectors.h) */
 };
 
 /* A side table. One without cells is not inside the bundle, so requests carry its columns. */

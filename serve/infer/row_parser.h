@@ -1,5 +1,5 @@
-/* Reads the raw values of a request, one row at a time: first into texts as a file would hold
- * them, with the cells of side tables and the values of counters, then into the features of a chunk.
+/* Reads the raw values of a request, one row at a time: first into fields, with the cells of side tables and the
+ * values of counters, then into the features of a chunk.
  *
  * `fields` and `side` describe the last row, and are valid until the next one is read. One parser
  * may fill any number of chunks of its model. */
@@ -7,17 +7,16 @@
 #define MTPS_SERVE_INFER_ROW_PARSER_H
 
 #include "data/counters/arithmetic/cell.h"
-#include "data/feature/feature_uses.h"
-#include "data/feature/values/spelling.h"
 #include "serve/infer/chunk.h"
 #include "serve/infer/meter.h"
 #include "serve/infer/row_history.h"
 
-/* The numbers of a column that holds vectors, on the current row. */
-struct row_vector {
-    float *numbers;
-    size_t capacity;
-    struct datum typed;
+/* What the field of a column points to. */
+struct row_cell {
+    struct field_room room;
+    struct datum *items; /* of a list, and then the parts of its pairs */
+    struct text *texts;  /* of a slot's list */
+    size_t max_items, max_texts;
 };
 
 struct row_parser {
@@ -32,13 +31,9 @@ struct row_parser {
     size_t *chosen;     /* [n_columns] room for a choice of columns as a list */
     size_t *unsent;     /* [n_columns] room for the columns that the bundle must fill */
     /* What the fields point to. */
-    struct text **texts; /* [n_columns] texts of each field */
-    size_t *max_texts;
-    struct row_vector *vectors;  /* [n_columns] */
+    struct row_cell *cells;      /* [n_columns] */
     struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
-    struct arena row_arena;      /* the copy of a row that has bytes */
-    char *digits;                /* texts of numbers, and joined lists */
-    size_t n_digits, max_digits;
+    struct arena row_arena;      /* texts that were composed or escaped */
     struct mtps_value *event; /* [inputs.n_places] the current event as a row */
     /* The current feature. */
     struct feature_keys list;
@@ -94,26 +89,18 @@ static inline bool row_text_is_missing(const struct loaded_column *c, struct tex
 {
     if (!t->s) return true;
     if (c->trim) *t = raw_text_trim(*t);
-    const bool has_comma_items =
-        c->values->decimal == DECIMAL_COMMA && c->joint && !c->is_numeric && strchr(c->joint, ',');
-    return !field_text_is_present(&(struct field_form){c->values, c->use, c->missing, c->alone, c->is_numeric,
-                                                       .has_comma_items = has_comma_items},
-                                  t);
+    return !field_text_is_present(&c->read, t);
 }
 /* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */
 enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row, struct chunk *to,
                                    struct error *err) MUST_USE;
 
-/* ---- steps of row_parser_read(), in row_typed.c ---- */
+/* ---- steps of row_parser_read(), in row_values.c ---- */
 
-/* Makes a list of numbers the field of a column of vectors. False for any other value, which is
- * then read as a text. */
-bool row_take_vector(struct row_parser *s, size_t column, const struct mtps_value *v);
-/* Makes a fraction that is sent for a counter the field that the counter itself would have. False for any other
- * value, which is then read as a text. */
-bool row_take_count(struct row_parser *s, size_t column, const struct mtps_value *v);
-/* If the row has MTPS_BYTES, replaces it with a copy that has their texts. The copy is valid
- * until the next call. */
-enum status row_bytes_to_texts(struct row_parser *s, const struct mtps_value **row, struct error *err) MUST_USE;
+/* Makes the field of a column from the value that a request has for it. */
+enum status row_values_fill(struct row_parser *s, size_t column, const struct mtps_value *v, struct error *err) MUST_USE;
+/* The text of a value for a side table's key, which may be in digits[VALUES_ID]. Its `s` is NULL if it is missing. */
+enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v, char *digits,
+                           struct text *out, struct error *err) MUST_USE;
 
 #endif

@@ -151,6 +151,22 @@ static bool integer_of(struct text t, int64_t *out)
     return true;
 }
 
+/* Up to 15 digits and their power of ten are exact doubles, so one division gives the nearest. */
+static double real_of(struct text t)
+{
+    double digits = 0, scale = 1;
+    bool is_fraction = false;
+    for (size_t i = t.s[0] == '-'; i < t.n; i++) {
+        if (t.n > 16 || (t.s[i] != '.' && !is_digit(t.s[i]))) return strtod(t.s, NULL);
+        if (is_fraction) scale *= 10;
+        if (t.s[i] == '.')
+            is_fraction = true;
+        else
+            digits = 10 * digits + (t.s[i] - '0');
+    }
+    return (t.s[0] == '-' ? -digits : digits) / scale;
+}
+
 bool jsonin_number(struct jsonin *r, struct jsonin_number *out)
 {
     if (!expect(r, JSONIN_NUMBER, "a number is expected")) return false;
@@ -166,7 +182,7 @@ bool jsonin_number(struct jsonin *r, struct jsonin_number *out)
     if (!n) return jsonin_fault(r, "not a number");
     *out = (struct jsonin_number){.whole = whole, .digits = {s, n}};
     out->fits = whole && integer_of(out->digits, &out->integer);
-    out->real = out->fits ? (double)out->integer : strtod(s, NULL);
+    out->real = out->fits ? (double)out->integer : real_of(out->digits);
     if (!isfinite(out->real)) return jsonin_fault(r, "the number is too large");
     r->at += n;
     return true;

@@ -45,9 +45,9 @@ static bool needs_spelling(const struct settings *s, const char *column, bool is
 static bool may_respell(const struct loaded_column *c)
 {
     struct value number;
-    for (size_t i = 0; c->missing && i < c->missing->n; i++)
-        if (text_number(raw_text_of(c->missing->v[i]), &number)) return false;
-    return values_normalized(c->values);
+    for (size_t i = 0; c->read.missing && i < c->read.missing->n; i++)
+        if (text_number(raw_text_of(c->read.missing->v[i]), &number)) return false;
+    return values_normalized(c->read.values);
 }
 
 /* The `missing` of a feature that skips such items of the column, or NULL. */
@@ -70,8 +70,8 @@ struct logged_form list_values_form(const struct mtps_model *m, struct text name
         if (!c->form.name || !raw_text_equal(raw_text_of(c->form.name), name)) continue;
         if (c->vector || c->form.is_list) {
             form.type = c->vector || c->form.is_number ? LOGGED_VECTOR : LOGGED_LIST;
-            form.split = form.type == LOGGED_VECTOR ? number_list_split(m->schema, c->form.name) : c->joint;
-            form.pair = c->pair;
+            form.split = form.type == LOGGED_VECTOR ? number_list_split(m->schema, c->form.name) : c->read.split;
+            form.pair = c->read.pair;
             form.markers = skipped_markers(m->schema, i);
             return form;
         }

@@ -26,7 +26,7 @@ static bool count_items(const struct jsonin *at, size_t *n)
 {
     struct jsonin r = *at;
     jsonin_array(&r);
-    for (*n = 0; jsonin_item(&r); ++*n) jsonin_skip(&r);
+    for (*n = 0; jsonin_item(&r); ++*n) jsonin_skip_unread(&r);
     return !r.why;
 }
 

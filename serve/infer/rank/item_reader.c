@@ -161,7 +161,7 @@ static void hash_key_column(const struct item_reader *r, const struct loaded_joi
         if (row_text_is_missing(c, &texts[i]))
             keys[i] = SIZE_MAX;
         else
-            hashes[i] = side_table_hash_next(hashes[i], k, side_key(c->values, texts[i], digits));
+            hashes[i] = side_table_hash_next(hashes[i], k, side_key(c->read.values, texts[i], digits));
 }
 
 /* Replaces each of keys[r->n] but SIZE_MAX by the place of its hash, or by SIZE_MAX. */

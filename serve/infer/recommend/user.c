@@ -131,9 +131,9 @@ static enum status visit_list(struct asking_user *u, const struct mtps_scorer *s
     const struct raw_field *list = &s->parser.fields[column];
     const struct loaded_column *c = &s->model->inputs.columns[column];
     /* A list that was sent for a feature with `split` is one text. */
-    if (c->joint && list->n && !list->typed) {
+    if (c->read.split && list->n && !list->typed) {
         TRY(ARRAY_NEED(u->unquoted, u->max_unquoted, list->v[0].n + 1, "seen items", err));
-        struct values_items walk = values_items(list->v[0], c->joint);
+        struct values_items walk = values_items(list->v[0], c->read.split);
         for (struct text id; values_next(&walk, u->unquoted, &id);) visit(arg, id);
     } else {
         for (size_t i = 0; i < list->n; i++) visit(arg, list->v[i]);
@@ -214,7 +214,9 @@ enum status user_find_item(struct mtps_scorer *s, const struct item_index *items
     const struct row_part id_alone = {&c->id_column, 1, .keeps_times = true};
     const struct raw_field *id = &s->parser.fields[c->id_column];
     TRY(row_parser_read_part(&s->parser, row, &id_alone, err));
-    *item = id->n ? items_find(items, id->v[0]) : SET_NONE;
+    char digits[VALUES_ID];
+    const struct text text = id->typed ? datum_text(&s->model->settings->data.values, id->typed, digits) : raw_field_first(id);
+    *item = text.s ? items_find(items, text) : SET_NONE;
     return ST_OK;
 }
 
