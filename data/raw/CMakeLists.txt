@@ -1,7 +1,7 @@
 # Files to the fields of rows. The Parquet decoder's Python sources become a part of the program.
 set(embedded "")
-foreach(script data/raw/parquet/decoder.py serve/python/mtps/batches.py)
-  cmake_path(GET script STEM name)
+foreach(script data/raw/parquet/decoder.py serve/python/mtps_infer/_batches.py)
+  string(REGEX REPLACE ".*/_?|\\.py$" "" name ${script})
   set(output ${CMAKE_BINARY_DIR}/generated/${name}_py.c)
   add_custom_command(OUTPUT ${output}
     COMMAND ${CMAKE_COMMAND} -DINPUT=${CMAKE_SOURCE_DIR}/${script} -DOUTPUT=${output} -DNAME=${name}_py
@@ -10,6 +10,8 @@ foreach(script data/raw/parquet/decoder.py serve/python/mtps/batches.py)
     COMMENT "Putting ${script} into the program" VERBATIM)
   list(APPEND embedded ${output})
 endforeach()
+# Record batches, which the scoring library reads too.
+mtps_library(arrow SOURCES parquet/arrow_batch.c parquet/arrow_datum.c PUBLIC mtps::base mtps::feature)
 mtps_library(raw
   SOURCES
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
@@ -27,10 +29,10 @@ mtps_library(raw
     listing/storage_changes.c listing/storage_objects.c
     objects/name_guess.c objects/object_patience.c objects/object_reader.c objects/object_tree.c
     objects/prefix_plan.c objects/prefix_watch.c
-    parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_datum.c parquet/parquet_decoder.c
+    parquet/arrow_rows.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/parquet_sparse.c parquet/raw_parquet.c
     vectors/vector_changes.c vectors/vector_reader.c
-  PUBLIC mtps::base mtps::config mtps::feature mtps::remote
+  PUBLIC mtps::base mtps::config mtps::feature mtps::remote mtps::arrow
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB mtps_iconv mtps_xxhash)
 # Their loops become vector code.
 set_source_files_properties(format/plain_row.c io/source_lines.c PROPERTIES COMPILE_OPTIONS -O3)

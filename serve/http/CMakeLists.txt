@@ -11,7 +11,7 @@ mtps_library(http
     skew_metrics.c skew_rules.c skew_sample.c skew_watch.c
     access/secrets.c access/sites.c access/tokens.c
     list_log/list_columns.c list_log/list_files.c list_log/list_log.c list_log/list_rows.c list_log/list_values.c protocol/log_json.c
-    protocol/ask.c protocol/describe.c protocol/features_json.c protocol/jsonout.c protocol/kserve.c protocol/names.c protocol/pad.c
+    protocol/ask.c protocol/describe.c protocol/features_json.c protocol/jsonout.c protocol/kserve.c protocol/pad.c
     protocol/members.c protocol/params_json.c protocol/rank_json.c protocol/recommend_json.c protocol/rows_json.c
     protocol/absent.c protocol/cells.c protocol/tensor.c
     transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/target.c

@@ -10,7 +10,7 @@
 
 #include "serve/http/counts.h"
 #include "serve/http/list_log/list_columns.h"
-#include "serve/http/protocol/names.h"
+#include "serve/infer/names.h"
 #include "serve/http/skew_watch.h"
 #include "serve/infer/counter_ages.h"
 #include "serve/infer/damage.h"

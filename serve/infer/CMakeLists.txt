@@ -1,8 +1,8 @@
 # What the inference library is made of, for the command line and for tests.
 mtps_library(infer_core
   SOURCES
-    api.c bundle.c capture.c chunk.c chunk_keys.c counter_states.c embeddings.c loaded.c loaded_sides.c loaded_tables.c
-    input_needs.c learnt_items.c loaded_inputs.c lookup.c meter.c named.c named_load.c row_parser.c row_values.c scorer.c version_parts.c
+    api.c batch_reader.c bundle.c capture.c chunk.c chunk_keys.c counter_states.c embeddings.c loaded.c loaded_sides.c loaded_tables.c
+    input_needs.c learnt_items.c loaded_inputs.c lookup.c meter.c named.c named_load.c names.c row_parser.c row_values.c scorer.c version_parts.c
     deferred_counters.c deferred_features.c sent_vectors.c totals_cache.c training_profile.c
     counter_ages.c damage.c loaded_history.c packed_states.c paged.c pieces.c row_features.c row_history.c shown.c
     rank/item_cache.c rank/item_groups.c rank/item_reader.c rank/rank.c rank/ranker.c rank/recent_items.c
@@ -11,7 +11,7 @@ mtps_library(infer_core
     recommend/catalogue_rows.c recommend/counted.c recommend/item_filter.c recommend/item_vectors.c recommend/items.c recommend/loaded_catalogue.c
     recommend/recommend.c recommend/recommender.c recommend/pages.c recommend/related.c
     recommend/rules.c recommend/sampler.c recommend/sides.c recommend/user.c
-  PUBLIC mtps::base mtps::config_core mtps::feature mtps::assemble mtps::model mtps::math_core)
+  PUBLIC mtps::base mtps::config_core mtps::feature mtps::assemble mtps::model mtps::math_core mtps::arrow)
 add_dependencies(mtps_infer_core mtps_build_id)
 
 # libmtps_infer: the same objects with everything below them, but without BLAS, MPI, HDF5
@@ -19,7 +19,7 @@ add_dependencies(mtps_infer_core mtps_build_id)
 add_library(mtps_infer SHARED
   $<TARGET_OBJECTS:mtps_infer_core> $<TARGET_OBJECTS:mtps_assemble> $<TARGET_OBJECTS:mtps_model>
   $<TARGET_OBJECTS:mtps_feature> $<TARGET_OBJECTS:mtps_math_core> $<TARGET_OBJECTS:mtps_config_core>
-  $<TARGET_OBJECTS:mtps_kinds> $<TARGET_OBJECTS:mtps_fmath> $<TARGET_OBJECTS:mtps_base>)
+  $<TARGET_OBJECTS:mtps_kinds> $<TARGET_OBJECTS:mtps_fmath> $<TARGET_OBJECTS:mtps_base> $<TARGET_OBJECTS:mtps_arrow>)
 add_library(Mtps::infer ALIAS mtps_infer)
 target_link_libraries(mtps_infer PRIVATE mtps_options Threads::Threads m)
 target_include_directories(mtps_infer INTERFACE

@@ -11,6 +11,7 @@
 #include "serve/infer/damage.h"
 #include "serve/infer/scorer.h"
 #include "serve/infer/shown.h"
+#include "serve/infer/training_profile.h"
 
 /* An argument that cannot be. */
 static enum mtps_status misuse(const char *what, struct mtps_error *error)
@@ -245,11 +246,13 @@ struct rows {
 static enum status fill(struct mtps_scorer *s, const struct rows *r, size_t first, size_t n, struct error *err)
 {
     if (!r->values) return chunk_fill_keys(&s->chunk, r->columns, r->durations, first, n, err);
-    /* One row gains nothing from columns. */
-    if (n == 1) return row_parser_add(&s->parser, r->values + first * s->parser.width, NULL, &s->chunk, err);
-    for (size_t row = first; row < first + n; row++)
-        TRY(scorer_add_row(s, r->values + row * s->parser.width, &s->chunk, err));
-    return scorer_end_rows(s, &s->chunk, err);
+    for (size_t row = first; row < first + n; row++) {
+        const struct mtps_value *values = r->values + row * s->parser.width;
+        /* One row gains nothing from columns. */
+        TRY(n == 1 ? row_parser_add(&s->parser, values, NULL, &s->chunk, err) : scorer_add_row(s, values, &s->chunk, err));
+        if (s->lacking) training_profile_count_gaps(&s->parser, s->lacking);
+    }
+    return n == 1 ? ST_OK : scorer_end_rows(s, &s->chunk, err);
 }
 
 /* Scores of the chunk, without those of withheld tasks. */
@@ -273,7 +276,7 @@ static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_
     for (size_t first = 0; st == ST_OK && first < n_rows; first += CHUNK_ROWS) {
         size_t left = n_rows - first;
         st = fill(s, r, first, left < CHUNK_ROWS ? left : CHUNK_ROWS, &err);
-        row = smaller(first + s->chunk.n_rows, n_rows - 1);
+        row = s->first_row + smaller(first + s->chunk.n_rows, n_rows - 1);
         if (st == ST_OK) st = run(s, scores + first * tasks, &err);
     }
     uselocale(before);

@@ -154,6 +154,7 @@ static enum mtps_status finish(struct batch_of_rows *b, enum status st, struct m
     uselocale(b->before);
     st = damage_confirm(b->scorer->model, st, &b->err);
     if (st == ST_OK) return MTPS_OK;
+    b->row += b->scorer->first_row;
     if (st == ST_DATA) error_wrap(&b->err, st, "row %zu", b->row);
     enum mtps_status code = loaded_fail(st, &b->err, error);
     if (error) error->row = b->row;

@@ -34,7 +34,7 @@ struct row_parser {
     struct row_cell *cells;      /* [n_columns] */
     struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
     struct arena row_arena;      /* texts that were composed or escaped */
-    struct mtps_value *event; /* [inputs.n_places] the current event as a row */
+    struct mtps_value *event;    /* [inputs.n_places] the current event as a row */
     /* The current feature. */
     struct feature_keys list;
     float *numbers;
@@ -98,9 +98,10 @@ enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t 
 /* ---- steps of row_parser_read(), in row_values.c ---- */
 
 /* Makes the field of a column from the value that a request has for it. */
-enum status row_values_fill(struct row_parser *s, size_t column, const struct mtps_value *v, struct error *err) MUST_USE;
+enum status row_values_fill(struct row_parser *s, size_t column, const struct mtps_value *v,
+                            struct error *err) MUST_USE;
 /* The text of a value for a side table's key, which may be in digits[VALUES_ID]. Its `s` is NULL if it is missing. */
-enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v, char *digits,
-                           struct text *out, struct error *err) MUST_USE;
+enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
+                           char *digits, struct text *out, struct error *err) MUST_USE;
 
 #endif

@@ -2,6 +2,7 @@
  * mtps.h. */
 #include "serve/infer/scorer.h"
 
+#include "serve/infer/batch_reader.h"
 #include "serve/infer/damage.h"
 #include "serve/infer/recommend/recommender.h"
 
@@ -42,6 +43,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
 {
     if (!s) return;
     arena_close(&s->shown);
+    batch_reader_destroy(s->batches);
     capture_close(&s->capture);
     recommender_destroy(s->recommender);
     rank_work_close(&s->rank);

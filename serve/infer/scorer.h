@@ -30,6 +30,11 @@ struct mtps_scorer {
     struct rank_work rank;
     struct recommender *recommender; /* NULL before the first request */
     struct capture capture;
+    struct batch_reader *batches; /* NULL before the first batch */
+    /* While a part of a table is scored: the number of its first row, for messages, and unless it is NULL,
+     * the rows so far that lack a match in each side table. */
+    size_t first_row;
+    uint64_t *lacking;
     struct arena shown; /* what mtps_show_features() gave last */
     struct arena arena;
 };

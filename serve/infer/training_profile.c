@@ -49,6 +49,21 @@ static bool lacks_table(const struct row_parser *p, size_t join)
     return true;
 }
 
+void training_profile_count_gaps(const struct row_parser *p, uint64_t *lacking)
+{
+    for (size_t j = 0; j < p->model->settings->data.n_joins; j++) lacking[j] += lacks_table(p, j);
+}
+
+bool training_profile_judge_gaps(const struct mtps_model *m, const uint64_t *lacking, size_t n_rows, char *out,
+                                 size_t size)
+{
+    for (size_t j = 0; j < m->settings->data.n_joins; j++) {
+        const struct side_gaps g = {.join = j, .rows = n_rows, .lacking = lacking[j]};
+        if (g.lacking && side_gaps_have_grown(g) && training_profile_gaps_warning(m, g, out, size)) return true;
+    }
+    return false;
+}
+
 /* Fills lacking[n_joins]. columns[n_columns] is room for the choice of what is read. */
 static void count_lacking(struct row_parser *p, const struct mtps_value *rows, size_t n_rows, bool *columns,
                           uint64_t *lacking)
@@ -60,8 +75,8 @@ static void count_lacking(struct row_parser *p, const struct mtps_value *rows, s
     locale_t before = uselocale(m->plain);
     for (size_t i = 0; i < n_rows; i++) {
         struct error ignored; /* scoring reports a bad row */
-        if (row_parser_read(p, rows + i * p->width, columns, &ignored) != ST_OK) continue;
-        for (size_t j = 0; j < m->settings->data.n_joins; j++) lacking[j] += lacks_table(p, j);
+        if (row_parser_read(p, rows + i * p->width, columns, &ignored) == ST_OK)
+            training_profile_count_gaps(p, lacking);
     }
     uselocale(before);
 }
@@ -73,13 +88,10 @@ int mtps_side_tables_warning(struct mtps_scorer *scorer, const struct mtps_value
     if (!scorer || !rows || !text || !scorer->model->inputs.joins || !side_gaps_have_grown(worst)) return 0;
     const struct mtps_model *m = scorer->model;
     const size_t n_joins = m->settings->data.n_joins;
-    bool *columns = mem_zeroed(m->schema->plan->n_columns + 1, sizeof *columns), found = false;
+    bool *columns = mem_zeroed(m->schema->plan->n_columns + 1, sizeof *columns);
     uint64_t *lacking = mem_zeroed(n_joins + 1, sizeof *lacking);
     if (columns && lacking) count_lacking(&scorer->parser, rows, n_rows, columns, lacking);
-    for (size_t j = 0; lacking && j < n_joins && !found; j++) {
-        const struct side_gaps g = {.join = j, .rows = n_rows, .lacking = lacking[j]};
-        found = g.lacking && training_profile_gaps_warning(m, g, text, size);
-    }
+    const bool found = lacking && training_profile_judge_gaps(m, lacking, n_rows, text, size);
     mem_free(columns);
     mem_free(lacking);
     return found;

@@ -1,10 +1,10 @@
 /* Reads the profile of the training rows (data/feature/skew.h) from a bundle, and compares the matches
- * of scored rows with it. Scoring itself never does either. */
+ * of scored rows with it. */
 #ifndef MTPS_SERVE_INFER_TRAINING_PROFILE_H
 #define MTPS_SERVE_INFER_TRAINING_PROFILE_H
 
 #include "data/feature/side_gaps.h"
-#include "serve/infer/loaded.h"
+#include "serve/infer/row_parser.h"
 
 /* As skew_read(). */
 enum status training_profile_read(const struct mtps_model *m, struct skew_profile *p, bool *found,
@@ -12,5 +12,11 @@ enum status training_profile_read(const struct mtps_model *m, struct skew_profil
 
 /* As side_gaps_warning(), but finds g.in_training itself. */
 bool training_profile_gaps_warning(const struct mtps_model *m, struct side_gaps g, char *out, size_t size);
+
+/* Adds the parser's last row to lacking[n_joins], for each side table in which it has no match. */
+void training_profile_count_gaps(const struct row_parser *p, uint64_t *lacking);
+/* Writes the warning of the first side table that too many of n_rows rows lack. False if there is none. */
+bool training_profile_judge_gaps(const struct mtps_model *m, const uint64_t *lacking, size_t n_rows, char *out,
+                                 size_t size);
 
 #endif

@@ -1,4 +1,4 @@
-/* A record batch in Arrow's columnar layout, as serve/python/mtps/batches.py writes it.
+/* A record batch in Arrow's columnar layout, as serve/python/mtps_infer/_batches.py writes it.
  * The Parquet decoder sends such batches, and data frames are stored as them.
  *
  * A batch is a tree of columns in depth-first order, with a struct as its root. Each column

@@ -18,7 +18,7 @@ import sys
 from dataclasses import replace
 from typing import IO, TYPE_CHECKING, Any
 
-from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, send
+from mtps_infer._batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, send
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -20,7 +20,7 @@
 static const char bootstrap[] = "# the Parquet decoder of mtps\n"
                                 "import sys\n"
                                 "sys.path[:] = filter(None, sys.path)\n"
-                                "batches = sys.modules['mtps.batches'] = type(sys)('mtps.batches')\n"
+                                "batches = sys.modules['mtps_infer._batches'] = type(sys)('mtps_infer._batches')\n"
                                 "exec(sys.stdin.buffer.read(int(sys.argv[1])), vars(batches))\n"
                                 "exec(sys.stdin.buffer.read(int(sys.argv[2])))\n";
 

@@ -75,7 +75,7 @@ struct parquet_memory {
 };
 struct parquet_memory parquet_decoder_memory(void);
 
-/* The sources of decoder.py and serve/python/mtps/batches.py. */
+/* The sources of decoder.py and serve/python/mtps_infer/_batches.py. */
 extern const unsigned char decoder_py[], batches_py[];
 extern const size_t decoder_py_bytes, batches_py_bytes;
 

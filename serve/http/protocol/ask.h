@@ -9,7 +9,7 @@
 
 #include "common/base/text/jsonin.h"
 #include "serve/http/protocol/jsonout.h"
-#include "serve/http/protocol/names.h"
+#include "serve/infer/names.h"
 
 struct ask_limits {
     size_t rows; /* of a request */

@@ -612,6 +612,41 @@ struct mtps_shown {
 MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtps_value *row,
                                              struct mtps_shown *shown, struct mtps_error *error);
 
+/* ---- tables of the Python package ----
+ *
+ * These serve only the package mtps_infer of the same release, and may change in any other. */
+
+enum mtps_batch_flags {
+    MTPS_BATCH_RECORDS = 1,     /* its only column has a map from names to values for each row */
+    MTPS_BATCH_EVENTS = 2,      /* its rows are events */
+    MTPS_BATCH_PACKED = 4,      /* rows hold only the inputs for which some row has a value */
+    MTPS_BATCH_SKIP_UNKNOWN = 8 /* a name that is no input is no error */
+};
+struct mtps_batch {
+    const char *bytes; /* a record batch as the package encodes it, which the values point into */
+    size_t n_bytes;
+    unsigned flags;
+    const char *noun; /* what messages call a row; empty if they name none */
+    size_t first_row; /* the rows of its table that came before */
+    /* [2][inputs of a wide row or of an event] The first grow by the rows that name the input, and the others by
+     * those whose value is a float from 2^53 to 2^64, which has lost the last digits of an id. */
+    uint64_t *given;
+    /* The results. */
+    const struct mtps_value *values; /* [n_rows][width] wide rows, unless they are events or packed */
+    size_t n_rows, width;
+    const size_t *inputs; /* [width] the places of packed values */
+    void *memory;
+    const char *warning; /* NULL, or mtps_side_tables_warning of the table so far */
+};
+/* Fills `values`, which last until mtps_free_batch. Call that also after a failure. */
+MTPS_API enum mtps_status mtps_read_batch(struct mtps_scorer *scorer, struct mtps_batch *batch,
+                                          struct mtps_error *error);
+MTPS_API void mtps_free_batch(struct mtps_batch *batch);
+/* mtps_score and mtps_combine with wide rows. `scores` and `named` are those of the whole table. */
+MTPS_API enum mtps_status mtps_score_batch(struct mtps_scorer *scorer, struct mtps_batch *batch,
+                                           const double *params, float *scores, float *named,
+                                           struct mtps_error *error);
+
 #ifdef __cplusplus
 }
 #endif

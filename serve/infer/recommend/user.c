@@ -215,7 +215,8 @@ enum status user_find_item(struct mtps_scorer *s, const struct item_index *items
     const struct raw_field *id = &s->parser.fields[c->id_column];
     TRY(row_parser_read_part(&s->parser, row, &id_alone, err));
     char digits[VALUES_ID];
-    const struct text text = id->typed ? datum_text(&s->model->settings->data.values, id->typed, digits) : raw_field_first(id);
+    const struct text text =
+        id->typed ? datum_text(&s->model->settings->data.values, id->typed, digits) : raw_field_first(id);
     *item = text.s ? items_find(items, text) : SET_NONE;
     return ST_OK;
 }

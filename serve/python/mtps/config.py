@@ -161,26 +161,24 @@ def listed(names: Iterable[str]) -> str:
     return ",".join('"{}"'.format(name.replace('"', '""')) if set(name) & {",", '"'} else name for name in names)
 
 
-def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
-    """The file paths of the data. Tables are written to files first; see frames.write for left_out."""
+def paths(data: Data, left_out: Optional[list[str]] = None, home: str = "") -> list[str]:
+    """The file paths of the data. Tables are written to files first; see frames.write for the other arguments."""
     data = tables.as_table(data)
     if tables.is_table(data):
         if not len(data):
             raise Error("the table has no rows", "pass a table with at least one row", 66)
-        return [_stored(data, left_out)]
+        return [_stored(data) if left_out is None else frames.write(data, left_out, home)]
     if isinstance(data, (str, os.PathLike)):
         return [os.fspath(data)]
     if not isinstance(data, Iterable):
         raise TypeError(f"a table or a path is expected, not {type(data).__name__}")
     items = [tables.as_table(item) for item in _grouped(list(data))]
     filled = [item for item in items if not tables.is_table(item) or len(item)]
-    return [path for item in filled or items for path in paths(item, left_out)]
+    return [path for item in filled or items for path in paths(item, left_out, home)]
 
 
-def _stored(table: Data, left_out: Optional[list[str]]) -> str:
+def _stored(table: Data) -> str:
     """frames.write(), once for a table in each call. The call holds the table, so that no other one gets its id."""
-    if left_out is not None:
-        return frames.write(table, left_out)
     return per_call.value(("table", id(table)), lambda: (frames.write(table), table))[0]
 
 

@@ -14,7 +14,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional, Union
 
-from mtps import advice, drafts, hot, importance, inputs, kept_drafts, labels, models, saving, sides, splits
+from mtps import advice, drafts, hot, importance, inputs, kept_drafts, labels, models, saving, scoring, sides, splits
 from mtps import notices, tables, unused, upgrade, validation, vectors
 from mtps.config import ConfigLike, Data, Joins, Label, Setup, Texts
 from mtps.config import arguments, assign, draft, find, joined, overridden, settings_of, with_changes, with_files
@@ -559,7 +559,7 @@ class Estimator(Routing, Shorthands):
         if tables.is_table(users):
             table = self._inputs(tables.columns_of(users))
             self._warn_of_rounded_ids(table)
-            columns = dict(_foreign._columns(table))
+            columns = {name: _foreign._column_values(table[name]) for name in table.columns}
             users = [dict(zip(columns, row)) for row in zip(*columns.values())]  # noqa: B905 (Python 3.9)
         elif isinstance(users, uuid.UUID) or not isinstance(users := _foreign._python(users), (list, tuple, range)):
             users = [users]
@@ -579,22 +579,17 @@ class Estimator(Routing, Shorthands):
         return frame.infer_objects()
 
     def _scores(self, X: Data, continue_counters: bool) -> numpy.ndarray:
-        import numpy as np
-
         self._require_fit()
         table = inputs.table(X, self._columns)
         if continue_counters and len(table):
             return self._scores_of_log(table, {})
-        rows: Any = self._inputs(table)
+        rows = self._inputs(table)
         # A dict may leave out an input, but beside an unknown name that input is probably misspelt.
         if not tables.are_rows(X) or {*table.columns} - {*self._columns, *self.tasks_, *rows.columns}:
             inputs.require(rows, self.model_.inputs)
-        self._warn_of_rounded_ids(rows)
-        if not rows.columns:
-            rows = [{}] * (1 if tables.is_row(X) else len(X))
         self.model_._stale_advice = _STALE_ADVICE
-        scores = [[row[name] for name in self.tasks_] for row in self.model_.score(rows)]
-        return np.array(scores, dtype=float).reshape(-1, len(self.tasks_))
+        n_rows = len(rows) if rows.columns else 1 if tables.is_row(X) else len(X)
+        return scoring.in_process(self.model_, rows, n_rows, self.tasks_)
 
     def _scoring_options(self) -> list[str]:
         # Other keys of `set` are for training, and the checkpoint would not be of their model.
@@ -609,7 +604,8 @@ class Estimator(Routing, Shorthands):
         options = [*self._scoring_options(), *assign("data.eval_counters", "continued")]
         with _files.scratch() as checkpoint, self._naming_absent_inputs(table):
             _files.write(checkpoint, self._checkpoint)
-            scores = scores_of(checkpoint, self._with_labels(table, given), *options, progress=bool(self.progress))
+            rows = scoring.without_unread(self._with_labels(table, given), lambda: settings_of(self.config_))
+            scores = scores_of(checkpoint, rows, *options, progress=bool(self.progress))
         return scores[self.tasks_].to_numpy("float32").astype(float)  # the digits that the library gives
 
     @contextlib.contextmanager
@@ -624,14 +620,11 @@ class Estimator(Routing, Shorthands):
 
     def _inputs(self, table: Table) -> Table:
         """The columns that the model reads."""
-        names = [*self.model_.inputs, *self.model_.optional_inputs]
-        return table.select(column for column in table.columns if any(inputs.holds(column, name) for name in names))
+        return table.select(column for column in table.columns if column in self.model_._wide.columns)
 
     def _warn_of_rounded_ids(self, table: Table) -> None:
         for name in table.columns:
-            if name in self.model_._wide.numbers or name in self.model_._times:
-                continue
-            if inputs.has_rounded_value(table[name]):
+            if scoring.is_id(self.model_, name) and inputs.has_rounded_value(table[name]):
                 inputs.warn_of_rounding(name)
 
     def _true_labels(self, table: Table, y: Any) -> dict[str, list[Any]]:

@@ -13,7 +13,7 @@ from mtps import tables
 from mtps.config import Data, paths
 from mtps.program import Error, import_pandas
 from mtps.tables import Table
-from mtps_infer import _foreign
+from mtps_infer import _columns, _foreign
 
 
 def table(X: Data, names: Sequence[str] = ()) -> Table:
@@ -118,8 +118,9 @@ def holds(column: str, name: str) -> bool:
 
 def require(rows: Table, names: Sequence[str]) -> None:
     """Raises an error unless the rows have these inputs of a model."""
+    present = {*rows.columns}
     for name in names:
-        if not any(holds(column, name) for column in rows.columns):
+        if name not in present and not any(holds(column, name) for column in rows.columns):
             hint = "check the spelling, or add it with missing values"
             raise Error(f"X has no column '{name}', which the model reads", hint, 65) from None
 
@@ -145,8 +146,18 @@ def has_rounded_value(column: Any) -> bool:
     kind = str(column.type if hasattr(column, "to_pylist") else column.dtype).lower()
     if not kind.startswith(("float", "double", "object")):
         return False
-    parts = (tables.rows_of(column, first, 65536) for first in range(0, len(column), 65536))
-    return any(any(map(is_rounded, _foreign._column_values(part))) for part in parts)
+    values = {"": _columns.unwrapped(column)}
+    parts = (_columns.batch(values, first, 65536).children[0] for first in range(0, len(column), 65536))
+    return any(map(_has_rounded_float, parts))
+
+
+def _has_rounded_float(column: Any) -> bool:
+    import numpy as np
+
+    if column.format not in ("f", "g"):
+        return column.format == "+ud" and any(map(_has_rounded_float, column.children))
+    sizes = np.abs(np.frombuffer(column.values, "d" if column.format == "g" else "f"))
+    return any(map(is_rounded, sizes[sizes >= 2.0**53].tolist()))
 
 
 def warn_of_rounding(name: str) -> None:

@@ -16,13 +16,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, hot, models, notices, numbered_columns, splits, tables, upgrade
+from mtps import advice, calls, hot, models, notices, numbered_columns, scoring, splits, tables, upgrade
 from mtps.config import (
     ConfigLike,
     Data,
     Label,
     Setup,
     Texts,
+    assign,
     find,
     listed,
     overridden,
@@ -244,7 +245,8 @@ class Run:
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks")), *self._keys_under("ranking.scores")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         test = splits.for_scoring(self._path) if data is None else []
-        scores = scores_of(self._path, self._rows(data), *test, keep=keep, progress=progress, home=self._home)
+        rows = scoring.without_unread(self._rows(data), lambda: stored_settings(self._path), texts(keep))
+        scores = scores_of(self._path, rows, *test, keep=keep, progress=progress, home=self._home)
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
@@ -396,10 +398,10 @@ def scores_of(
     """The output of `mtps predict` with these further options."""
     words = ["predict", f"--ckpt={checkpoint}", *options, *(["--keep", listed(texts(keep))] if keep else [])]
     left_out: list[str] = []
-    if data is not None:
-        files = [absolute(path) for path in paths(data, left_out)]
-        words += source("data.eval", files) + [f"--data={path}" for path in files]
     with tempfile.TemporaryDirectory() as folder:
+        if data is not None:  # rows that are scored once are not worth a place in the cache
+            files = [absolute(path) for path in paths(data, left_out, folder)]
+            words += source("data.eval", files) + [f"--data={path}" for path in files] + assign("data.cache", folder)
         path = os.path.join(folder, "scores.csv")
         try:
             call([*words, _EXACT, "-o", path], progress, home)

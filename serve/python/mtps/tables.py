@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from mtps.program import import_pandas
@@ -13,7 +13,7 @@ class Table:
     """Columns of pandas, polars and pyarrow side by side, so that adding one converts and copies no other."""
 
     def __init__(self, columns: Mapping[str, Any]) -> None:
-        self._columns = dict(columns)
+        self._columns = columns
         self.columns = list(columns)
 
     def __getitem__(self, name: str) -> Any:
@@ -45,13 +45,24 @@ def names_of(table: Any) -> list[Any]:
     return list(table.column_names if hasattr(table, "column_names") else table.columns)
 
 
+class _Unread(Mapping[str, Any]):
+    """The columns of a table by the texts of their names. pandas takes 20 microseconds to hand out each."""
+
+    def __init__(self, table: Any, names: Iterable[Any]) -> None:
+        self._table, self._names = table, {str(name): name for name in names}
+
+    def __getitem__(self, name: str) -> Any:
+        return self._table[self._names[name]]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+
 def columns_of(table: Any) -> Table:
-    names = names_of(table)
-    texts = [str(name) for name in names]
-    for name in texts:
-        if texts.count(name) > 1:
-            raise ValueError(f"the table has several columns named {name}")
-    return Table({str(name): table[name] for name in names})
+    return Table(_Unread(table, _foreign._names_of(table) if len(table.columns) else ()))
 
 
 def is_row(data: Any) -> bool:

@@ -1,4 +1,4 @@
-#include "serve/http/protocol/names.h"
+#include "serve/infer/names.h"
 
 #include <assert.h>
 #include <stdbool.h>
@@ -57,8 +57,8 @@ static enum status open_events(struct names *n, struct error *err)
     const struct loaded_events *events = &n->model->history.events;
     struct names *e = n->events = mem_alloc(sizeof *e);
     if (!e) return mem_error(err, "input names", sizeof *e);
-    *e = (struct names){.model = n->model, .n_inputs = events->n, .n_wide = events->n, .forms = events->inputs,
-                        .is_of_events = true};
+    *e = (struct names){
+        .model = n->model, .n_inputs = events->n, .n_wide = events->n, .forms = events->inputs, .is_of_events = true};
     for (size_t i = 0; i < events->n; i++) TRY(add_input(e, &e->inputs, e->forms[i].name, err));
     for (size_t i = 0; mtps_log_column(n->model, i); i++)
         TRY(add_input(e, &e->ignored, mtps_log_column(n->model, i), err));
@@ -83,8 +83,7 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
     n->forms = model->inputs.v;
     const struct data_cfg *data = &model->settings->data;
     enum status st = find_needs(n, err);
-    for (size_t i = 0; st == ST_OK && i < n->n_wide; i++)
-        st = add_input(n, &n->inputs, n->forms[i].name, err);
+    for (size_t i = 0; st == ST_OK && i < n->n_wide; i++) st = add_input(n, &n->inputs, n->forms[i].name, err);
     assert(st != ST_OK || n->inputs.n == n->n_wide); /* names are distinct, so indices agree */
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) st = add_times(n, &data->counters[i].time, err);
     const struct node *retired = node_get(model->bundle->header, "retired");

@@ -1,7 +1,7 @@
 /* Names of a model's inputs and outputs, found in constant time: a request may name each of
  * thousands of inputs on each of thousands of rows. Read-only after opening. */
-#ifndef MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
-#define MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
+#ifndef MTPS_SERVE_INFER_NAMES_H
+#define MTPS_SERVE_INFER_NAMES_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,7 +17,7 @@ struct names {
     size_t n_wide;                  /* the inputs and the optional inputs */
     const struct mtps_input *forms; /* [n_wide] */
     struct text_set inputs;         /* numbered like these */
-    struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
+    struct text_set outer;          /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
     enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] for each kind of request */
     /* The inputs of the model's events, in the same form; NULL if it takes none. The other columns

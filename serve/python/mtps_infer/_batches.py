@@ -1,4 +1,4 @@
-"""Record batches in the form in which the mtps program reads typed columns.
+"""Record batches in the form in which the mtps program and the scoring library read typed columns.
 
 A batch is the buffers of the Arrow C data interface, written one after another;
 data/raw/parquet/arrow_batch.h describes the layout. This module needs no other one, because
@@ -7,6 +7,7 @@ the program also embeds it for its Parquet decoder."""
 from __future__ import annotations
 
 import array
+import contextlib
 import ctypes
 import itertools
 import struct
@@ -26,6 +27,8 @@ _WIDTHS = {
     **{kind + unit: 8 for kind in ("ts", "tD") for unit in "smun"},
 }  # fmt: skip
 _OFFSETS = {"u": 4, "z": 4, "U": 8, "Z": 8, "+l": 4, "+L": 8, "+m": 4}
+HEAD = struct.Struct("=8Q").pack
+MANY = 128  # values from which numpy is faster than a loop
 
 
 @dataclass
@@ -71,11 +74,14 @@ def send(out: IO[bytes], kind: int, parts: Iterable[Any] = (), flags: int = 0) -
 
 def encode(batch: Column) -> list[Any]:
     """The parts of a BATCH message."""
-    parts = []
-    for c in batch.walk():
-        buffers = (c.name.encode("utf-8", "surrogateescape"), c.format.encode(), c.valid, c.values, c.data)
-        parts.append(struct.pack("=8Q", c.length, c.first_bit, len(c.children), *map(len, buffers)))
-        parts += filter(len, buffers)
+    parts: list[Any] = []
+    rest = [batch]
+    while rest:
+        c = rest.pop()
+        name, kind = c.name.encode("utf-8", "surrogateescape"), c.format.encode()
+        head = HEAD(c.length, c.first_bit, len(c.children), len(name), len(kind), len(c.valid), len(c.values), len(c.data))
+        parts += head + name + kind, c.valid, c.values, c.data
+        rest += c.children[::-1]
     return parts
 
 
@@ -151,8 +157,26 @@ def _width(kind: str) -> int:
     return _WIDTHS.get(kind[:3], 0)
 
 
-def _views(source: _Array, first: int, n: int, valid: Any) -> list[bytes]:
-    """The values of a string view array. A short value is inside its view."""
+def _gathered_views(source: _Array, first: int, n: int, valid: Any) -> tuple[bytes, bytes]:
+    """_views() with numpy, which gathers each byte by its address."""
+    import numpy as np
+
+    sizes, _, buffers, places = np.frombuffer(_bytes(source, 1, 16 * first, 16 * (first + n)), np.int32).reshape(n, 4).T
+    if valid:
+        sizes = sizes * np.unpackbits(np.frombuffer(valid, np.uint8), bitorder="little")[first % 8 :][:n]
+    starts, is_long = source.buffers[1] + 16 * np.arange(first, first + n) + 4, sizes > 12
+    addresses = np.array([address or 0 for address in source.buffers[2 : source.n_buffers]], np.int64)
+    starts[is_long] = addresses[buffers[is_long]] + places[is_long]
+    ends, low = np.concatenate([[0], sizes.cumsum(dtype=np.int64)]), int(starts.min())
+    memory = np.frombuffer(_memory_view(low, int((starts + sizes).max()) + 1 - low, _READ_ONLY), np.uint8)
+    return ends.tobytes(), memory[np.repeat(starts - low - ends[:-1], sizes) + np.arange(ends[-1])].tobytes()
+
+
+def _views(source: _Array, first: int, n: int, valid: Any) -> tuple[bytes, bytes]:
+    """The offsets and the bytes of a string view array. A short value is inside its view."""
+    if n >= MANY:
+        with contextlib.suppress(ImportError):
+            return _gathered_views(source, first, n, valid)
     bits = int.from_bytes(valid, "little") >> first % 8
     there = f"{bits:0{n}b}"[::-1] if valid else "1" * n
     values = []
@@ -162,7 +186,7 @@ def _views(source: _Array, first: int, n: int, valid: Any) -> list[bytes]:
         else:
             buffer, at = struct.unpack("=4xii", inside)
             values.append(ctypes.string_at(source.buffers[2 + buffer] + at, size))
-    return values
+    return offsets(map(len, values)), b"".join(values)
 
 
 def _list_view(source: _Array, kind: str, first: int, n: int) -> tuple[int, list[int]] | None:
@@ -197,8 +221,7 @@ def _fill(c: Column, schema: _Schema, source: _Array, first: int) -> None:
     elif kind == "b":
         c.values = _bytes(source, 1, first // 8, -(-(first + n) // 8))
     elif kind in ("vu", "vz"):
-        plain = strings(kind[1].upper(), _views(source, first, n, c.valid))
-        c.format, c.values, c.data = plain.format, plain.values, plain.data
+        c.format, (c.values, c.data) = kind[1].upper(), _views(source, first, n, c.valid)
     elif kind in ("+vl", "+vL") and (view := _list_view(source, kind, first, n)):
         c.format, c.values, c.children = "+L", offsets(view[1]), children(view[0], view[0] + sum(view[1]))
     elif not _width(kind):

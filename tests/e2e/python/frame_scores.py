@@ -1,0 +1,112 @@
+"""Scores tables with many kinds of columns in the library, and compares them with `mtps predict` on a Parquet file."""
+
+import contextlib
+import decimal
+import os
+import warnings
+
+import mtps
+import mtps_infer
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+N = 1500  # more than the first block
+rng = np.random.default_rng(1)
+draw = rng.integers(40, size=N)
+is_gap = rng.random(N) < 0.1
+
+
+def objects(values, gap=None):
+    return pd.Series([gap if g else x for x, g in zip(values, is_gap)], dtype=object)  # noqa: B905
+
+
+words = [f"ü{x}" * (1 + x % 9) for x in draw.tolist()]
+times = pd.Series(pd.Timestamp("2026-03-01") + pd.to_timedelta(draw * 25_200_250, "ms")).mask(is_gap)
+FRAME = pd.DataFrame({
+    "text": objects(words), "nan_text": objects(words, np.nan), "string": objects(words).astype("string"),
+    "arrow": objects(words).astype("string[pyarrow]"), "level": objects(words).astype("category"),
+    "whole": objects(draw.tolist()).astype("Int64"), "huge": draw.astype("uint64") + np.uint64(2**63),
+    "flag": objects((draw > 9).tolist()).astype("boolean"), "narrow_id": (draw / 10).astype("float32"),
+    "money_id": objects(decimal.Decimal(x) / 20 for x in draw.tolist()), "day": objects(times.fillna(times.min()).dt.date),
+    "time": times, "zoned": times.dt.tz_localize("UTC").dt.tz_convert("America/New_York"),
+    "narrow": (draw / 7).astype("float32"), "money": objects(decimal.Decimal(x) / 4 for x in draw.tolist()),
+    "span": times - times.min(), "tags": objects([w, "a|b", None] for w in words),
+    "seen": objects(np.arange(x, x + x % 4) for x in draw), "vector": objects(np.float32([x / 3, -x]) for x in draw),
+    "liked": objects([{"id": w, "weight": x / 8}] for w, x in zip(words, draw.tolist())),  # noqa: B905
+    "user": objects({"age": x, "city": str(x)} for x in draw.tolist()),
+})  # fmt: skip
+IDS = [*FRAME.columns[:13], "user.city"]
+JOB = {
+    "features": [
+        {"names": IDS}, {"names": ["narrow", "money", "span", "user.age"], "kind": "dense"},
+        {"name": "exact", "expr": "narrow_id == 0.7", "kind": "dense"}, {"name": "hour", "expr": "hour(zoned)"},
+        {"names": ["tags", "seen"], "split": "|"}, {"name": "vector", "kind": "dense", "width": 2},
+        {"name": "liked", "split": "|", "weight_split": ":"},
+    ],
+    "tables": {"default": {"dim": 4, "init": {"normal": 0.3}}},
+    "tasks": {"click": "click"}, "model": "dnn", "train": {"epochs": 1},
+    "ranking": {"scores": {"paid": "click * coalesce(money, 1)"}},
+}  # fmt: skip
+
+
+def cached_files():
+    return sorted(os.path.join(folder, name) for folder, _, names in os.walk(".cache") for name in names)
+
+
+def assert_scores(got, want, what):
+    np.testing.assert_array_equal(np.float32(got), np.float32(want), what)
+
+
+def refusal(call):
+    try:
+        call()
+    except mtps_infer.Error as error:
+        return error.row, error.text
+    raise AssertionError("the call has not failed")
+
+
+table = pa.Table.from_pandas(FRAME, preserve_index=False)
+pq.write_table(table.append_column("click", pa.array(draw % 2)), "rows.parquet")
+run = mtps.train(JOB, "rows.parquet", run_dir="run", progress=False)
+model, before = run.model(), cached_files()
+want = run.predict("rows.parquet")
+assert want.click.nunique() > 40 and not want.isna().any().any()
+
+# Short tables and long ones take different routes, and a slice begins inside its buffers.
+tables = {"pandas": FRAME, "pyarrow": table, "chunks": pa.concat_tables([table[:700], table[700:]])}
+with contextlib.suppress(ImportError):
+    import polars
+
+    tables["polars"] = polars.from_arrow(table)
+warnings.filterwarnings("ignore", "absent inputs are scored as missing: user")
+for name, rows in tables.items():
+    for first, end in (0, N), (3, 4), (5, 9), (13, 200):
+        assert_scores(pd.DataFrame(model.score(rows[first:end])), want[first:end], f"{name}[{first}:{end}]")
+records = [{name: FRAME[name].iloc[i] for name in FRAME} for i in range(50)]
+assert_scores(pd.DataFrame(model.score(records)), want[:50], "dicts")
+assert_scores(pd.DataFrame(model.score([row])[0] for row in records), want[:50], "single dicts")
+mixed = FRAME.assign(whole=objects([x, str(x), float(x), np.int8(x)][i % 4] for i, x in enumerate(draw.tolist())))
+assert_scores(pd.DataFrame(model.score(mixed)), want, "mixed objects")
+
+# A message counts rows from the start of the table, whichever step finds the fault.
+for name, value, why in ("money", "cheap", "not a number"), ("tags", [["a"]], "a list in a list"), ("text", 1j, "complex"):
+    faulty = FRAME.assign(**{name: pd.Series([value if i == 1300 else x for i, x in enumerate(FRAME[name])], dtype=object)})
+    row, text = refusal(lambda: model.score(faulty))  # noqa: B023
+    assert row == 1300 and text.startswith(f"row 1300: {name}: ") and why in text, text
+
+
+class Untouchable:
+    def __float__(self):
+        raise AssertionError("a column that the model does not read was converted")
+
+
+# Columns that the model does not read are not converted, and no call leaves a file in the cache.
+wide = pd.concat([FRAME, pd.DataFrame({f"junk{i}": [Untouchable()] * N for i in range(60)})], axis=1)
+assert_scores(run.predict(wide), want, "Run.predict")
+assert cached_files() == before
+features = [{"names": ["text", "user.age"]}, {"name": "narrow", "kind": "dense"}]
+estimator = mtps.Estimator({"features": features, "model": "dnn"}).fit(FRAME[["text", "user", "narrow"]], draw % 2)
+plain = [{"text": row["text"], "user.age": (row["user"] or {}).get("age"), "narrow": row["narrow"]} for row in records]
+assert_scores(estimator.predict_proba(wide)[:50, 1], [row["y"] for row in estimator.model_.score(plain)], "Estimator")
