@@ -42,6 +42,12 @@ mtps_library(retrain
   PRIVATE mtps::publish)
 add_dependencies(mtps_retrain mtps_build_id)
 
+# The configuration of a run that a stored one gives.
+mtps_library(stored
+  SOURCES job/stored/named_run.c job/stored/new_labels.c job/stored/next_run.c job/stored/old_rows.c
+  PUBLIC mtps::cli
+  PRIVATE mtps::retrain mtps::from_rows)
+
 # "./" tells data/ and launch/ here from the folders at the top of the tree.
 add_executable(mtps
   main.c hangup.c
@@ -51,7 +57,6 @@ add_executable(mtps
   compare/cmd_compare.c init/cmd_init.c ./launch/cmd_launch.c report/cmd_report.c # the rest of each is a library
   ./data/cmd_data.c ./data/cmd_data_cache.c ./data/cmd_data_synth.c
   job/first_job.c job/fresh.c job/job_mirror.c job/place.c job/start_check.c
-  job/stored/named_run.c job/stored/new_labels.c job/stored/next_run.c
   job/stored/next_run_keys.c job/workers.c
   job/training/dry_run.c job/training/follow_job.c job/training/old_model.c job/training/training.c
   job/training/publish_result.c
@@ -67,6 +72,6 @@ add_executable(mtps
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/feed.c weights/needed_keys.c weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
-  mtps::retrain mtps::eval mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
+  mtps::stored mtps::retrain mtps::eval mtps::compare mtps::job mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)
 mtps_lower_cold_files(mtps)

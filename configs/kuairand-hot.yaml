@@ -14,8 +14,7 @@ data:
   # The same rows as data.eval, only to draw a learning curve: there is no early stopping.
   valid: {files: ["${dir}/log_standard*.csv.zst"], where: "date > ${last}"}
 
-# A hot start gives an added task embeddings of its own, and a cold start does not. With
-# this line, all modes train the same model.
+# A hot start gives an added task embeddings of its own. This line keeps them with hot_start=null.
 tasks: {like: {own_dim: 4}}
 
 train: {eval_every: 5 steps}

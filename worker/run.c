@@ -223,6 +223,7 @@ static enum status serve(void *run, uint32_t requests, struct error *err)
 {
     struct train_run *r = run;
     if (paused(r) && !r->spec->pause_fd) requests |= WIRE_STOP;
+    if (r->spec->draws_curve) TRY(validation_trace(r, err));
     TRY(validate_and_save(r, requests, err));
     if (paused(r)) TRY(look_at_pause(r, err));
     if (paused(r) && !(requests & WIRE_STOP)) TRY(wait_at_pause(r, &requests, err));

@@ -48,6 +48,7 @@ struct run_spec {
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
     bool skips_eval; /* data.eval is held out, but not measured */
     bool is_trial;   /* only the validations count, so one after the last step ends the run with ST_STOPPED */
+    bool draws_curve; /* see validation_trace() */
     int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
     run_publisher *publish; /* or NULL */
     void *publish_arg;

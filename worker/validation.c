@@ -176,6 +176,31 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     return st;
 }
 
+/* Most of a model's progress comes early, so the steps are powers of two. One pass does not know yet which test rows
+ * it will have learnt. */
+enum status validation_trace(struct train_run *r, struct error *err)
+{
+    enum { FIRST_SHARE = 16 };
+    struct session *s = r->spec->session;
+    const uint64_t step = r->state.step;
+    if (step & (step - 1) || FIRST_SHARE * step < r->total_steps || step == r->total_steps) return ST_OK;
+    if (r->settings->data.one_pass) return ST_OK;
+    TRY(session_open_eval(s, err));
+    TRY(held_out_check(s, err));
+    struct scorer_spec scorer = scorer_of(r, s->eval ? s->eval : s->valid);
+    if (!scorer.data) return ST_OK;
+    scorer.uncalibrated = true;
+    const double start = clock_seconds();
+    TRY(trainer_settle(r->trainer, err));
+    TRY(update_factors(r, err));
+    TRY(evaluate(&scorer, r->results, err));
+    if (!leads(r)) return ST_OK;
+    json_t *tasks = report_scores_json(r->settings, r->results);
+    report_line(r->spec->report, "curve", step,
+                json_pack("{s:o, s:f}", "tasks", tasks, "seconds", clock_seconds() - start));
+    return ST_OK;
+}
+
 /* Keeps r->results as the run's validation metrics, because the run would end with the model of this step. */
 static void keep_valid(struct train_run *r, uint64_t step)
 {

@@ -10,6 +10,10 @@
 enum status validation_measure(struct train_run *r, struct dataset *data, const char *kind, uint64_t step,
                                struct error *err);
 
+/* After a step. At a few steps, it reports the metrics on the test rows, or else on data.valid, as a line of the kind
+ * "curve" with the "seconds" that this took. It changes nothing that the run decides. */
+enum status validation_trace(struct train_run *r, struct error *err) MUST_USE;
+
 /* Evaluates the model on data.valid. *better says that the value which early stopping
  * watches is the best so far; r->state then records it. */
 enum status validation_look(struct train_run *r, bool *better, struct error *err);

@@ -9,6 +9,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/compare/compare.h"
 #include "cli/config/cancelled_keys.h"
 #include "cli/job/stored/run_home.h"
 #include "common/base/log.h"
@@ -73,7 +74,7 @@ static enum status check_options(struct cli_parser *p)
 static const int row_types[] = {SECTION_F32, SECTION_F16, SECTION_I8};
 static const struct cli_option options[] = {
     {"ckpt", 'k', "PATH", AS_TEXT(spec.ckpt), .address = true,
-     .help = "checkpoint, or run directory (its best checkpoint, otherwise its newest)"},
+     .help = "checkpoint, run directory (its best checkpoint, otherwise its newest), or comparison (its best run)"},
     {"output", 'o', "DIR", AS_TEXT(spec.dir), .address = true,
      .help = "output folder, or an address such as s3://bucket/models/my; the model is "
              "written to DIR/VERSION"},
@@ -213,7 +214,7 @@ static void warn(void *unused, const char *text)
 
 int cmd_export(int argc, char **argv)
 {
-    static char home[PATH_MAX];
+    static char home[PATH_MAX], best[PATH_MAX];
     static struct args a = {.spec = {.rows = SECTION_F32,
                                      .home = home,
                                      .onnx_rows = 2000000,
@@ -227,6 +228,7 @@ int cmd_export(int argc, char **argv)
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.is_scratch) scratch_declare(a.spec.dir);
     if (st == ST_OK) cancelled_keys_warn(a.sets, a.spec.n_sets);
+    if (st == ST_OK && compare_find_best(a.spec.ckpt, best)) a.spec.ckpt = best;
     if (st == ST_OK) st = run_home_of_checkpoint(a.spec.ckpt, home, &err);
     if (st == ST_OK)
         st = a.is_ready ? ready_bundle_add(a.spec.ckpt, a.spec.dir, &result, &err) : export_bundle(&a.spec, &result, &err);

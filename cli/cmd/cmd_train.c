@@ -12,6 +12,7 @@
 #include "cli/job/stored/named_run.h"
 #include "cli/job/stored/new_labels.h"
 #include "cli/job/stored/next_run.h"
+#include "cli/job/stored/old_rows.h"
 #include "cli/job/stored_config.h"
 #include "cli/job/training/training.h"
 #include "cli/job/workers.h"
@@ -95,6 +96,7 @@ static enum status check_options(struct cli_parser *p)
     if (a->run.fresh && a->run.resume == RESUME_REQUIRE)
         return cli_refuse(p, "--fresh cannot be combined with --resume require");
     TRY(check_words(p));
+    TRY(next_run_check_load(p, a->next.load));
     if (a->run.replay) ignore_outputs_in_file(&a->common);
     if (a->is_rank) a->workers = 0;
     return a->workers ? workers_refuse_launcher(p->err) : ST_OK;
@@ -118,11 +120,9 @@ static const struct cli_option options[] = {
          "with --from: add a task, whose label is a column or an expression; may be repeated"},
     {"data", 0, "FILE", AS_LIST(files, next.n_files, "files"), .address = true,
      .help = "with --from: files, folders or patterns with the new training rows"},
-    {"load", 0, "PART", AS_CHOICE(next.load), .choices = "embeddings|network|all",
-     .codes = (const int[]){NEXT_LOAD_EMBEDDINGS, NEXT_LOAD_NETWORK, NEXT_LOAD_ALL},
-     .needs = "from",
-     .help =
-         "with --from: load the embeddings, the network or all (default: all; with FILE, its hot_start.mode)"},
+    {"load", 0, "PART", AS_TEXT(next.load), .needs = "from",
+     .help = "with --from: what is loaded, as hot_start.mode: none, embeddings, embeddings+experts, network or all "
+             "(default: all; with FILE, its hot_start.mode)"},
     {"dry-run", 'd', AS_FLAG(run.dry_run),
      .help =
          "prepare the data and print the job's resource needs and decisions, without training"},
@@ -150,6 +150,7 @@ static const struct cli_option options[] = {
      AS_FLAG(run.skips_eval)}, /* for mtps init: see run_spec.skips_eval */
     {"trial", AS_FLAG(run.is_trial)},     /* for mtps init */
     {"scratch", AS_FLAG(run.is_scratch)}, /* for mtps init and Python's Estimator */
+    {"curve", AS_FLAG(run.draws_curve)}, /* for mtps compare: see validation_trace() */
     {"pause-fd", 0, "FD",
      AS_WHOLE(run.pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(run.resume), .choices = "auto|require|never",
@@ -182,6 +183,7 @@ static const struct cli_syntax command_line = {
 static enum status derive_config(struct args *a, bool tells, struct error *err)
 {
     a->config = a->common;
+    a->next.is_fresh = a->run.fresh;
     if (a->run.is_trial) return ST_OK;
     if (a->next.source) return next_run_open(&a->next, &a->arena, tells, &a->config, err);
     if (!a->named_run) return stored_config_unpublish(&a->config, &a->arena, tells, err);
@@ -303,6 +305,8 @@ int cmd_train(int argc, char **argv)
     if (st == ST_OK) st = cli_settings(&a.config, &settings, &err);
     if (st == ST_OK && a.run.is_scratch) scratch_declare(settings->run_dir);
     if (st == ST_OK && launcher_rank() == 0) st = check_run_dir(&a, settings, &err);
+    if (st == ST_OK && launcher_rank() == 0 && a.next.n_tasks && !a.run.draws_curve && a.common.verbosity >= 0)
+        old_rows_tell(settings);
     st = job_open_training(&job, settings, a.servers, st, &err);
     a.run.json = a.common.json;
     if (st == ST_OK) st = train(&a, &typed, &job, &place, &err);

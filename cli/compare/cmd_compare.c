@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/compare/compare_halving.h"
+#include "cli/compare/compare_metric.h"
 #include "cli/compare/compare_overview.h"
 #include "cli/compare/compare_write.h"
 #include "cli/config/all_errors.h"
@@ -13,6 +14,7 @@
 #include "cli/hints/shell_command.h"
 #include "cli/hints/train_again.h"
 #include "cli/job/stale_inputs.h"
+#include "cli/job/stored/new_labels.h"
 #include "common/base/log.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
@@ -27,6 +29,7 @@ struct args {
     struct common_args common;
     struct compare_args compare;
     const char *vary[MAX_WORDS], *files[MAX_WORDS]; /* the first file is that of -c */
+    const char *data[MAX_WORDS], *loads[MAX_WORDS];
 };
 
 /* ---- arguments ---- */
@@ -68,7 +71,26 @@ static enum status read_word(struct cli_parser *p, char *value)
     return count_is_open && is_count ? read_equal_params(p, value) : cli_store(p, &file, value);
 }
 
+static enum status check_options(struct cli_parser *p)
+{
+    const struct compare_args *a = &((const struct args *)p->args)->compare;
+    for (size_t i = 0; i < a->n_loads; i++) TRY(next_run_check_load(p, a->loads[i]));
+    return a->servers && !a->workers ? cli_refuse(p, "--servers requires --workers") : ST_OK;
+}
+
 static const struct cli_option options[] = {
+    {"from", 0, "RUN", AS_TEXT(compare.from.source), .address = true,
+     .help = "compare hot starts from this run's model, each as 'mtps train --from' makes it"},
+    {"add-task", 0, "NAME=LABEL", AS_LIST(compare.from.tasks, compare.from.n_tasks, "tasks"), .needs = "from",
+     .help = "with --from: add a task, whose label is a column or an expression; may be repeated"},
+    {"data", 0, "FILE...", AS_LIST(data, compare.from.n_files, "files"), .several = true, .address = true,
+     .needs = "from", .help = "with --from: files, folders or patterns with the new training rows"},
+    {"load", 0, "PART,...", AS_NAMES(loads, compare.n_loads, "parts"), .needs = "from",
+     .help = "with --from: what the starts load, of none, embeddings, embeddings+experts, network and all (default: "
+             "all but network, and two starts that learn the old rows too; with --vary, as in 'mtps train')"},
+    {"metric", 0, "NAME", AS_TEXT(compare.metric),
+     .help = "the metric of the table and the verdict, such as gauc, for each task that reports it (default: AUC, "
+             "RMSE or recall)"},
     {"vary", 0, "KEY=V1,V2,...", AS_LIST(vary, compare.n_vary, "uses of --vary"),
      .help = "values to try for a configuration key; repeat the option to try every combination. Commas "
              "inside brackets or quotes are part of a value"},
@@ -88,6 +110,9 @@ static const struct cli_option options[] = {
              "eval, or valid if data.eval is not given)"},
     {"jobs", 0, "N", AS_WHOLE(compare.jobs, 1, 1024),
      .help = "number of runs to train in parallel (default: as many as the cores and the memory allow)"},
+    {"workers", 0, "N", AS_WHOLE(compare.workers, 1, 4096),
+     .help = "train each run with N workers and the parameter servers on this host, by default one run at a time"},
+    {"servers", 's', "S", AS_WHOLE(compare.servers, 1, 65536), .help = "with --workers: number of parameter servers"},
     {"output", 'o', "DIR", AS_TEXT(compare.out), .help = "output folder (default: runs/NAME-compare)"},
     {"dry-run", AS_FLAG(compare.dry_run),
      .help = "print each combination with its parameter count and layer widths, without training"},
@@ -97,18 +122,20 @@ static const struct cli_syntax command_line = {
     .options = options,
     .words = WORDS({CONFIG_WORD, .several = true}, {AS_CUSTOM(read_word)}),
     .common = WITH_CONFIG,
-    .usage = "-c FILE [FILE...]",
+    .check = check_options,
+    .usage = "-c FILE [FILE...]\n--from RUN [FILE...]",
     .about = "Train every combination of the given settings with every seed on the same prepared data, and "
              "compare their metrics. Finished runs are kept, so repeating the command resumes an "
              "interrupted comparison.\v"
-             "Example:\n"
-             "  mtps compare my.yaml --vary train.batch_size=256,512 --seeds 2"};
+             "Examples:\n"
+             "  mtps compare my.yaml --vary train.batch_size=256,512 --seeds 2\n"
+             "  mtps compare --from runs/my --add-task like=is_like --data 'new/*.csv' --seeds 2"};
 
 static enum status check_args(const struct args *a, struct error *err)
 {
-    if (!a->common.config) {
+    if (!a->common.config && !a->compare.from.source) {
         error_set(err, ST_USAGE, "no configuration is given");
-        return error_hint(err, ST_USAGE, "name one with -c FILE");
+        return error_hint(err, ST_USAGE, "name one with -c FILE, or a run with --from");
     }
     for (size_t i = 0; i < a->common.n_sets; i++)
         if (!strncmp(a->common.sets[i], "run_dir=", 8)) {
@@ -151,6 +178,8 @@ static enum status print(const struct compare *c, const struct common_args *how,
     if (!watched || log_shows_details()) TRY(print_details(c, err));
     if (fflush(stdout) != 0) return terminal_not_written(err);
     if (watched || how->verbosity >= 0) TRY(compare_overview(c, watched ? stdout : stderr, err));
+    const char *best = json_string_value(json_object_get(json_object_get(doc, "best"), "folder"));
+    if (!watched && best) printf("best  %s\n", best);
     printf("%s  %s/compare.html\n", watched ? "report " : "page", c->out);
     return ST_OK;
 }
@@ -173,6 +202,7 @@ static enum status report(struct compare *c, bool say, const struct common_args 
 {
     json_t *doc = NULL;
     TRY(compare_read(c, err));
+    if (say) TRY(compare_metric_check(c, err));
     if (say) warn_of_learnt_rows(c);
     if (c->args->halving) c->baseline = halving_best(c); /* the first is rarely trained to its end */
     TRY(compare_json(c, &doc, err));
@@ -235,7 +265,8 @@ static enum status dry_run(struct compare *c, const struct common_args *how, str
 int cmd_compare(int argc, char **argv)
 {
     static struct args a = {
-        .compare = {.vary = a.vary, .files = a.files, .n_files = 1, .seeds = 1, .on = {ON_EVAL}, .n_on = 1}};
+        .compare = {.vary = a.vary, .files = a.files, .n_files = 1, .from.files = a.data, .loads = a.loads,
+                    .seeds = 1, .on = {ON_EVAL}, .n_on = 1}};
     struct error err = {0};
     struct compare c = {0};
     struct buffer typed = {0}; /* parsing cuts some words apart */
@@ -251,12 +282,15 @@ int cmd_compare(int argc, char **argv)
         a.compare.sets = a.common.sets;
         a.compare.n_sets = a.common.n_sets;
         st = compare_plan(&a.compare, &c, &err);
-        if (st == ST_OK) from_rows_tell(a.common.config, a.common.sets, a.common.n_sets);
+        if (st == ST_OK && !a.compare.from.source) from_rows_tell(a.common.config, a.common.sets, a.common.n_sets);
     }
     if (st == ST_OK)
         st = a.compare.dry_run ? dry_run(&c, &a.common, &err)
                                : train(&c, &a.common, &err);
-    all_errors_tell(&a.common, true, st, &err);
+    if (!a.compare.from.source)
+        all_errors_tell(&a.common, true, st, &err);
+    else if (st != ST_OK)
+        new_labels_blame_option(&a.compare.from, &err);
     int code = cli_finish(st, &err);
     compare_close(&c);
     buffer_close(&typed);

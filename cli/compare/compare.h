@@ -4,6 +4,7 @@
  *   run    a cell with a seed: one training, in a folder of its own
  *
  *   compare_plan     which cells there are, their widths and parameters; prepares data
+ *   compare_starts.h   the cells of --from
  *   compare_train    a child process per run, side by side
  *   compare_halving.h  which of many are worth training to the end
  *   compare_read     results and curves from the run directories
@@ -17,8 +18,10 @@
 #define MTPS_CLI_COMPARE_H
 
 #include <jansson.h>
+#include <limits.h>
 
 #include "cli/compare/compare_widths.h"
+#include "cli/job/stored/next_run.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 
@@ -28,13 +31,21 @@ extern const char *const compare_on_names[N_ON];
 
 enum { COMPARE_MAX_SEEDS = 1000 };
 
+/* In the folder of a start's run: a line with the seconds of each process that has trained it. */
+#define COMPARE_SECONDS "seconds.txt"
+
 struct compare_args {
     enum log_level log_level;
     const char *typed;       /* the command line, for hints */
     const char *const *sets; /* KEY=VALUE for every cell */
     size_t n_sets;
     const char **files; /* configurations; more than one is a key of its own, "config" */
-    size_t n_files;
+    size_t n_files;     /* at least 1; with --from, that file may be NULL */
+    struct next_run from; /* its source is NULL without --from, and `loads` stand for its load */
+    const char **loads;
+    size_t n_loads;
+    const char *metric;      /* NULL: each task's usual one */
+    size_t workers, servers; /* of each run; 0: not given */
     const char **vary; /* texts of --vary */
     size_t n_vary;
     size_t draws;       /* --random; 0 = a grid */
@@ -52,6 +63,9 @@ struct compare_cell {
     const char **values; /* [n_keys] YAML */
     const char **sets;   /* for settings_load: --set, varied values, solved widths, log */
     size_t n_sets;
+    const struct next_run *start; /* with --from; else NULL */
+    const char *typed_file;       /* of a start: its FILE, or NULL */
+    size_t n_derived;             /* of a start: so many sets, from the first on, follow from its options */
     struct widths widths; /* solved ones; n = 0: as configured */
     const char *label;    /* the varied values, for people */
     const char *id; /* names the folder: a label and a hash of all that makes the model */
@@ -87,12 +101,15 @@ struct compare_run {
     int code;            /* exit code of a failed one */
     const char *message; /* its error line */
     double train_s;
+    double whole_s; /* of a start: its processes, without their curves */
+    uint64_t rows;  /* learnt, in all epochs */
     uint64_t until; /* step at which training pauses; 0: its end */
     uint64_t steps;
     json_t *metrics[N_ON]; /* {TASK: {METRIC: x}}; NULL when not measured */
     const char *notes[N_ON]; /* say that the model has learnt some of those rows, or are NULL */
     json_t *lines;         /* metrics.jsonl, an array in order of steps */
     json_t *valid_lines;   /* by curves_read_valid; with --halving only */
+    json_t *traced;        /* of a start: by curves_read_traced */
 };
 
 struct compare {
@@ -109,6 +126,7 @@ struct compare {
     enum compare_on on[N_ON];
     size_t n_on;
     size_t baseline; /* cell that the others are compared with: the first, or halving_best */
+    json_t *source;  /* with --from: the unchanged model's {TASK: {METRIC: x}} on on[0], or NULL */
 };
 
 /* Reads the configurations, prepares every data set that they name, solves
@@ -140,6 +158,9 @@ enum status compare_read_run(struct compare *c, struct compare_run *r,
                              struct error *err) MUST_USE;
 /* The same for all finished runs, and the lines of every run that has some. */
 enum status compare_read(struct compare *c, struct error *err) MUST_USE;
+
+/* If the folder is a comparison with a result, gives the directory of its best run. */
+bool compare_find_best(const char *folder, char out[PATH_MAX]);
 
 /* Number of runs in a state. */
 size_t compare_count(const struct compare *c, enum run_state state);

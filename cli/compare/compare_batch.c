@@ -1,8 +1,48 @@
-/* The batch of a cell, which is a part of its name. */
+/* What `mtps train` would decide for a cell, above all its batch, which is a part of its name. */
 #include <stdio.h>
 
 #include "cli/compare/compare_planner.h"
+#include "cli/config/from_rows.h"
+#include "cli/job/decide.h"
+#include "model/assemble/describe.h"
+#include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session_shape.h"
+
+static enum status decide(struct planner *p, const struct compare_cell *cell, bool whole, bool with_model,
+                          struct length *out)
+{
+    struct settings *s;
+    struct run_start start = {.skips_test_files = true};
+    TRY((whole ? settings_load : settings_load_to_measure)(cell->file, cell->sets, cell->n_sets, &s, p->err));
+    struct job j = decide_alone(s, 1);
+    log_setup("", 0, LOG_ERROR); /* each run says the same in its own log */
+    enum status st = from_rows_settle(s, false, p->err);
+    if (st == ST_OK) st = decide_origin(s, &start, p->err);
+    if (st == ST_OK) st = assemble_check(s, p->err);
+    if (st == ST_OK) st = decide_steps(&j, &start, p->err);
+    if (st == ST_OK)
+        *out =
+            (struct length){shape_of(s), session_total_steps(j.session), .epoch_steps = session_epoch_steps(j.session)};
+    if (st == ST_OK && with_model) st = decide_model(&j, &start, p->err);
+    if (st == ST_OK && with_model) st = session_count_params(j.session, s, &out->params, p->err);
+    if (st == ST_OK && start.hot.plan) out->n_loaded = start.hot.plan->n_loaded;
+    log_setup("", 0, p->c->args->log_level);
+    decide_close(&start);
+    session_close(j.session);
+    settings_destroy(s);
+    return st;
+}
+
+enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)
+{
+    const enum status st = decide(p, cell, whole, false, out);
+    return st == ST_NOINPUT || st == ST_MISMATCH ? ST_OK : st;
+}
+
+enum status planner_decide_start(struct planner *p, const struct compare_cell *cell, struct length *out)
+{
+    return decide(p, cell, true, true, out);
+}
 
 /* The cell names its batch, so a period that has counted base batches must now count steps. */
 static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key, struct every_cfg every,

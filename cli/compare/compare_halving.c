@@ -29,8 +29,7 @@ static double metric_of(const json_t *metrics, const char *name)
 {
     const json_t *value = json_object_get(metrics, name);
     if (!json_is_number(value)) return NAN;
-    double x = json_number_value(value);
-    return metric_better(name) == BETTER_LOWER ? -x : x;
+    return compare_merit(name, json_number_value(value));
 }
 
 /* tasks: {TASK: {METRIC: x}}. */

@@ -32,16 +32,30 @@ static bool has_results(const struct compare *c, size_t cell)
     return compare_train_s(c, cell).n > 0;
 }
 
-/* Every cell of a task's column ends with the place of a mark, so that the digits line up. */
-static void add_number(struct text_table *table, const struct task_verdict *t, double x, char mark)
+static bool has_starts(const struct compare *c)
 {
-    double size = fabs(t->cells[t->best].sample.mean);
+    return c->args->from.source != NULL;
+}
+
+/* Every cell of a task's column ends with the place of a mark, so that the digits line up. Likewise, a table of starts
+ * keeps the place of an error that is NaN. */
+static void add_number(struct text_table *table, const struct task_verdict *t, double x, const double *error, char mark)
+{
+    const double size = fabs(t->cells[t->best].sample.mean);
+    const bool is_extreme = size >= 1e9 || fabs(x) >= 1e9 || (size > 0 && size < 1e-3);
+    const int digits = size < 100 ? 4 : 1;
+    char number[32] = "", tail[32] = "";
+    if (error)
+        snprintf(number, sizeof number, is_extreme ? "%.*e" : "%.*f", is_extreme ? 1 : digits,
+                 isnan(*error) ? 0 : *error);
+    if (error && isnan(*error))
+        snprintf(tail, sizeof tail, "%*s", (int)strlen(number) + 2, "");
+    else if (error)
+        snprintf(tail, sizeof tail, " ±%.20s", number);
     if (isnan(x))
         text_table_cell(table, "%s", "");
-    else if (size >= 1e9 || fabs(x) >= 1e9 || (size > 0 && size < 1e-3))
-        text_table_cell(table, "%.3e %c", x, mark);
     else
-        text_table_cell(table, "%.*f %c", size < 100 ? 4 : 1, x, mark);
+        text_table_cell(table, is_extreme ? "%.*e%s %c" : "%.*f%s %c", is_extreme ? 3 : digits, x, tail, mark);
 }
 
 static void add_heads(struct text_table *table, const struct compare *c, const struct compare_verdict *v,
@@ -49,24 +63,50 @@ static void add_heads(struct text_table *table, const struct compare *c, const s
 {
     text_table_row(table);
     text_table_cell(table, "on data.%s", compare_on_names[on]);
+    if (has_starts(c)) text_table_cell(table, "rows");
     for (size_t t = 0; t < v->n_tasks; t++) text_table_cell(table, "%s  ", v->tasks[t].task);
-    text_table_cell(table, "dense");
+    text_table_cell(table, has_starts(c) ? "whole" : "dense");
     text_table_row(table);
     text_table_cell(table, "%s", c->n_keys == 1 ? c->keys[0] : "variant");
+    if (has_starts(c)) text_table_cell(table, "learnt");
     for (size_t t = 0; t < v->n_tasks; t++) text_table_cell(table, "%s  ", v->tasks[t].metric);
-    text_table_cell(table, "parameters");
+    text_table_cell(table, has_starts(c) ? "run" : "parameters");
+}
+
+static bool shows_errors(const struct compare *c)
+{
+    return has_starts(c) && c->n_seeds > 1;
+}
+
+static void add_source(struct text_table *table, const struct compare *c, const struct compare_verdict *v)
+{
+    const double no_error = NAN;
+    text_table_row(table);
+    text_table_cell(table, "unchanged source");
+    text_table_cell(table, "0");
+    for (const struct task_verdict *t = v->tasks; t < v->tasks + v->n_tasks; t++) {
+        const json_t *value = json_object_get(json_object_get(c->source, t->task), t->metric);
+        add_number(table, t, json_is_number(value) ? json_number_value(value) : NAN, shows_errors(c) ? &no_error : NULL,
+                   ' ');
+    }
 }
 
 static void add_variant(struct text_table *table, const struct compare *c, const struct compare_verdict *v, size_t i)
 {
     text_table_row(table);
     text_table_cell(table, "%s", c->cells[i].label);
+    if (has_starts(c)) text_table_cell(table, "%.0f", compare_rows(c, i).mean);
     for (const struct task_verdict *t = v->tasks; t < v->tasks + v->n_tasks; t++) {
+        const struct seed_stats *sample = &t->cells[i].sample;
+        const double error = sample->sd / sqrt((double)sample->n);
         char mark = t->worse[i] ? '-' : ' ';
         if (t->cells[i].best && t->n_rivals) mark = '*';
-        add_number(table, t, t->cells[i].sample.mean, mark);
+        add_number(table, t, sample->mean, shows_errors(c) ? &error : NULL, mark);
     }
-    text_table_cell(table, "%zu", c->cells[i].params);
+    if (has_starts(c))
+        text_table_cell(table, "%.1f s", compare_whole_s(c, i).mean);
+    else
+        text_table_cell(table, "%zu", c->cells[i].params);
 }
 
 static void add_deviations(struct text_table *table, const struct compare *c, const struct compare_verdict *v)
@@ -76,7 +116,7 @@ static void add_deviations(struct text_table *table, const struct compare *c, co
     for (const struct task_verdict *t = v->tasks; t < v->tasks + v->n_tasks; t++) {
         double largest = NAN;
         for (size_t i = 0; i < c->n_cells; i++) largest = fmax(largest, t->cells[i].sample.sd);
-        add_number(table, t, largest, ' ');
+        add_number(table, t, largest, NULL, ' ');
     }
 }
 
@@ -84,9 +124,10 @@ static void print_table(const struct compare *c, enum compare_on on, const struc
 {
     struct text_table table = {0};
     add_heads(&table, c, v, on);
+    if (c->source && on == c->on[0]) add_source(&table, c, v);
     for (size_t i = 0; i < c->n_cells; i++)
         if (has_results(c, i)) add_variant(&table, c, v, i);
-    if (c->n_seeds > 1) add_deviations(&table, c, v);
+    if (c->n_seeds > 1 && !has_starts(c)) add_deviations(&table, c, v);
     text_table_print(&table, out);
     text_table_free(&table);
 }
@@ -100,8 +141,8 @@ static void print_legend(const struct compare *c, const struct compare_verdict *
         fprintf(out,
                 "* best mean of %zu seeds   - clearly worse "
                 "(p < 0.05, corrected for all pairs and tasks)\n"
-                "The test covers the seeds, and not the choice of the rows.\n",
-                c->n_seeds);
+                "The test%s the seeds, and not the choice of the rows.\n",
+                c->n_seeds, shows_errors(c) ? " and the standard errors (±) cover" : " covers");
     if (c->args->halving)
         fprintf(out, "Halving stopped %zu of %zu runs early, and trained %.0f%% of all steps.\n",
                 compare_count(c, RUN_DROPPED), c->n_runs, 100 * halving_trained(c));
@@ -122,5 +163,11 @@ enum status compare_overview(const struct compare *c, FILE *out, struct error *e
     if (!verdict) return mem_error(err, "verdict", c->n_cells);
     if (c->args->halving) print_wrapped("best on data.valid: ", c->cells[c->baseline].label, out);
     print_wrapped("verdict  ", verdict, out);
+    const char *best = arena_printf(c->arena, "Over all tasks, '%s' has the best means. `mtps export` takes its model:",
+                                    c->cells[v.winner->cell].label);
+    if (!best) return mem_error(err, "verdict", c->n_cells);
+    if (c->n_cells == 1) return ST_OK;
+    print_wrapped(*verdict ? "         " : "verdict  ", best, out);
+    fprintf(out, "         %s\n", v.winner->dir);
     return ST_OK;
 }

@@ -24,6 +24,11 @@ static json_t *lines_of(const struct compare_run *r)
     while (last-- > 0 && !json_object_get(json_array_get(r->lines, last), "gates")) continue;
     for (size_t i = 0; i < json_array_size(r->lines); i++)
         json_array_append_new(out, short_line(json_array_get(r->lines, i), i == last));
+    for (size_t i = 0; i < json_array_size(r->traced); i++) {
+        json_t *point = short_line(json_array_get(r->traced, i), false);
+        json_object_set_new(point, "kind", json_string("curve"));
+        json_array_append_new(out, point);
+    }
     return out;
 }
 

@@ -3,11 +3,12 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
+#include "cli/compare/compare_metric.h"
 #include "cli/compare/compare_planner.h"
+#include "cli/compare/compare_starts.h"
 #include "cli/compare/compare_vary.h"
 #include "cli/config/from_rows.h"
 #include "cli/hints/valid_rows.h"
-#include "cli/job/decide.h"
 #include "cli/job/inherit.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
@@ -116,7 +117,7 @@ enum status planner_add_set(struct planner *p, struct compare_cell *cell, const 
     if (!text) return no_memory(p->err);
     const char **sets = arena_take(p->c->arena, cell->n_sets + 1, sizeof *sets);
     if (!sets) return no_memory(p->err);
-    memcpy(sets, cell->sets, cell->n_sets * sizeof *sets);
+    if (cell->n_sets) memcpy(sets, cell->sets, cell->n_sets * sizeof *sets);
     sets[cell->n_sets++] = text;
     cell->sets = sets;
     return ST_OK;
@@ -131,7 +132,7 @@ enum status compare_inherit(struct settings *s, struct error *err)
     char *path = NULL;
     TRY(from_rows_settle(s, false, err));
     TRY(from_rows_settle_streams(s, false, err));
-    if (!h->from || h->mode == HOT_COLD) return ST_OK;
+    if (!h->from) return ST_OK;
     enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
     mem_free(path);
@@ -183,18 +184,18 @@ static enum status start_cell(struct planner *p, const char *const *values,
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
-                                  .sets = arena_take(c->arena, args->n_sets + 1, sizeof(char *)),
+                                  .sets = p->sets.v,
+                                  .n_sets = p->sets.n,
                                   .label = make_label(c, values)};
-    if (!cell->values || !cell->sets || !cell->label) return no_memory(p->err);
+    if (!cell->values || !cell->label) return no_memory(p->err);
     memcpy(cell->values, values, c->n_keys * sizeof *values);
-    for (size_t i = 0; i < args->n_sets; i++) cell->sets[cell->n_sets++] = args->sets[i];
-    for (size_t k = 0; k < c->n_keys; k++) {
+    for (size_t k = p->varies_start; k < c->n_keys; k++) {
         if (!strcmp(c->keys[k], "config"))
             cell->file = values[k];
         else
             TRY(planner_add_set(p, cell, arena_printf(c->arena, "%s=%s", c->keys[k], values[k])));
     }
-    return ST_OK;
+    return p->n_starts ? starts_apply(p, p->varies_start ? values[0] : NULL, cell) : ST_OK;
 }
 
 /* PLE with one level is CGC, which is not what a comparison of types asks for. */
@@ -232,7 +233,9 @@ static enum status open_data(struct planner *p, struct settings *s)
     if (s->data.eval.files.n) spec.uses |= SESSION_EVAL;
     TRY(session_open(&spec, &p->session, p->err));
     TRY(session_open_eval(p->session, p->err)); /* its contents are part of a cell's name */
-    return session_model(p->session, NULL, p->err);
+    /* A start's rows may lack old labels, and then give no model without its checkpoint. */
+    const struct compare_args *args = p->c->args;
+    return args->from.source && !args->equal_params ? ST_OK : session_model(p->session, NULL, p->err);
 }
 
 static enum status need_data(struct planner *p, const struct compare_cell *cell,
@@ -248,9 +251,19 @@ static enum status need_data(struct planner *p, const struct compare_cell *cell,
     return open_data(p, own);
 }
 
+enum status planner_open_data(struct planner *p, const struct compare_cell *cell)
+{
+    struct settings *s;
+    TRY(planner_load_cell(p, cell, &s));
+    const enum status st = need_data(p, cell, s);
+    if (st != ST_OK) close_data(p);
+    settings_destroy(s);
+    return st;
+}
+
 static bool may_change_learnt_rows(const char *key)
 {
-    return !strcmp(key, "config") || strstr(key, "hot_start") == key ||
+    return !strcmp(key, "config") || !strcmp(key, "load") || strstr(key, "hot_start") == key ||
            strstr(key, "data") == key;
 }
 
@@ -369,6 +382,7 @@ static enum status solve_widths(struct planner *p, struct compare_cell *cell,
 static enum status count_params(struct planner *p, struct compare_cell *cell,
                                 const struct settings *s)
 {
+    if (!p->session->model) return ST_OK; /* describe_training() counts them */
     TRY(session_count_params(p->session, s, &cell->params, p->err));
     return p->c->args->equal_params ? solve_widths(p, cell, s) : ST_OK;
 }
@@ -498,25 +512,6 @@ bool planner_may_skip_rows(const struct settings *s)
     return s->hot_start.from && s->hot_start.mode >= HOT_SPARSE_SHARED;
 }
 
-enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole, struct length *out)
-{
-    struct settings *s;
-    struct run_start start = {.skips_test_files = true};
-    TRY((whole ? settings_load : settings_load_to_measure)(cell->file, cell->sets, cell->n_sets, &s, p->err));
-    struct job j = decide_alone(s, 1);
-    log_setup("", 0, LOG_ERROR); /* each run says the same in its own log */
-    enum status st = from_rows_settle(s, false, p->err);
-    if (st == ST_OK) st = decide_origin(s, &start, p->err);
-    if (st == ST_OK) st = assemble_check(s, p->err);
-    if (st == ST_OK) st = decide_steps(&j, &start, p->err);
-    if (st == ST_OK) *out = (struct length){shape_of(s), session_total_steps(j.session), session_epoch_steps(j.session)};
-    log_setup("", 0, p->c->args->log_level);
-    decide_close(&start);
-    session_close(j.session);
-    settings_destroy(s);
-    return st == ST_NOINPUT || st == ST_MISMATCH ? ST_OK : st;
-}
-
 /* How long it trains, and what early stopping looks at. */
 static enum status describe_training(struct planner *p, struct compare_cell *cell,
                                      const struct settings *s)
@@ -525,10 +520,16 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
     const struct train_cfg *t = &s->train;
     view.spec.settings = s;
     struct length length = {.steps = session_total_steps(&view), .epoch_steps = session_epoch_steps(&view)};
-    if (planner_may_skip_rows(s)) TRY(planner_decide_length(p, cell, false, &length));
+    if (cell->start) {
+        TRY(planner_decide_start(p, cell, &length));
+        cell->params = length.params;
+    } else if (planner_may_skip_rows(s)) {
+        TRY(planner_decide_length(p, cell, false, &length));
+    }
     cell->steps = length.steps;
     cell->epoch_steps = length.epoch_steps;
     cell->early_stop = t->early_stop;
+    cell->watch_metric = p->c->args->metric;
     if (!t->early_stop) return ST_OK;
     bool mean = !strcmp(t->early_stop_task, "mean");
     cell->watch_task = mean ? NULL : arena_strdup(p->c->arena, t->early_stop_task);
@@ -567,7 +568,7 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
     enum status st = check_rows(p, cell, s);
     if (st == ST_OK) st = need_data(p, cell, s);
     if (st == ST_OK) st = count_params(p, cell, s);
-    if (st == ST_OK) st = planner_settle_batch(p, cell, s);
+    if (st == ST_OK && !cell->start) st = planner_settle_batch(p, cell, s);
     if (st == ST_OK) st = planner_load_cell(p, cell, &final);
     if (st == ST_OK) st = name_cell(p, cell, final);
     if (st == ST_OK) st = describe_training(p, cell, final);
@@ -682,11 +683,17 @@ static enum status read_vary(struct planner *p)
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    p->vary = arena_take(c->arena, args->n_vary + 1, sizeof *p->vary);
-    c->keys = arena_take(c->arena, args->n_vary + 1, sizeof *c->keys);
+    p->vary = arena_take(c->arena, args->n_vary + 2, sizeof *p->vary);
+    c->keys = arena_take(c->arena, args->n_vary + 2, sizeof *c->keys);
     if (!p->vary || !c->keys) return no_memory(p->err);
+    if (args->from.source) {
+        const bool is_varied = args->n_vary || args->n_files > 1;
+        TRY(starts_list(p, is_varied, p->vary));
+        p->varies_start = !is_varied || p->n_starts > 1;
+        if (p->varies_start) c->keys[c->n_keys++] = p->vary->key;
+    }
     if (args->n_files > 1) {
-        p->vary[0] =
+        p->vary[c->n_keys] =
             (struct vary){.key = "config", .values = args->files, .n = args->n_files};
         c->keys[c->n_keys++] = "config";
     }
@@ -709,10 +716,12 @@ static enum status read_base(struct planner *p)
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
     struct settings *s;
-    TRY(settings_load_to_measure(args->files[0], args->sets, args->n_sets, &s, p->err));
+    key_changes_add(&p->sets, args->sets, args->n_sets);
+    TRY(args->from.source ? starts_open(p, &s)
+                          : settings_load_to_measure(args->files[0], args->sets, args->n_sets, &s, p->err));
     c->first_seed = s->seed;
-    c->name = arena_strdup(c->arena, s->name);
-    c->out = args->out ? args->out : arena_printf(c->arena, "runs/%s-compare", s->name);
+    c->name = arena_strndup(c->arena, s->name, args->from.source ? next_run_stem(s->name) : strlen(s->name));
+    c->out = args->out ? args->out : arena_printf(c->arena, "runs/%s-compare", c->name ? c->name : "");
     private_logs_note(s);
     privacy_guard_folder(c->out);
     memcpy(c->on, args->on, sizeof c->on);
@@ -721,8 +730,9 @@ static enum status read_base(struct planner *p)
         c->on[0] = s->data.eval.files.n || !s->data.valid.given ? ON_EVAL : ON_VALID;
         c->n_on = 1;
     }
+    const enum status st = compare_metric_expect(args->metric, s, p->err);
     settings_destroy(s);
-    return c->name && c->out ? ST_OK : no_memory(p->err);
+    return c->name && c->out && !p->sets.failed ? st : no_memory(p->err);
 }
 
 enum status compare_plan(const struct compare_args *args, struct compare *c,
@@ -730,7 +740,7 @@ enum status compare_plan(const struct compare_args *args, struct compare *c,
 {
     *c = (struct compare){.args = args, .n_seeds = args->seeds};
     TRY(arena_create(&c->arena, err));
-    struct planner p = {.c = c, .err = err, .target = args->equal_to};
+    struct planner p = {.c = c, .sets.arena = c->arena, .err = err, .target = args->equal_to};
     enum status st = read_base(&p);
     if (st == ST_OK) st = read_vary(&p);
     const char **values = arena_take(c->arena, c->n_keys + 1, sizeof *values);
@@ -746,8 +756,10 @@ void compare_close(struct compare *c)
     for (size_t i = 0; i < c->n_runs; i++) {
         json_decref(c->runs[i].lines);
         json_decref(c->runs[i].valid_lines);
+        json_decref(c->runs[i].traced);
         for (size_t k = 0; k < N_ON; k++) json_decref(c->runs[i].metrics[k]);
     }
+    json_decref(c->source);
     if (c->arena) arena_destroy(c->arena);
     *c = (struct compare){0};
 }

@@ -1,5 +1,5 @@
-/* What the two files that plan a comparison share. compare_plan.c finds the cells, and compare_batch.c
- * gives each its batch. */
+/* What the files that plan a comparison share. compare_plan.c finds the cells, compare_batch.c gives each its batch,
+ * and compare_starts.c lists the starts of --from. */
 #ifndef MTPS_CLI_COMPARE_COMPARE_PLANNER_H
 #define MTPS_CLI_COMPARE_COMPARE_PLANNER_H
 
@@ -12,7 +12,12 @@
 /* The data of the cell at hand; the next cell often has the same. */
 struct planner {
     struct compare *c;
-    struct vary *vary; /* [c->n_keys] */
+    struct vary *vary;       /* [c->n_keys] */
+    struct key_changes sets; /* of every cell */
+    struct compare_start *starts;
+    size_t n_starts;
+    bool varies_start; /* their labels are the values of the first key */
+    bool adds_holdout; /* because the starts have no other test rows */
     struct settings *owner;
     struct session *session;
     char signature[SHA256_HEX];
@@ -25,10 +30,15 @@ struct planner {
 struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
+    size_t params, n_loaded; /* dense parameters; loaded tables and tensors. Only planner_decide_start() sets them. */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;
 enum status planner_load_cell(struct planner *p, const struct compare_cell *cell, struct settings **out) MUST_USE;
+/* Gives the planner the data of the cell. */
+enum status planner_open_data(struct planner *p, const struct compare_cell *cell) MUST_USE;
+/* Decides the whole training of a start up to its first step, and fails as that would. */
+enum status planner_decide_start(struct planner *p, const struct compare_cell *cell, struct length *out) MUST_USE;
 bool planner_may_skip_rows(const struct settings *s);
 /* For a cell that trains on other rows than the shared session has. With `whole`, data.holdout takes no
  * rows away. A checkpoint that does not fit is left for its runs to report, and *out then stays. */

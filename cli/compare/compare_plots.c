@@ -134,9 +134,9 @@ static enum status put_task(const struct compare *c, const struct task_metrics *
         top, BAR_LABEL);
     svg_text_cut(out, t->task, LABEL_CHARS);
     buffer_puts(out, " ");
-    svg_text(out, t->metrics[0]);
+    svg_text(out, compare_main_metric(c, t));
     buffer_printf(out, "</text>\n<g transform=\"translate(0 %d)\">", FILE_TITLE);
-    TRY(plot_bars(c, c->on[0], t->task, t->metrics[0], out, err));
+    TRY(plot_bars(c, c->on[0], t->task, compare_main_metric(c, t), out, err));
     buffer_puts(out, "</g></g>\n");
     return ST_OK;
 }
@@ -350,8 +350,9 @@ static enum status put_task_curves(const struct compare *c, const struct task_me
                                    double top, size_t *n, struct buffer *out,
                                    struct error *err)
 {
-    const struct plot_path path = {"valid", {"tasks", t->task, t->metrics[0]}};
-    const char *title = arena_printf(c->arena, "%s: %s over steps", t->task, t->metrics[0]);
+    const char *metric = compare_main_metric(c, t);
+    const struct plot_path path = {"valid", {"tasks", t->task, metric}};
+    const char *title = arena_printf(c->arena, "%s: %s over steps", t->task, metric);
     struct buffer one = {0};
     if (!title) return mem_error(err, "curves", 1);
     enum status st = plot_curves(c, &path, title, &one, err);

@@ -5,11 +5,11 @@
 #include "cli/compare/compare_summary.h"
 #include "common/base/containers/buffer.h"
 
-/* compare.svg: the mean, standard deviation and seeds of every task's first metric. */
+/* compare.svg: the mean, standard deviation and seeds of every task's main metric. */
 enum status plot_bars_file(const struct compare *c, struct buffer *out,
                            struct error *err) MUST_USE;
 
-/* Every task's first metric on validation rows over steps, side by side, with a legend: a
+/* Every task's main metric on validation rows over steps, side by side, with a legend: a
  * picture that stands alone, curves.svg. Nothing when there was no validation. */
 enum status plot_curves_file(const struct compare *c, struct buffer *out,
                              struct error *err) MUST_USE;

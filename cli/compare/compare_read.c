@@ -1,10 +1,12 @@
 /* What runs left: metrics and times from JSON files, curves from metrics.jsonl. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/compare/compare.h"
 #include "common/base/os/file.h"
+#include "common/store/run_dir.h"
 #include "worker/report/curves.h"
 #include "worker/report/report.h"
 
@@ -44,6 +46,47 @@ bool compare_measures(const struct compare *c, enum compare_on on)
     return on == ON_VALID && c->args->halving;
 }
 
+/* ---- the runs of starts ---- */
+
+/* With data.holdout, the run's first training has the test rows. */
+static const char *tested_dir(const struct compare *c, const struct compare_run *r, char first[PATH_MAX])
+{
+    run_dir_path(first, r->dir, RUN_HOLDOUT);
+    return c->on[0] == ON_EVAL && file_is_dir(first) ? first : r->dir;
+}
+
+/* `at_least` stands in if the comparison was killed before it could note the time. */
+static enum status read_start(struct compare *c, struct compare_run *r, double at_least, struct error *err)
+{
+    enum { MOST_BYTES = 1 << 20 };
+    char path[PATH_MAX], *text = NULL;
+    size_t n;
+    double sum = 0;
+    json_t *line;
+    json_decref(r->traced);
+    r->traced = NULL;
+    TRY(curves_read_traced(tested_dir(c, r, path), &r->traced, err));
+    if (file_read_all(run_dir_path(path, r->dir, COMPARE_SECONDS), &text, &n, MOST_BYTES, &(struct error){0}) == ST_OK && n)
+        for (const char *at = text; at; at = strchr(at + 1, '\n')) sum += strtod(at, NULL);
+    mem_free(text);
+    r->whole_s = fmax(sum, at_least);
+    json_array_foreach (r->traced, n, line) r->whole_s -= json_number_value(json_object_get(line, "seconds"));
+    r->whole_s = fmax(r->whole_s, r->train_s);
+    return ST_OK;
+}
+
+/* Each hot start has measured the unchanged model on its test rows. */
+static void read_source(struct compare *c, const struct compare_run *r)
+{
+    char dir[PATH_MAX], path[PATH_MAX];
+    json_t *stored = json_load_file(run_dir_path(path, tested_dir(c, r, dir), RUN_HOT_BEFORE), 0, NULL);
+    const char *on = json_string_value(json_object_get(stored, "on"));
+    if (on && !strcmp(on, compare_on_names[c->on[0]])) c->source = json_incref(json_object_get(stored, "before"));
+    json_decref(stored);
+}
+
+/* ---- all runs ---- */
+
 enum status compare_read_run(struct compare *c, struct compare_run *r, struct error *err)
 {
     json_t *result;
@@ -54,12 +97,15 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
     double rows = json_number_value(json_object_get(result, "rows"));
     r->train_s = speed > 0 ? rows / speed : 0;
     r->steps = (uint64_t)json_integer_value(json_object_get(result, "steps"));
+    r->rows = (uint64_t)rows;
+    const double wall_s = json_number_value(json_object_get(result, "wall_s"));
     for (enum compare_on on = 0; on < N_ON; on++) {
         const json_t *learnt = json_object_get(json_object_get(result, "learnt"), compare_on_names[on]);
         const char *note = json_string_value(json_object_get(learnt, "note"));
         r->notes[on] = note ? arena_strdup(c->arena, note) : NULL;
     }
     json_decref(result);
+    if (c->args->from.source) TRY(read_start(c, r, wall_s, err));
     for (enum compare_on on = 0; on < N_ON; on++) {
         char name[32];
         if (on == ON_EVAL || !compare_measures(c, on)) continue;
@@ -76,11 +122,24 @@ enum status compare_read(struct compare *c, struct error *err)
     for (size_t i = 0; i < c->n_runs; i++) {
         struct compare_run *r = &c->runs[i];
         if (r->state == RUN_DONE) TRY(compare_read_run(c, r, err));
+        if (r->state == RUN_DONE && c->args->from.source && !c->source) read_source(c, r);
         json_decref(r->lines);
         r->lines = NULL;
         TRY(curves_read(r->dir, &r->lines, err));
     }
     return ST_OK;
+}
+
+/* The comparison may have moved, so only the part of the run's path within it counts. */
+bool compare_find_best(const char *folder, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/compare.json", folder);
+    json_t *doc = json_load_file(out, 0, NULL);
+    const char *run = json_string_value(json_object_get(json_object_get(doc, "best"), "folder"));
+    const size_t n = json_string_length(json_object_get(doc, "folder"));
+    const bool is_found = run && n < strlen(run) && snprintf(out, PATH_MAX, "%s%s", folder, run + n) < PATH_MAX;
+    json_decref(doc);
+    return is_found;
 }
 
 /* ---- validation that training has done ---- */

@@ -1,5 +1,6 @@
 #include "cli/compare/compare_summary.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -13,6 +14,13 @@ enum metric_better metric_better(const char *metric)
     for (size_t i = 0; i < sizeof lower / sizeof *lower; i++)
         if (!strcmp(metric, lower[i])) return BETTER_LOWER;
     return BETTER_HIGHER;
+}
+
+double compare_merit(const char *metric, double value)
+{
+    const enum metric_better better = metric_better(metric);
+    if (better == BETTER_LOWER) return -value;
+    return better == BETTER_NEAR_ONE ? -fabs(value - 1) : value;
 }
 
 /* ---- names ---- */
@@ -69,6 +77,19 @@ enum status compare_tasks(const struct compare *c, enum compare_on on,
     return ST_OK;
 }
 
+/* Only a retrieval task has a recall and no AUC. */
+const char *compare_main_metric(const struct compare *c, const struct task_metrics *t)
+{
+    static const char *const preferred[] = {"auc", "logloss", "rmse", "recall@"};
+    assert(t->n > 0);
+    for (size_t k = 0; c->args->metric && k < t->n; k++)
+        if (!strcmp(t->metrics[k], c->args->metric)) return t->metrics[k];
+    for (size_t p = 0; p < sizeof preferred / sizeof *preferred; p++)
+        for (size_t k = 0; k < t->n; k++)
+            if (!strncmp(t->metrics[k], preferred[p], strlen(preferred[p]))) return t->metrics[k];
+    return t->metrics[0];
+}
+
 /* ---- values ---- */
 
 void compare_values(const struct compare *c, enum compare_on on, const char *task,
@@ -81,23 +102,15 @@ void compare_values(const struct compare *c, enum compare_on on, const char *tas
     }
 }
 
-/* Something that is larger for a better mean; NaN stays NaN. */
-static double merit(enum metric_better better, double mean)
-{
-    if (better == BETTER_LOWER) return -mean;
-    return better == BETTER_NEAR_ONE ? -fabs(mean - 1) : mean;
-}
-
 static void mark_best(const struct compare *c, const char *metric,
                       struct cell_metric *out)
 {
-    enum metric_better better = metric_better(metric);
     double best = -INFINITY;
     for (size_t i = 0; i < c->n_cells; i++)
-        best = fmax(best, merit(better, out[i].sample.mean));
+        best = fmax(best, compare_merit(metric, out[i].sample.mean));
     for (size_t i = 0; i < c->n_cells; i++)
         out[i].best = c->n_cells > 1 && out[i].sample.n &&
-                      merit(better, out[i].sample.mean) == best;
+                      compare_merit(metric, out[i].sample.mean) == best;
 }
 
 enum status compare_metric(const struct compare *c, enum compare_on on, const char *task,
@@ -118,14 +131,44 @@ enum status compare_metric(const struct compare *c, enum compare_on on, const ch
     return ST_OK;
 }
 
-struct seed_stats compare_train_s(const struct compare *c, size_t cell)
+static struct seed_stats of_finished(const struct compare *c, size_t cell, double (*value)(const struct compare_run *))
 {
     double x[COMPARE_MAX_SEEDS];
     size_t n = 0;
     for (size_t i = cell * c->n_seeds;
          i < (cell + 1) * c->n_seeds && n < COMPARE_MAX_SEEDS; i++)
-        if (c->runs[i].state == RUN_DONE) x[n++] = c->runs[i].train_s;
+        if (c->runs[i].state == RUN_DONE) x[n++] = value(&c->runs[i]);
     return sample_of(x, n);
+}
+
+static double train_s(const struct compare_run *r)
+{
+    return r->train_s;
+}
+
+static double whole_s(const struct compare_run *r)
+{
+    return r->whole_s;
+}
+
+static double rows(const struct compare_run *r)
+{
+    return (double)r->rows;
+}
+
+struct seed_stats compare_train_s(const struct compare *c, size_t cell)
+{
+    return of_finished(c, cell, train_s);
+}
+
+struct seed_stats compare_whole_s(const struct compare *c, size_t cell)
+{
+    return of_finished(c, cell, whole_s);
+}
+
+struct seed_stats compare_rows(const struct compare *c, size_t cell)
+{
+    return of_finished(c, cell, rows);
 }
 
 const char *compare_number(double x, char *out, size_t size)

@@ -3,7 +3,7 @@
  * seen from its files, so an interrupted comparison goes on where it was:
  *
  *   OUT/cells/CELL/seed-N/
- *     cell.yaml          the whole configuration: mtps train -c cell.yaml does the same
+ *     cell.yaml          the whole configuration (compare_command.h)
  *     result.json        written by training when it is over
  *     eval-train.json    metrics on further rows, one file each
  *     output.log         what the children said
@@ -21,19 +21,19 @@
 #include <unistd.h>
 
 #include "cli/compare/compare.h"
+#include "cli/compare/compare_command.h"
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_memory.h"
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/log_share.h"
 #include "common/base/os/child.h"
 #include "common/base/os/control_group.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/file.h"
-#include "common/config/shape.h"
-#include "model/assemble/describe.h"
 #include "worker/pause.h"
 
-enum { MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };
+enum { MAX_RESULT = 16 * 1024 * 1024 };
 enum {
     MAX_PAUSED = 128, /* children that wait in memory */
     PAUSED_SHARE = 4  /* together they hold a quarter of the available memory at most */
@@ -57,6 +57,7 @@ struct child {
     enum phase phase;
     int pause_fd; /* -1: none */
     uint64_t bytes; /* of memory, when last measured */
+    double since;   /* when it began to work, by clock_seconds() */
 };
 
 struct crowd {
@@ -108,58 +109,16 @@ size_t compare_count(const struct compare *c, enum run_state state)
     return n;
 }
 
-/* ---- a run's configuration ---- */
-
-static const char *text_set(struct arena *a, const char *key, const char *value)
-{
-    char *text = arena_take(a, settings_assign_bytes(key, value), 1);
-    if (text) settings_assign_text(key, value, text);
-    return text;
-}
+/* ---- starting ---- */
 
 static size_t threads_of_run(const struct crowd *w)
 {
-    return w->cores > w->jobs ? w->cores / w->jobs : 1;
+    const size_t processes = w->jobs * (w->c->args->workers ? w->c->args->workers : 1);
+    return w->cores > processes ? w->cores / processes : 1;
 }
-
-static enum status write_config(struct crowd *w, const struct compare_run *r)
-{
-    struct compare *c = w->c;
-    const struct compare_cell *cell = &c->cells[r->cell];
-    size_t n = 2 + cell->n_sets;
-    const char **sets = arena_take(c->arena, n + 3, sizeof *sets);
-    const char *path = compare_run_file(c, r, "cell.yaml");
-    if (!sets || !path) return mem_error(w->err, "run", n);
-    /* The file may be that of a served job, so only the command line makes a trial publish. Trials
-     * would take a mirror from that job, and from each other. */
-    sets[0] = "follow.publish=null";
-    memcpy(sets + 1, cell->sets, cell->n_sets * sizeof *sets);
-    sets[n - 1] = "checkpoint.mirror=null";
-    sets[n++] = arena_printf(c->arena, "seed=%llu", (unsigned long long)r->seed);
-    sets[n++] = text_set(c->arena, "run_dir", r->dir);
-    if (!cell->threads)
-        sets[n++] = arena_printf(c->arena, "cluster.threads=%zu", threads_of_run(w));
-    for (size_t i = 0; i < n; i++)
-        if (!sets[i]) return mem_error(w->err, "run", n);
-    struct settings *s;
-    char *text = NULL;
-    TRY(settings_load_to_measure(cell->file, sets, n, &s, w->err));
-    enum status st = compare_inherit(s, w->err);
-    if (st == ST_OK) st = assemble_check(s, w->err);
-    /* All runs are compared with the same shape. */
-    if (st == ST_OK) st = shape_set(s, shape_of(s), w->err);
-    if (st == ST_OK) st = settings_print(s, false, &text, w->err);
-    if (st == ST_OK) st = file_mkdirs(r->dir, w->err);
-    if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), w->err);
-    mem_free(text);
-    settings_destroy(s);
-    return st;
-}
-
-/* ---- starting ---- */
 
 struct child_command {
-    const char *argv[MAX_ARGV];
+    struct key_changes words; /* they end with NULL */
     const char *out, *log;
     int pause_fd; /* the child's end; -1: none */
 };
@@ -168,33 +127,21 @@ static enum status make_command(struct crowd *w, const struct child *ch, struct 
 {
     struct compare *c = w->c;
     const struct compare_run *r = ch->run;
-    size_t n = 0;
-    l->argv[n++] = "mtps";
     l->log = l->out = compare_run_file(c, r, "output.log");
     if (ch->need.step == STEP_TRAIN) {
-        l->argv[n++] = "train";
-        l->argv[n++] = "-c";
-        l->argv[n++] = compare_run_file(c, r, "cell.yaml");
-        if (r->until) {
-            l->argv[n++] = "--until";
-            l->argv[n++] = arena_printf(c->arena, "%llu", (unsigned long long)r->until);
-        }
-        if (l->pause_fd >= 0)
-            l->argv[n++] = arena_printf(c->arena, "--pause-fd=%d", l->pause_fd);
+        key_changes_add(&l->words, (const char *const[]){"mtps", "train"}, 2);
+        TRY(compare_command_train(c, r, threads_of_run(w), &l->words, w->err));
+        if (l->pause_fd >= 0) compare_command_add(&l->words, arena_printf(c->arena, "--pause-fd=%d", l->pause_fd));
     } else {
-        l->argv[n++] = "eval";
-        l->argv[n++] = "--ckpt";
-        l->argv[n++] = r->dir;
-        l->argv[n++] = "--on";
-        l->argv[n++] = compare_on_names[ch->need.on];
+        const char *const words[] = {"mtps", "eval", "--ckpt", r->dir, "--on", compare_on_names[ch->need.on]};
+        key_changes_add(&l->words, words, sizeof words / sizeof *words);
         const char *file = eval_file(c, r, ch->need.on);
         l->out = file ? arena_printf(c->arena, "%s.part", file) : NULL;
     }
-    l->argv[n++] = "--json";
-    l->argv[n] = NULL;
-    for (size_t i = 0; i < n; i++)
-        if (!l->argv[i]) return mem_error(w->err, "run", n);
-    return l->out && l->log ? ST_OK : mem_error(w->err, "run", n);
+    key_changes_add(&l->words, (const char *const[]){"--json", ""}, 2);
+    if (l->words.failed || !l->out || !l->log) return mem_error(w->err, "run", l->words.n);
+    l->words.v[l->words.n - 1] = NULL;
+    return ST_OK;
 }
 
 static long end_of(const char *path)
@@ -220,11 +167,11 @@ static enum status not_started(struct crowd *w, const struct child *ch, int why)
 static enum status spawn(struct crowd *w, struct child *ch, int pause_fd)
 {
     struct compare_run *r = ch->run;
-    struct child_command l = {.pause_fd = pause_fd};
+    struct child_command l = {.words.arena = w->c->arena, .pause_fd = pause_fd};
     TRY(make_command(w, ch, &l));
     ch->log_start = end_of(l.log);
     const struct child_spec spec = {
-        .argv = l.argv,
+        .argv = l.words.v,
         .program = CHILD_SELF,
         .in = {.path = "/dev/null"},
         .out = {.path = l.out, .append = l.out == l.log},
@@ -235,7 +182,8 @@ static enum status spawn(struct crowd *w, struct child *ch, int pause_fd)
         .mask = &w->before};
     if (child_start(&spec, &ch->pid, NULL) != ST_OK) return not_started(w, ch, errno);
     r->state = RUN_ACTIVE;
-    log_line(LOG_DEBUG, "compare", "%s: %s (process %d)", r->dir, l.argv[1], (int)ch->pid);
+    ch->since = clock_seconds();
+    log_line(LOG_DEBUG, "compare", "%s: %s (process %d)", r->dir, l.words.v[1], (int)ch->pid);
     return ST_OK;
 }
 
@@ -249,10 +197,9 @@ static enum status start(struct crowd *w, struct child *ch, struct compare_run *
                          struct need need)
 {
     *ch = (struct child){.run = r, .need = need, .pause_fd = -1};
-    if (need.step != STEP_TRAIN) return spawn(w, ch, -1);
-    TRY(write_config(w, r));
     int other_end;
-    if (!r->until || !pause_open(&ch->pause_fd, &other_end)) return spawn(w, ch, -1);
+    const bool may_pause = need.step == STEP_TRAIN && r->until && !w->c->args->workers;
+    if (!may_pause || !pause_open(&ch->pause_fd, &other_end)) return spawn(w, ch, -1);
     enum status st = spawn(w, ch, other_end);
     close(other_end);
     if (!ch->pid) close_pause(ch);
@@ -260,6 +207,17 @@ static enum status start(struct crowd *w, struct child *ch, struct compare_run *
 }
 
 /* ---- ending ---- */
+
+/* The time is only shown, so a failure to write it is passed over. */
+static void note_seconds(struct crowd *w, const struct child *ch)
+{
+    if (!w->c->cells[ch->run->cell].start || ch->need.step != STEP_TRAIN || ch->phase != CHILD_WORKING) return;
+    const char *path = compare_run_file(w->c, ch->run, COMPARE_SECONDS);
+    FILE *f = path ? fopen(path, "ae") : NULL;
+    if (!f) return;
+    fprintf(f, "%.3f\n", clock_seconds() - ch->since);
+    fclose(f);
+}
 
 /* The last error line of this child, without "error: ". */
 static const char *error_line(struct crowd *w, const struct child *ch)
@@ -336,7 +294,8 @@ static void log_done(struct crowd *w, struct compare_run *r)
     size_t open = compare_count(c, RUN_WAITING) + compare_count(c, RUN_ACTIVE);
     snprintf(line, sizeof line, "run %zu of %zu finished: %s seed %llu in %.1f s%s",
              compare_count(c, RUN_DONE), c->n_runs, c->cells[r->cell].label,
-             (unsigned long long)r->seed, r->train_s, log_shows_details() ? text : "");
+             (unsigned long long)r->seed, r->whole_s > 0 ? r->whole_s : r->train_s,
+             log_shows_details() ? text : "");
     if (open) snprintf(left, sizeof left, "%zu left", open);
     log_share(compare_count(c, RUN_DONE), c->n_runs);
     if (log_shows_details())
@@ -381,6 +340,7 @@ static enum status take_end(struct crowd *w, struct child *ch, struct child_exit
 {
     struct compare_run *r = ch->run;
     close_pause(ch);
+    if (!end.signal && (end.code == 0 || end.code == status_exit_code(ST_STOPPED))) note_seconds(w, ch);
     if (end.code == 0) return go_on(w, ch);
     ch->pid = 0;
     bool stopped = end.signal ? w->signals > 0 : end.code == status_exit_code(ST_STOPPED);
@@ -453,6 +413,7 @@ static enum status take_pause(struct crowd *w, struct child *ch)
         close_pause(ch);
         return ST_OK;
     }
+    note_seconds(w, ch);
     ch->phase = CHILD_PAUSED;
     TRY(halving_paused(ch->run, w->err));
     dismiss_beaten(w);
@@ -464,6 +425,7 @@ static void resume(struct child *ch)
 {
     bool alive = pause_answer(ch->pause_fd, ch->run->until);
     ch->phase = alive ? CHILD_WORKING : CHILD_LEAVING;
+    ch->since = clock_seconds();
     if (alive) ch->run->state = RUN_ACTIVE;
 }
 
@@ -656,6 +618,7 @@ static void share_cores(struct crowd *w, size_t pending)
     for (size_t i = 0; i < w->c->n_cells; i++)
         if (w->c->cells[i].threads > widest) widest = w->c->cells[i].threads;
     w->jobs = w->c->args->jobs ? w->c->args->jobs : widest ? cores / widest : cores;
+    if (w->c->args->workers && !w->c->args->jobs) w->jobs = 1;
     if (w->jobs > pending) w->jobs = pending;
     if (!w->jobs) w->jobs = 1;
     w->most_jobs = w->jobs;

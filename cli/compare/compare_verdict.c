@@ -1,6 +1,7 @@
 #include "cli/compare/compare_verdict.h"
 
 #include <assert.h>
+#include <math.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
@@ -12,17 +13,6 @@ enum {
 static const double significance_level = 0.05;
 
 /* ---- judging ---- */
-
-/* Only a retrieval task has a recall and no AUC. */
-static const char *main_metric(const struct task_metrics *t)
-{
-    static const char *const preferred[] = {"auc", "logloss", "rmse", "recall@"};
-    assert(t->n > 0);
-    for (size_t p = 0; p < sizeof preferred / sizeof *preferred; p++)
-        for (size_t k = 0; k < t->n; k++)
-            if (!strncmp(t->metrics[k], preferred[p], strlen(preferred[p]))) return t->metrics[k];
-    return t->metrics[0];
-}
 
 /* Training is deterministic, so one model under two names agrees in every digit. */
 static bool have_same_results(const struct compare *c, enum compare_on on, size_t a, size_t b)
@@ -54,12 +44,12 @@ static enum status judge_task(const struct compare *c, enum compare_on on, const
     if (!x || !t->cells || !t->worse) return mem_error(err, "verdict", c->n_runs);
     TRY(compare_metric(c, on, t->task, t->metric, t->cells, err));
     compare_values(c, on, t->task, t->metric, x);
+    for (size_t i = 0; i < c->n_runs; i++) x[i] = compare_merit(t->metric, x[i]);
     while (t->best + 1 < c->n_cells && !t->cells[t->best].best) t->best++;
     for (size_t i = 0; i < c->n_cells; i++) {
         struct paired test = paired_test(x + i * c->n_seeds, x + t->best * c->n_seeds, c->n_seeds);
         /* After failed runs, a cell with a worse mean may lead on the seeds that both have. */
-        bool behind = metric_better(t->metric) == BETTER_LOWER ? test.diff > 0 : test.diff < 0;
-        t->worse[i] = behind && test.p * (double)n_tests < significance_level;
+        t->worse[i] = test.diff < 0 && test.p * (double)n_tests < significance_level;
         if (i == t->best || model[i] != i || !t->cells[i].sample.n) continue;
         t->n_rivals++;
         t->n_worse += t->worse[i];
@@ -81,6 +71,30 @@ static bool rows_differ(const struct compare *c, enum compare_on on, const struc
     return false;
 }
 
+/* The sum of the shares by which the cell falls short of each task's best mean. Lacking a task counts as the whole. */
+static double shortfall(const struct compare_verdict *v, size_t cell)
+{
+    double sum = 0;
+    for (const struct task_verdict *t = v->tasks; t < v->tasks + v->n_tasks; t++) {
+        const double best = t->cells[t->best].sample.mean, own = t->cells[cell].sample.mean;
+        const double gap = compare_merit(t->metric, best) - compare_merit(t->metric, own);
+        if (isnan(own))
+            sum += 1;
+        else if (gap > 0)
+            sum += gap / fmax(fabs(best), fabs(own));
+    }
+    return sum;
+}
+
+/* The winner's first seed stands for it, since its best one would owe that to the test rows. */
+static const struct compare_run *choose_winner(const struct compare *c, const struct compare_verdict *v)
+{
+    const struct compare_run *winner = NULL;
+    for (const struct compare_run *r = c->runs; r < c->runs + c->n_runs; r++)
+        if (r->state == RUN_DONE && (!winner || shortfall(v, r->cell) < shortfall(v, winner->cell))) winner = r;
+    return winner;
+}
+
 enum status compare_judge(const struct compare *c, enum compare_on on, struct compare_verdict *out, struct error *err)
 {
     struct task_metrics *tasks;
@@ -92,13 +106,15 @@ enum status compare_judge(const struct compare *c, enum compare_on on, struct co
     if (!out->tasks || !out->model) return mem_error(err, "verdict", c->n_cells);
     for (size_t t = 0; t < n; t++)
         if (tasks[t].n)
-            out->tasks[out->n_tasks++] = (struct task_verdict){.task = tasks[t].task, .metric = main_metric(&tasks[t])};
+            out->tasks[out->n_tasks++] =
+                (struct task_verdict){.task = tasks[t].task, .metric = compare_main_metric(c, &tasks[t])};
     size_t n_models = find_models(c, on, out->model);
     size_t n_tests = out->n_tasks * n_models * (n_models - 1) / 2;
     for (size_t t = 0; t < out->n_tasks; t++) {
         TRY(judge_task(c, on, out->model, n_tests, &out->tasks[t], err));
         out->rows_differ |= rows_differ(c, on, &out->tasks[t]);
     }
+    out->winner = choose_winner(c, out);
     return ST_OK;
 }
 

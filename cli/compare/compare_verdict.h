@@ -25,6 +25,8 @@ struct compare_verdict {
     size_t n_tasks;
     size_t *model;    /* [n_cells] the first cell with exactly the same results, or itself */
     bool rows_differ; /* the cells were not all measured on as many rows */
+    /* A run of the cell whose means are nearest to the best ones, over all tasks. NULL if no run has finished. */
+    const struct compare_run *winner;
 };
 
 /* Judges the finished runs on these rows. */

@@ -7,6 +7,7 @@
 
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_plots.h"
+#include "cli/compare/compare_verdict.h"
 #include "cli/report/run_page.h"
 #include "common/base/text/csv_quote.h"
 #include "common/base/text/number.h"
@@ -86,6 +87,8 @@ static json_t *run_json(const struct compare *c, const struct compare_run *r)
     if (r->state == RUN_DONE) {
         json_object_set_new(o, "steps", json_integer((json_int_t)r->steps));
         json_object_set_new(o, "train_s", json_real(r->train_s));
+        json_object_set_new(o, "rows", json_integer((json_int_t)r->rows));
+        if (cell->start) json_object_set_new(o, "whole_s", json_real(r->whole_s));
     }
     if (r->state == RUN_DROPPED) {
         json_object_set_new(o, "steps", json_integer((json_int_t)r->steps));
@@ -163,6 +166,17 @@ static json_t *cell_json(const struct compare *c, size_t i)
                      number_json(s.sd), "n", (json_int_t)s.n);
 }
 
+static enum status add_best(const struct compare *c, json_t *doc, struct error *err)
+{
+    struct compare_verdict v;
+    TRY(compare_judge(c, c->on[0], &v, err));
+    if (!v.winner) return ST_OK;
+    json_object_set_new(doc, "best",
+                        json_pack("{s:I, s:I, s:s}", "cell", (json_int_t)v.winner->cell, "run",
+                                  (json_int_t)(v.winner - c->runs), "folder", v.winner->dir));
+    return ST_OK;
+}
+
 enum status compare_json(const struct compare *c, json_t **out, struct error *err)
 {
     json_t *runs = json_array(), *cells = json_array(), *on = json_array();
@@ -179,6 +193,9 @@ enum status compare_json(const struct compare *c, json_t **out, struct error *er
     if (*out && c->args->halving)
         json_object_set_new(*out, "trained", number_json(halving_trained(c)));
     if (st == ST_OK && !*out) st = mem_error(err, "results", c->n_runs);
+    if (st == ST_OK && c->out) json_object_set_new(*out, "folder", json_string(c->out));
+    if (st == ST_OK && c->args->from.source) json_object_set_new(*out, "source", c->source ? json_incref(c->source) : json_object());
+    if (st == ST_OK) st = add_best(c, *out, err);
     if (st != ST_OK) {
         json_decref(*out);
         *out = NULL;

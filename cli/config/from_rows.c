@@ -166,9 +166,9 @@ static bool splits_by_group(const struct settings *s)
 }
 
 /* Writes a column or an expression so that it can be a part of another expression. */
-static void put_operand(const struct settling *x, const char *text, struct buffer *out)
+static void put_operand(const struct raw_columns *columns, const char *text, struct buffer *out)
 {
-    if (!has_column(&x->columns, text)) {
+    if (!has_column(columns, text)) {
         buffer_puts(out, text);
         return;
     }
@@ -181,7 +181,7 @@ static void put_operand(const struct settling *x, const char *text, struct buffe
 static void put_hashed(const struct settling *x, const char *text, struct buffer *values)
 {
     buffer_puts(values, values->n ? ", '/', coalesce(concat(" : "coalesce(concat(");
-    put_operand(x, text, values);
+    put_operand(&x->columns, text, values);
     buffer_puts(values, "), '')");
 }
 
@@ -196,8 +196,8 @@ static enum status refuse_share(const struct settings *s, const char *why, struc
 static enum status settle_newest(const struct settling *x, const char *group, struct error *err)
 {
     struct buffer time = {0}, list = {0};
-    put_operand(x, x->s->data.time.text, &time);
-    if (group) put_operand(x, group, &list);
+    put_operand(&x->columns, x->s->data.time.text, &time);
+    if (group) put_operand(&x->columns, group, &list);
     enum status st =
         time.failed || list.failed ? config_no_memory(err) : open_keys_note_newest(x->s, time.text, list.text, err);
     buffer_close(&time);
@@ -468,4 +468,38 @@ void from_rows_tell(const char *file, const char *const *sets, size_t n_sets)
     else
         log_line(LOG_DETAIL, "config", "%s", why.text);
     settings_destroy(s);
+}
+
+/* ---- other rows ---- */
+
+static enum status pass_over(UNUSED void *arg, UNUSED const struct raw_row *row, UNUSED struct error *err)
+{
+    return ST_OK;
+}
+
+static void put_condition(const struct raw_columns *columns, const char *text, struct buffer *all)
+{
+    if (!text) return;
+    buffer_puts(all, all->n ? " and (" : "(");
+    put_operand(columns, text, all);
+    buffer_puts(all, ")");
+}
+
+bool from_rows_has_any(const struct settings *s, const struct source_cfg *source, const struct task_cfg *task)
+{
+    struct data_cfg data = s->data;
+    struct raw_columns columns;
+    struct buffer where = {0};
+    struct error unused;
+    data.train = *source;
+    if (raw_columns_read(&data, &data.train, &columns, &unused) != ST_OK) return false;
+    put_condition(&columns, source->where.text, &where);
+    put_condition(&columns, task ? task->present.text : NULL, &where);
+    put_condition(&columns, task ? task->label.text : NULL, &where);
+    data.train.where = (struct text_cfg){where.text, source->at, &s->data.values};
+    struct row_sample sample = {MOST_ROWS, columns.names, 1, pass_over, .filters = true, .skips_bad_files = true};
+    const bool has = !where.failed && columns.n && row_sample_read(&data, &sample, &unused) == ST_OK && sample.n_rows;
+    buffer_close(&where);
+    raw_columns_close(&columns);
+    return has;
 }

@@ -24,4 +24,8 @@ enum status from_rows_settle_vectors(struct settings *s, const char *path, struc
 /* Only logs the findings, for a command that settles many variants of a file in silence. */
 void from_rows_tell(const char *file, const char *const *sets, size_t n_sets);
 
+/* Whether a sample of the source has a row that passes its `where`. With a task, that row must have a label other
+ * than 0. Files that cannot be read, or lack a column, have none. */
+bool from_rows_has_any(const struct settings *s, const struct source_cfg *source, const struct task_cfg *task);
+
 #endif

@@ -19,10 +19,10 @@
 
 static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struct error *err)
 {
-    if (s->hot_start.mode == HOT_COLD) return ST_OK;
     const char *config = ckpt_meta(ckpt)->config;
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
     TRY(vector_start_take_dims(s, ckpt, err));
+    if (s->hot_start.mode == HOT_COLD) return hot_is_imported(ckpt) ? ST_OK : own_dim_for_hot_start(s, config, err);
     /* Imported rows are no model. They have no defaults to keep and serve no old task, so all tasks may shape them. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));

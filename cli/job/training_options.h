@@ -10,8 +10,9 @@ struct job;
 struct training_options {
     enum resume_mode resume;
     bool json, dry_run, requests_only, follow, is_restart, skips_eval;
-    bool is_scratch; /* the run directory is temporary, so it needs no report and no flushing */
-    bool is_trial;   /* it writes only metrics.jsonl; see also run_spec */
+    bool is_scratch;  /* the run directory is temporary, so it needs no report and no flushing */
+    bool is_trial;    /* it writes only metrics.jsonl; see also run_spec */
+    bool draws_curve; /* see run_spec */
     bool fresh;
     const char *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
     const char *replay;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/check/hot_words.h"
 #include "common/config/config.h"
 #include "common/config/load/hot_mode.h"
 #include "common/config/needs/writers.h"
@@ -161,7 +162,7 @@ static enum status check_network_is_loaded(const struct session *s, uint64_t n_r
 {
     const struct settings *settings = s->spec.settings;
     bool fits = false;
-    if (settings->hot_start.mode != HOT_SPARSE || settings->hot_start.include.n) return ST_OK;
+    if (!hot_words_leave_towers(settings)) return ST_OK;
     TRY(hot_mode_network_fits(settings, ckpt_meta(s->hot)->config, &fits, err));
     if (!fits) return ST_OK;
     error_set(err, ST_DATA,

@@ -53,6 +53,11 @@ static void add_valid(void *lines, const struct run_log_line *line)
     if (!strcmp(line->kind, "valid")) insert_line(lines, line->json, false);
 }
 
+static void add_traced(void *lines, const struct run_log_line *line)
+{
+    if (!strcmp(line->kind, "curve") || !strcmp(line->kind, "eval")) insert_line(lines, line->json, false);
+}
+
 static bool is_aside(const json_t *line)
 {
     return json_number_value(json_object_get(line, "aside")) != 0;
@@ -100,6 +105,11 @@ enum status curves_read(const char *run_dir, json_t **out, struct error *err)
 enum status curves_read_valid(const char *run_dir, json_t **out, struct error *err)
 {
     return read_lines(run_dir, add_valid, out, err);
+}
+
+enum status curves_read_traced(const char *run_dir, json_t **out, struct error *err)
+{
+    return read_lines(run_dir, add_traced, out, err);
 }
 
 enum status curves_read_passes(const char *run_dir, json_t **out, struct error *err)

@@ -17,6 +17,9 @@ enum status curves_read(const char *run_dir, json_t **out, struct error *err) MU
  * resumed: they remain valid as long as the configuration is the same. */
 enum status curves_read_valid(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
+/* Gives the lines of the kind "curve" (validation_trace()), and the evaluation, in the order of steps. */
+enum status curves_read_traced(const char *run_dir, json_t **out, struct error *err) MUST_USE;
+
 /* Gives the lines of the kind "pass" (pass_report.h) in their order. Those that a restart or a
  * rollback has undone are left out. */
 enum status curves_read_passes(const char *run_dir, json_t **out, struct error *err) MUST_USE;

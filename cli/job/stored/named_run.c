@@ -54,6 +54,18 @@ const char *named_run_of_checkpoint(struct arena *arena, const char *checkpoint)
     return run_above(arena, checkpoint, "*/" RUN_CHECKPOINTS "/step-*", 2);
 }
 
+const char *named_run_of_source(struct arena *arena, const char *source)
+{
+    const char *run = named_run_of_checkpoint(arena, source);
+    return run ? run : source;
+}
+
+bool named_run_is_trial(const char *folder)
+{
+    char real[PATH_MAX];
+    return realpath(folder, real) && !fnmatch("*/cells/*/seed-[0-9]*", real, 0);
+}
+
 /* ---- refusals ---- */
 
 static enum status hint_at_run(const char *run, enum status st, struct error *err)
@@ -99,7 +111,6 @@ static enum status refuse_other_path(const struct named_run *r, struct error *er
 /* Some runs are parts of something larger, which only its own command keeps whole. */
 static enum status check_owner(const struct named_run *r, const struct common_args *typed, struct error *err)
 {
-    char real[PATH_MAX];
     const char *whole = run_above(r->arena, r->folder, "*/" RUN_HOLDOUT, 1);
     if (!whole) whole = run_above(r->arena, r->folder, "*/" RUN_PRETRAIN, 1);
     if (whole) {
@@ -107,7 +118,7 @@ static enum status check_owner(const struct named_run *r, const struct common_ar
         return hint_at_run(whole, ST_USAGE, err);
     }
     const bool changes = typed->n_sets || r->options->fresh;
-    const bool is_trial = changes && realpath(r->folder, real) && !fnmatch("*/cells/*/seed-[0-9]*", real, 0);
+    const bool is_trial = changes && named_run_is_trial(r->folder);
     if (!is_trial && !runs_is_in_series(r->folder)) return ST_OK;
     const char *owner = is_trial ? "compare" : "retrain";
     error_set(err, ST_USAGE, "%s belongs to `mtps %s`, so this command must not change it", r->folder, owner);

@@ -9,9 +9,11 @@
 #include "cli/config/queries.h"
 #include "common/base/log.h"
 #include "common/base/text/shell_quote.h"
+#include "common/config/check/hot_words.h"
 #include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
 #include "common/config/load/open_keys.h"
+#include "common/config/shape.h"
 #include "common/config/tree/flow.h"
 #include "data/feature/task_columns.h"
 
@@ -33,6 +35,11 @@ struct settling {
     struct key_changes keys;
     struct new_labels found;
 };
+
+static bool sees_typed_first(const struct new_labels_spec *spec)
+{
+    return spec->typed_come_first || strcmp(spec->next->load, "all") != 0;
+}
 
 /* ---- the added tasks ---- */
 
@@ -165,10 +172,9 @@ static enum status find_absent(struct settling *x, const struct settings *s, str
 static enum status check_absent(const struct settling *x, const struct settings *s, const char *column,
                                 struct error *err)
 {
-    const enum next_load load = x->spec->next->load;
     const char *task = x->found.unlabelled.v[0];
-    const bool lacks_network = x->spec->typed_come_first && s->hot_start.mode < HOT_SPARSE_SHARED;
-    if (lacks_network || load == NEXT_LOAD_NETWORK) {
+    const bool lacks_network = s->hot_start.mode < HOT_SPARSE_SHARED;
+    if (sees_typed_first(x->spec) && (lacks_network || hot_words_leave_tables(s))) {
         error_set(err, ST_DATA,
                   "%s: the rows have no column '%s', so task %s cannot learn the "
                   "weights that are not loaded",
@@ -282,6 +288,35 @@ static void settle_early_stop(struct settling *x)
     key_changes_put_text(&x->keys, "train.early_stop.metric", stop_rule_metric(!strcmp(x->tasks[0].loss, "bce")));
 }
 
+/* ---- several epochs ---- */
+
+static bool restarts_tables(const struct settling *x, const struct settings *s)
+{
+    const struct common_args *typed = x->spec->typed;
+    for (size_t i = 0; i < typed->n_sets; i++)
+        if (strstr(typed->sets[i], "each_epoch")) return false;
+    if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
+    const struct settings *begun = x->spec->begun; /* a resume may change the epochs, but not this */
+    if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
+    return shape_counted_epochs(s, false) > 1;
+}
+
+/* From the second epoch on, the embeddings would memorise the labels of an added task, unless early stopping prevents
+ * that. So each epoch begins with the loaded ones. A configuration that cannot be loaded is for the run to report. */
+static void settle_epochs(struct settling *x)
+{
+    struct key_changes all = {.arena = x->arena};
+    struct settings *s;
+    key_changes_add(&all, x->keys.v, x->keys.n);
+    key_changes_add(&all, x->spec->typed->sets, x->spec->typed->n_sets);
+    if (key_changes_load(&all, x->spec->config, &s, &(struct error){0}) != ST_OK) return;
+    x->found.restarts_tables = restarts_tables(x, s);
+    for (size_t i = 0; x->found.restarts_tables && i < s->n_tables; i++)
+        if (!s->tables[i].vectors.text && !strchr(s->tables[i].name, '.'))
+            key_changes_put(&x->keys, arena_printf(x->arena, "tables.%s.evict.each_epoch", s->tables[i].name), "true");
+    settings_destroy(s);
+}
+
 /* ---- the whole ---- */
 
 static enum status settle(struct settling *x, const struct key_changes *start, struct error *err)
@@ -293,13 +328,14 @@ static enum status settle(struct settling *x, const struct key_changes *start, s
     if (!x->n_tasks) return ST_OK;
     TRY(settle_losses(x, err));
     settle_early_stop(x);
+    settle_epochs(x);
     return ST_OK;
 }
 
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err)
 {
-    struct settling x = {spec, keys->arena, .sees_typed = spec->typed_come_first};
+    struct settling x = {spec, keys->arena, .sees_typed = sees_typed_first(spec)};
     ARENA_ARRAY(x.arena, x.tasks, spec->next->n_tasks + 1);
     if (!x.tasks) return config_no_memory(err);
     for (size_t i = 0; i < spec->next->n_tasks; i++) TRY(read_task(&x, spec->next->tasks[i], err));
@@ -325,6 +361,9 @@ void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels
         log_line(is_meant ? LOG_INFO : LOG_WARN, "hot", "the rows have no labels of %s, so %s", names.text,
                  found->is_frozen ? "all old weights are frozen" : "only the other tasks learn them");
     buffer_close(&names);
+    if (found->restarts_tables && spec->typed->verbosity >= 0)
+        log_line(LOG_INFO, "hot",
+                 "several epochs would overfit the added task, so the embeddings restart in each (evict.each_epoch)");
 }
 
 void new_labels_blame_option(const struct next_run *next, struct error *err)

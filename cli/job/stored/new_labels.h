@@ -1,5 +1,5 @@
 /* The rules for the tasks of a run that starts from an older model (next_run.h): the losses of added tasks, old labels
- * that the new rows lack, and early stopping. They read the header and a sample of the new rows. */
+ * that the new rows lack, several epochs, and early stopping. They read the header and a sample of the new rows. */
 #ifndef MTPS_CLI_JOB_STORED_NEW_LABELS_H
 #define MTPS_CLI_JOB_STORED_NEW_LABELS_H
 
@@ -10,8 +10,10 @@ struct new_labels_spec {
     const char *caller; /* begins a refusal, such as "--add-task" */
     const char *config;
     const struct settings *old;      /* of that file */
+    const struct settings *begun;    /* of the run that the command resumes, or NULL */
     const struct common_args *typed; /* the user's own keys, which the caller applies last */
-    /* Whether the rules see the configuration with those keys. Otherwise they do so only if it fails without them. */
+    /* Whether the rules see the configuration with those keys. Otherwise they do so only if it fails without them,
+     * or if a part of the model is not loaded. */
     bool typed_come_first;
     bool tells;
 };
@@ -21,12 +23,13 @@ struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
     bool keeps_some;            /* another old task has labels */
     bool is_frozen;             /* only the new weights learn */
+    bool restarts_tables;       /* in each epoch */
 };
 
 /* Appends to `keys`, which name the source and the rows. ST_DATA if absent labels would ruin the old tasks. */
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err) MUST_USE;
-/* Logs in one line what becomes of the tasks without labels. */
+/* Logs what becomes of the tasks without labels, and of the tables. */
 void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels *found);
 /* Added tasks reach the configuration as keys of --set. This makes an error in such a label name --add-task instead. */
 void new_labels_blame_option(const struct next_run *next, struct error *err);

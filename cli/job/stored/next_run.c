@@ -14,6 +14,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/same_place.h"
 #include "common/base/text/shell_quote.h"
+#include "common/config/check/hot_words.h"
 #include "common/config/config.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/earlier_run.h"
@@ -33,9 +34,21 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     TRY(spec.config ? run_home_find(&spec, &home, err) : config_no_memory(err));
     *is_guess = home.is_guess;
     key_changes_add(keys, of_the_job, sizeof of_the_job / sizeof *of_the_job);
+    /* A comparison has chosen these for its own runs. */
+    static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
+    if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
     stored_keys_unresolve(stored, keys);
     if (!file_is_same(home.path, ".")) stored_keys_anchor_sources(stored, home.path, keys);
     return ST_OK;
+}
+
+enum status next_run_check_load(struct cli_parser *p, const char *word)
+{
+    for (size_t i = 0; word && hot_words[i]; i++)
+        if (!strcmp(hot_words[i], word)) return ST_OK;
+    if (!word) return ST_OK;
+    return cli_refuse(p, "--load: '%s' is unknown: expected none, embeddings, embeddings+experts, network or all",
+                      word);
 }
 
 /* ---- the new rows ---- */
@@ -98,9 +111,7 @@ void next_run_start(const struct next_run *next, const struct settings *old, con
                     struct key_changes *keys)
 {
     key_changes_put_text(keys, "hot_start.from", next->source);
-    if (next->load != NEXT_LOAD_UNSAID)
-        key_changes_put_text(keys, "hot_start.mode", next->load == NEXT_LOAD_EMBEDDINGS ? "sparse" : "all");
-    if (next->load == NEXT_LOAD_NETWORK) key_changes_put(keys, "hot_start.exclude", "[\"table/*\"]");
+    if (next->load) key_changes_put_text(keys, "hot_start.mode", next->load);
     if (!next->n_files) return;
     const struct data_cfg *d = &old->data;
     replace_files(next, "data.train", &d->train.files, keys);
@@ -142,14 +153,19 @@ static struct settings *settings_of_run(const char *run)
     return then;
 }
 
-/* A run that --run-dir names keeps its name, since a resume may change the keys that the name's hash covers. */
-static bool keeps_name(const char *source, const struct common_args *typed, struct key_changes *keys)
+/* Those of the run that --run-dir names, if it began from this source. */
+static struct settings *settings_of_begun(const char *source, const struct common_args *typed, struct arena *arena)
 {
-    struct settings *then = settings_of_run(key_changes_typed_scalar(keys->arena, typed, "run_dir"));
-    const bool keeps = then && same_place(then->hot_start.from, source);
-    if (keeps) key_changes_put_text(keys, "name", then->name);
+    struct settings *then = settings_of_run(key_changes_typed_scalar(arena, typed, "run_dir"));
+    if (then && same_place(then->hot_start.from, source)) return then;
     settings_destroy(then);
-    return keeps;
+    return NULL;
+}
+
+size_t next_run_stem(const char *name)
+{
+    const bool has_ending = !fnmatch("*-from-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]", name, 0);
+    return strlen(name) - (has_ending ? strlen("-from-123456") : 0);
 }
 
 /* The name NAME-from-XXXXXX has a hash of the source's checkpoint and of the command's keys. So the same command finds
@@ -157,9 +173,7 @@ static bool keeps_name(const char *source, const struct common_args *typed, stru
 static enum status put_name(const char *source, const struct settings *old, const struct common_args *typed,
                             struct key_changes *keys, struct error *err)
 {
-    enum { SUFFIX = sizeof "-from-123456" - 1 };
     char *checkpoint, hash[SHA256_HEX];
-    if (keeps_name(source, typed, keys)) return ST_OK;
     TRY(ckpt_peek(source, &checkpoint, err));
     const char *manifest = arena_printf(keys->arena, "%s/" MANIFEST_NAME, checkpoint);
     mem_free(checkpoint);
@@ -171,8 +185,7 @@ static enum status put_name(const char *source, const struct settings *old, cons
     keys->failed |= text.failed;
     bytes_sha256(text.text, text.n, hash);
     buffer_close(&text);
-    size_t n = strlen(old->name);
-    if (!fnmatch("*-from-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]", old->name, 0)) n -= SUFFIX;
+    const size_t n = next_run_stem(old->name);
     key_changes_put_text(keys, "name", arena_printf(keys->arena, "%.*s-from-%.6s", (int)n, old->name, hash));
     return ST_OK;
 }
@@ -200,7 +213,7 @@ struct opening {
     const struct common_args *typed;
     bool tells;
     const char *config;
-    struct settings *old;
+    struct settings *old, *begun;
     struct key_changes keys;
 };
 
@@ -234,12 +247,11 @@ static void tell_of_inherited(const struct opening *o, const char *run, const ch
 
 static enum status take_stored_config(struct opening *o, struct error *err)
 {
-    const char *run = named_run_of_checkpoint(o->keys.arena, o->next.source);
+    const char *run = named_run_of_source(o->keys.arena, o->next.source);
     bool is_guess = false;
-    if (!run) run = o->next.source;
     o->config = named_run_config(o->keys.arena, run);
     if (!o->config) return refuse_source(run, err);
-    if (o->next.load == NEXT_LOAD_UNSAID) o->next.load = NEXT_LOAD_ALL;
+    if (!o->next.load) o->next.load = "all";
     TRY(settings_load(o->config, NULL, 0, &o->old, err));
     TRY(next_run_inherit(run, o->old, NULL, &o->keys, &is_guess, err));
     const struct data_cfg *data = &o->old->data;
@@ -275,14 +287,17 @@ static enum status derive(struct opening *o, struct error *err)
                                              .caller = o->next.n_tasks ? "--add-task" : "--data",
                                              .config = o->config,
                                              .old = o->old,
+                                             .begun = o->next.is_fresh ? NULL : o->begun,
                                              .typed = o->typed,
-                                             .typed_come_first = has_own || o->next.load != NEXT_LOAD_ALL,
+                                             .typed_come_first = has_own,
                                              .tells = o->tells};
         struct new_labels found;
         TRY(new_labels_settle(&spec, &o->keys, &found, err));
         if (o->tells) new_labels_tell(&spec, &found);
     }
-    if (!has_own) TRY(put_name(o->next.source, o->old, o->typed, &o->keys, err));
+    /* A begun run keeps its name, since a resume may change the keys that the name's hash covers. */
+    if (!has_own && o->begun) key_changes_put_text(&o->keys, "name", o->begun->name);
+    if (!has_own && !o->begun) TRY(put_name(o->next.source, o->old, o->typed, &o->keys, err));
     key_changes_add(&o->keys, o->typed->sets, o->typed->n_sets);
     return ST_OK;
 }
@@ -291,9 +306,11 @@ enum status next_run_open(const struct next_run *next, struct arena *arena, bool
                           struct error *err)
 {
     struct opening o = {*next, args, tells, .keys.arena = arena};
+    o.begun = settings_of_begun(next->source, args, arena);
     enum status st = derive(&o, err);
     if (st == ST_OK) st = key_changes_use(&o.keys, args, err);
     if (st == ST_OK) args->config = o.config;
     settings_destroy(o.old);
+    settings_destroy(o.begun);
     return st;
 }

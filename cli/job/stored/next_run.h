@@ -7,15 +7,17 @@
 
 enum { NEXT_RUN_MAX_TASKS = 256 };
 
-enum next_load { NEXT_LOAD_UNSAID, NEXT_LOAD_EMBEDDINGS, NEXT_LOAD_NETWORK, NEXT_LOAD_ALL };
-
 struct next_run {
-    const char *source; /* becomes hot_start.from */
-    enum next_load load;
+    const char *source;                    /* becomes hot_start.from */
+    const char *load;                      /* becomes hot_start.mode; NULL: the default */
     const char *const *files;              /* the new training rows; none: the old ones */
     const char *tasks[NEXT_RUN_MAX_TASKS]; /* each NAME=LABEL, or a column */
     size_t n_files, n_tasks;
+    bool is_fresh; /* a run in its folder will be moved aside */
 };
+
+/* Refuses a value of --load that hot_start.mode does not take. It may be NULL. */
+enum status next_run_check_load(struct cli_parser *p, const char *word) MUST_USE;
 
 /* Gives `args` the configuration of the new run. That is the source's own unless `args` has one already. The keys of the
  * command line come last. With `tells`, it logs what the user may not expect. */
@@ -25,6 +27,9 @@ enum status next_run_open(const struct next_run *next, struct arena *arena, bool
 /* ST_USAGE if the command has named a run directory whose run began from something else. `typed` is as it was parsed. */
 enum status next_run_check_folder(const struct common_args *typed, const struct settings *s,
                                   struct error *err) MUST_USE;
+
+/* The length of a run's name without the ending that a hot start has given it. */
+size_t next_run_stem(const char *name);
 
 /* ---- the parts of next_run_open() ---- */
 

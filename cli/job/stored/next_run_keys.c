@@ -30,13 +30,20 @@ static const struct cli_option options[] = {
     {"home", 0, "DIR", AS_TEXT(home), .help = "where that run has probably begun"},
     {"data", 0, "FILE", AS_LIST(files, next.n_files, "files"), .address = true, .help = "the new rows"},
     {"add-task", 0, "NAME=LABEL", AS_LIST(next.tasks, next.n_tasks, "tasks"), .help = "a new task"},
+    {"load", 0, "PART", AS_TEXT(next.load), .help = "what is loaded (default: all)"},
     {"known", 0, "KEY=JSON", AS_LIST(known, n_known, "keys"), .address = true,
      .help = "a key that the rules see, and that is printed; those of --set are applied later"},
     {"unpublished", AS_FLAG(unpublished), .help = "leave out FILE's place to publish"},
     {"caller", 0, "NAME", AS_TEXT(caller), .help = "the name that a refusal begins with"},
     {0}};
 
+static enum status check_options(struct cli_parser *p)
+{
+    return next_run_check_load(p, ((const struct args *)p->args)->next.load);
+}
+
 static const struct cli_syntax command_line = {.options = options,
+                                               .check = check_options,
                                                .common = WITH_CONFIG,
                                                .usage = "keys -c FILE --from PATH",
                                                .about =
@@ -103,7 +110,7 @@ static enum status print_answer(const struct answer *a, struct error *err)
 
 int next_run_keys_command(int argc, char **argv)
 {
-    struct args a = {.next = {.load = NEXT_LOAD_ALL, .files = a.files}, .caller = "hot start"};
+    struct args a = {.next = {.load = "all", .files = a.files}, .caller = "hot start"};
     struct arena arena = {0};
     struct answer answer = {.keys.arena = &arena};
     struct settings *old = NULL;

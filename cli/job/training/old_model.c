@@ -58,6 +58,7 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
 {
     then->cache = now->cache;
     then->one_pass = false;
+    if (!then->group.text) then->group = now->group; /* for the metrics of groups */
     then->eval = as_read_by(&then->eval, now->eval);
     if (!is_on_eval) {
         then->holdout = now->holdout; /* the cache's key has the columns that it reads */

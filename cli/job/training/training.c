@@ -97,7 +97,8 @@ static enum status train_earlier(const struct training_options *a, struct job *j
 {
     struct settings *s = j->settings;
     struct session *session = j->session;
-    struct training_options own = {.resume = a->resume, .is_restart = a->is_restart, .is_earlier = true};
+    struct training_options own = {
+        .resume = a->resume, .is_restart = a->is_restart, .draws_curve = a->draws_curve, .is_earlier = true};
     if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* the run has met that */
     j->settings = earlier;
     j->session = NULL;
@@ -297,6 +298,7 @@ static enum status work(const struct training_options *a, struct job *j, struct 
                             .until = step_to_stop(j, a->until, start.step),
                             .skips_eval = a->skips_eval,
                             .is_trial = a->is_trial,
+                            .draws_curve = a->draws_curve && !j->settings->holdout,
                             .publish = j->settings->follow.publish && !a->is_earlier ? publish_result : NULL,
                             .publish_arg = p,
                             .sequel = a->sequel,

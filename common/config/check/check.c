@@ -6,6 +6,7 @@
 #include "common/config/auto_weight.h"
 #include "common/config/check/check_vectors.h"
 #include "common/config/check/command.h"
+#include "common/config/check/hot_words.h"
 #include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
@@ -367,6 +368,7 @@ static bool are_sound(const struct problems *p, const char *keys)
 enum status check_settings(struct settings *s, struct error *err)
 {
     struct problems *p = s->tree->problems;
+    CHECK(hot_words_resolve, "hot_start model");
     shape_fill(s);
     if (are_sound(p, "tasks")) auto_weight_fill(s);
     CHECK(check_retrieve_task, "tasks");

@@ -6,7 +6,7 @@
 
 /* Whether the checkpoint of hot_start.from decides the mode. */
 bool hot_mode_is_open(const struct settings *s);
-/* Sets an open mode, and the keys whose defaults follow from it. */
+/* Sets the mode, and the keys whose defaults follow from it. */
 enum status hot_mode_set(struct settings *s, enum hot_mode mode, struct error *err) MUST_USE;
 
 #endif

@@ -60,7 +60,7 @@ enum status own_dim_for_hot_start(struct settings *s, const char *config, struct
     if (preset_has_vectors(s)) return ST_OK;
     if (config && settings_parse(config, "checkpoint", NULL, 0, &then, &unused) == ST_NOMEM)
         return config_no_memory(err);
-    enum status st = set_dims(s, then, s->hot_start.mode != HOT_COLD, err);
+    enum status st = set_dims(s, then, s->hot_start.from || s->hot_start.mode != HOT_COLD, err);
     settings_destroy(then);
     return st;
 }

@@ -560,6 +560,13 @@ bool preset_uses(const struct model_cfg *model, const struct option *key)
     return !key->models || (key->models & FOR(model->type));
 }
 
+const char *preset_experts_pattern(const struct model_cfg *model)
+{
+    const bool shares_bottom = FOR(model->type) & (FOR(MODEL_SHARE_BOTTOM) | FOR(MODEL_ESMM) | FOR(MODEL_AITM));
+    if (preset_uses(model, option_find(&option_model, "experts"))) return "expert/*";
+    return shares_bottom && model->bottom.layers.n ? "bottom" : NULL;
+}
+
 bool preset_needs_one_dim(const struct model_cfg *model)
 {
     return model->type == MODEL_FM || model->type == MODEL_DEEPFM;

@@ -45,6 +45,8 @@ void definition_print(const struct definition *d, const struct task_cfg *tasks, 
 bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks, size_t n_tasks);
 /* Whether the model's type reads this key. */
 bool preset_uses(const struct model_cfg *model, const struct option *key);
+/* The pattern of hot_start.include for the model's experts, or else for its shared bottom. NULL if it has neither. */
+const char *preset_experts_pattern(const struct model_cfg *model);
 /* Whether the type is known to have no embeddings, whatever its features are. */
 bool preset_lacks_embeddings(const struct model_cfg *model);
 /* Whether the type multiplies the embeddings of all features. */

@@ -1,13 +1,12 @@
 /* Rows of the option table for `hot_start`. */
 #include "common/config/table/option_rows.h"
 
+#include "common/config/check/hot_words.h"
 #include "common/config/needs/need.h"
-
-static const char *const modes[] = {"cold", "sparse", "sparse+shared", "all", NULL};
 
 const char *hot_mode_name(enum hot_mode mode)
 {
-    return modes[mode];
+    return hot_words[mode];
 }
 
 static const char *const states[] = {"keep", "reset", NULL};
@@ -85,12 +84,13 @@ static const struct option hot_start_rows[] = {
      AT(hot_start_cfg, from), .flags = OPTION_NOT_EMPTY,
      .help = "The checkpoint to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
-    {"mode", OPTION_ENUM, .def = "sparse", .names = modes, AT(hot_start_cfg, mode),
+    {"mode", OPTION_ENUM, .def = "sparse", .names = hot_words, AT(hot_start_cfg, mode),
      .def_text = "all, but sparse if the network of `from` does not fit, or a task is added in several epochs on other files",
-     .help = "Which parameters are loaded. cold: none. sparse: the embedding tables, and the "
-             "weights of model.interactions. "
+     .help = "Which parameters are loaded. none or cold: none. embeddings or sparse: the embedding tables, and the "
+             "weights of model.interactions. embeddings+experts: also the experts, or else the shared bottom. "
              "sparse+shared: also every dense tensor that both models have, so existing tasks "
-             "start with unchanged logits. all: also the optimiser state of these tensors."},
+             "start with unchanged logits. all: also the optimiser state of these tensors. "
+             "network: all but the tables."},
     {"include", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, include),
      .help = "Name patterns of tables and tensors to load beyond `mode`."},
     {"exclude", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, exclude),

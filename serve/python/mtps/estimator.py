@@ -213,11 +213,13 @@ class Estimator(Routing, Shorthands):
         join: Joins = (),
         set: Optional[Keys] = None,
         run_dir: Optional[Folder] = None,
+        load: Optional[str] = None,
     ) -> Estimator:
         """Returns a new estimator that starts from this one's weights, and also predicts the new labels.
 
         y, label: the new labels, as for fit(). The old tasks learn too if X or y has their labels.
             Otherwise their weights are frozen.
+        load: as in Run.add_task()
         The other arguments are those of partial_fit()."""
         self._require_fit()
         old = self._labels
@@ -231,7 +233,8 @@ class Estimator(Routing, Shorthands):
                 raise Error("add_task: y has no name", "name the new task, as in label='like'")
             labelled, tasks, classes = labels.attach(labelled, y, label, old, self._classes, self._classes_of)
             tasks = {name: column for name, column in tasks.items() if name not in old}
-        added = self._hot_start(rows, labelled, inputs.weights(sample_weight, rows), tasks, classes, join, set, run_dir)
+        weights = inputs.weights(sample_weight, rows)
+        added = self._hot_start(rows, labelled, weights, tasks, classes, join, set, run_dir, load)
         added._warn_of_unused(X, rows, join or self.join, {}, unused.OF_HOT_START)
         if self.label is not None:
             added.label = {**{name: old[name] for name in self.tasks_ if old[name]}, **tasks}
@@ -247,6 +250,7 @@ class Estimator(Routing, Shorthands):
         join: Joins,
         set: Optional[Keys],
         run_dir: Optional[Folder],
+        load: Optional[str] = None,
     ) -> Estimator:
         """A new estimator that has learnt the labelled rows, and has these further tasks unless they are None."""
         later, keys = type(self)(**self.get_params()), self._todays_keys(join, follows_set=tasks is None)
@@ -264,7 +268,7 @@ class Estimator(Routing, Shorthands):
             else:
                 losses = {f"tasks.{x}.loss": drafts.SQUARED_ERROR["loss"] for x in tasks if self._only_regresses}
                 later_keys = {**losses, **own}
-                changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys, later_keys, publishes=True)
+                changes = hot.with_new_tasks(self.config_, start, tasks, labelled, keys, later_keys, True, load)
                 changes.update({f"tasks.{x}": self._new_task(tasks[x], changes[f"tasks.{x}"]) for x in tasks})
             changes = overridden(changes, own)
             later._train(self.config_, None, weight_column, changes, {**self._classes, **classes}, run_dir, order)

@@ -35,6 +35,17 @@ def tasks_of(label: Label) -> dict[str, str]:
     return tasks
 
 
+def task_options(tasks: Mapping[str, str]) -> list[str]:
+    return [f"--add-task={name}={label}" for name, label in tasks.items()]
+
+
+def data_options(train: Optional[Data]) -> list[str]:
+    files = [] if train is None else paths(train)
+    if train is not None and not files:  # without --data, the program takes the old rows
+        raise Error("the list of training files is empty", "pass at least one file or table")
+    return [f"--data={path}" for path in files]
+
+
 def _ask(
     config: ConfigLike,
     start: str,
@@ -48,10 +59,7 @@ def _ask(
     known: keys that the rules see, and that the answer's keys include
     own: the overrides that the caller applies after those"""
     words = ["hotstart", "keys", f"--from={start}", *options, *arguments(config, own, {})]
-    files = [] if train is None else paths(train)
-    if train is not None and not files:  # without --data, the program takes the old rows
-        raise Error("the list of training files is empty", "pass at least one file or table")
-    words += [f"--data={path}" for path in files]
+    words += data_options(train)
     words += [f"--known={assign(key, value)[1]}" for key, value in (known or {}).items()]
     return dict(json.loads(call(words)))
 
@@ -87,17 +95,25 @@ def with_new_rows(config: Config, start: str, train: Data, keys: Keys) -> dict[s
 
 
 def with_new_tasks(
-    config: Config, start: str, tasks: Mapping[str, str], train: Optional[Data], keys: Keys, own: Keys, publishes: bool
+    config: Config,
+    start: str,
+    tasks: Mapping[str, str],
+    train: Optional[Data],
+    keys: Keys,
+    own: Keys,
+    publishes: bool,
+    load: Optional[str] = None,
 ) -> dict[str, Any]:
     """The keys with which the model in `start` gets further tasks. They include `keys`.
 
     own: the overrides that the caller applies after these
-    publishes: whether the new model goes where the old one was published"""
+    publishes: whether the new model goes where the old one was published
+    load: as `mtps train --load`"""
     if not tasks:
         old = ", ".join(settings_of(config, "tasks"))
         hint = f"its tasks are {old}; an estimator learns further rows with partial_fit()"
         raise Error("add_task: no label is new to the model", hint)
-    options = ["--caller=add_task", *(f"--add-task={name}={label}" for name, label in tasks.items())]
+    options = ["--caller=add_task", *task_options(tasks), *([f"--load={load}"] if load else [])]
     answer = _ask(config, start, *options, *["--unpublished"] * (not publishes), train=train, known=keys, own=own)
     if place := answer["unpublished"]:
         notices.say(

@@ -307,19 +307,20 @@ class Run:
     def add_task(
         self, label: Label, data: Optional[Data] = None, eval: Optional[Data] = None, *, valid: Optional[Data] = None,
         set: Optional[Mapping[str, Any]] = None, run_dir: Union[str, os.PathLike[str], None] = None,
-        workers: Optional[int] = None, progress: Optional[bool] = None,
+        load: Optional[str] = None, workers: Optional[int] = None, progress: Optional[bool] = None,
     ) -> Run:
-        """Trains a new run that starts from all weights of this one, and has further tasks (a hot start).
+        """Trains a new run that starts from the weights of this one, and has further tasks (a hot start).
 
         label: the new tasks, as columns or as {task name: expression}
         data: the training rows; by default this run's. Unless they can teach the old tasks, the old weights are frozen.
+        load: "none", "embeddings", "embeddings+experts", "network" or "all", which is the default
         The other arguments are those of train(). The new run is published only if `set` has follow.publish."""
         config = hot.config_of(self._path, self._home)
         settings = settings_of(config)
         splits.expect_no_header()
         data, eval, valid = map(self._rows, (data, eval, valid))
         set, keys = set or {}, hot.test_keys(settings, eval, valid)
-        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, keys, set, publishes=False)
+        changes = hot.with_new_tasks(config, self._path, hot.tasks_of(label), data, keys, set, publishes=False, load=load)
         # The name tells this call from one after the folder has been trained anew.
         stem = re.sub("-from-[0-9a-f]{6}$", "", settings["name"])
         changes["name"] = f"{stem}-from-{models.identity(self._path)[:6]}"

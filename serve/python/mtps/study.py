@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Optional, Union
 
-from mtps import advice, notices, splits
-from mtps.config import ConfigLike, Data, Setup, Texts, texts
-from mtps.program import call, import_pandas
+from mtps import advice, hot, notices, splits
+from mtps.config import ConfigLike, Data, Label, Setup, Texts, assign, overridden, stored_settings, texts
+from mtps.program import Error, call, import_pandas
 from mtps.run import Run, inline
 
 if TYPE_CHECKING:
@@ -19,47 +19,74 @@ if TYPE_CHECKING:
 
 @notices.once()
 def compare(
-    config: ConfigLike,
-    vary: Mapping[str, Union[str, Iterable[Any]]],
+    config: Union[ConfigLike, Run],
+    vary: Optional[Mapping[str, Union[str, Iterable[Any]]]] = None,
     train: Optional[Data] = None,
     eval: Optional[Data] = None,
     *,
     valid: Optional[Data] = None,
+    add_task: Optional[Label] = None,
+    load: Texts = (),
+    metric: Optional[str] = None,
     seeds: int = 1,
     random: Optional[int] = None,
     halving: bool = False,
     equal_params: Union[bool, int] = False,
     on: Texts = (),
     jobs: Optional[int] = None,
+    workers: Optional[int] = None,
     set: Optional[Mapping[str, Any]] = None,
     out: Union[str, os.PathLike[str], None] = None,
     progress: Optional[bool] = None,
 ) -> Study:
     """Trains every combination of the values in vary with every seed.
 
+    config: a configuration, or a Run or its folder. A run is the source of hot starts, as in `mtps compare --from`.
+    add_task, load: for a run, the new tasks as in Run.add_task(), and what the starts load
+    metric: the metric that decides, such as "gauc"
     vary: {"model.type": ["mmoe", "ple"]}; with `random` a value may also be a range:
         {"train.optimizer.adam.lr": "1e-4..1e-2:log"}
     random: the number of combinations to sample, instead of trying all
     halving: stop the worst combinations early, based on their validation metrics
     on: the splits to evaluate on ("eval", "valid", "train"); the first picks the best combination
     out: the output folder. Finished runs in it are reused, even if you add values or seeds"""
+    vary = vary or {}
     if "model.type" in vary:  # Setup reads the configuration with a type that may be none of the variants.
         notices.expect("MODEL_TYPE", subject="model.*")
         notices.expect("EMBEDDINGS", "OWN_LOGIT")  # the type lr has neither
-    setup = Setup(config, set, train=train, eval=eval, valid=valid)
-    out = out or os.path.join("runs", f"{setup.name}-compare")
-    words = ["compare", "--json", *setup.words, f"--output={os.fspath(out)}", f"--seeds={seeds}"]
-    words += splits.for_comparison(setup, os.fspath(out))
+    words = ["compare", "--json", f"--seeds={seeds}"]
+    if isinstance(config, (str, os.PathLike)) and os.path.isdir(config):
+        config = Run(config)
+    if isinstance(config, Run):
+        words += _of_starts(config, add_task, load, (train, eval, valid), set or {})
+    elif add_task is not None or load:
+        raise Error("compare: add_task and load need a trained model", "pass a Run in place of the configuration", 64)
+    else:
+        setup = Setup(config, set, train=train, eval=eval, valid=valid)
+        out = out or os.path.join("runs", f"{setup.name}-compare")
+        words += [*setup.words, *splits.for_comparison(setup, os.fspath(out))]
+    options = {"output": out and os.fspath(out), "metric": metric, "random": random, "jobs": jobs, "workers": workers}
+    words += [f"--{name}={value}" for name, value in options.items() if value]
     for key, values in vary.items():
         listed = values if isinstance(values, str) else ",".join(map(_yaml, values))
         words.append(f"--vary={key}={listed}")
-    words += [f"--random={random}"] if random else []
-    words += ["--halving"] * halving + ([f"--jobs={jobs}"] if jobs else [])
+    words += ["--halving"] * halving
     words += [f"--on={','.join(texts(on))}"] if on else []
     if equal_params:
         words.append("--equal-params" if equal_params is True else f"--equal-params={equal_params}")
-    call(words, progress, reword=advice.for_train)
-    return Study(out)
+    return Study(json.loads(call(words, progress, reword=advice.for_train))["folder"])
+
+
+def _of_starts(
+    source: Run, add_task: Optional[Label], load: Texts, data: Iterable[Optional[Data]], changes: Mapping[str, Any]
+) -> list[str]:
+    """The arguments that compare hot starts from a run. `data` are the training, test and validation rows."""
+    train, eval, valid = map(source._rows, data)
+    words = [f"--from={source._path}", *hot.task_options(hot.tasks_of(add_task or ()))]
+    words += [f"--load={part}" for part in texts(load)]
+    words += hot.data_options(train)
+    keys = overridden(hot.test_keys(stored_settings(source._path), eval, valid), changes)
+    return words + [word for key, value in keys.items() for word in assign(key, value)]
 
 
 def _yaml(value: Any) -> str:
@@ -101,7 +128,7 @@ class Study:
         """One row per run: the varied values, seed, state, seconds, TASK.METRIC."""
         rows = []
         for run in self._result["runs"]:
-            row = {**run["set"], **{key: run.get(key) for key in ("seed", "state", "params", "steps", "train_s")}}
+            row = {**run["set"], **{key: run.get(key) for key in ("seed", "state", "params", "steps", "rows", "train_s")}}
             for task, metrics in (run.get("eval") or {}).items():
                 row.update({f"{task}.{name}": value for name, value in metrics.items()})
             rows.append({**row, "folder": run["run_dir"]})
@@ -109,9 +136,17 @@ class Study:
 
     def run(self, number: int) -> Run:
         """The Run in this row of `runs`."""
-        run = Run(os.path.relpath(os.path.join(self._home, self._result["runs"][number]["run_dir"])))
+        within = self._result["runs"][number]["run_dir"].split(os.sep)[-3:]  # the comparison may have moved
+        run = Run(os.path.relpath(os.path.join(self._home, self.folder, *within)))
         run._home = self._home
         return run
+
+    @property
+    def best(self) -> Run:
+        """The first seed of the combination whose means are best over all tasks."""
+        if "best" not in self._result:
+            raise Error(f"{self.folder} names no best run", "repeat the comparison, which reuses its finished runs", 66)
+        return self.run(self._result["best"]["run"])
 
     def _repr_html_(self) -> str:
         return inline(os.path.join(self._home, self.folder, "compare.html"))

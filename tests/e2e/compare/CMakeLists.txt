@@ -5,3 +5,4 @@ mtps_e2e(compare_page_browser compare_page ARGS browser EXTENDED "needs Chromium
 mtps_e2e(compare_memory memory)
 mtps_e2e(compare_overview overview)
 mtps_e2e(compare_reuse reuse)
+mtps_e2e(compare_starts starts COST 15)

@@ -134,7 +134,7 @@ static void mistakes_are_told(void **state)
                         "for example hot_start: {from: runs/yesterday}");
     config_more_refused("hot_start: {from: r, mode: warm}\n",
                         "c.yaml:5:28: hot_start.mode: 'warm' is unknown: expected cold | sparse | "
-                        "sparse+shared | all", NULL);
+                        "sparse+shared | all | none | embeddings | embeddings+experts | network", NULL);
     config_more_refused("hot_start: {from: r, lr_scale: {bottom: fast}}\n",
                         "c.yaml:5:33: hot_start.lr_scale: 'fast' is not a number from 0 to 1e6", NULL);
     config_more_refused("hot_start: {from: r, lr_scale: [1]}\n",

@@ -1,0 +1,33 @@
+/* The rows on which the source of a hot start was trained, beside those of the new run. If they have the label of an
+ * added task too, learning it there gains more than any choice of what is loaded. */
+#ifndef MTPS_CLI_JOB_STORED_OLD_ROWS_H
+#define MTPS_CLI_JOB_STORED_OLD_ROWS_H
+
+#include "common/base/mem.h"
+#include "common/config/settings.h"
+
+/* All texts are in the caller's arena. */
+struct old_rows {
+    bool are_gone;        /* the source names files that cannot be listed any more */
+    bool are_left_out;    /* they exist, and the new run does not train on all of them; the rest is set only then */
+    struct list_cfg old;  /* their patterns, as seen from the current folder */
+    struct list_cfg both; /* the patterns of the old and the new files */
+    const char *where;    /* chooses the old and the new rows among those; NULL for all rows */
+    bool is_loose;        /* files and conditions both differ, so that condition may choose further rows */
+    const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
+};
+
+/* `now` has the settings of a new hot start. A source that is no run directory, or has read a stream, has no rows. */
+enum status old_rows_find(const struct settings *now, struct arena *arena, struct old_rows *out,
+                          struct error *err) MUST_USE;
+
+/* Logs a note if the run leaves out old rows that have the label of an added task. */
+void old_rows_tell(const struct settings *now);
+
+/* Whether these files exist, and have positive labels of each task that the hot start adds. */
+bool old_rows_can_test(const struct settings *now, const struct source_cfg *test);
+
+/* Whether a file of `b` is one of `a` too. */
+bool old_rows_share_files(const struct source_cfg *a, const struct source_cfg *b);
+
+#endif

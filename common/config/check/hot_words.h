@@ -1,0 +1,19 @@
+/* The words of `--load`, which hot_start.mode takes too. Each stands for a mode and perhaps a pattern. Loading writes
+ * those into the settings and their tree, so no other code and no stored configuration sees such a word. */
+#ifndef MTPS_CONFIG_CHECK_HOT_WORDS_H
+#define MTPS_CONFIG_CHECK_HOT_WORDS_H
+
+#include "common/config/settings.h"
+
+/* The names of enum hot_mode, and then the words. It ends with NULL. */
+extern const char *const hot_words[];
+
+/* Comes before any check that reads the mode. */
+enum status hot_words_resolve(struct settings *s, struct error *err) MUST_USE;
+
+/* Whether the settings are those of `embeddings` or `embeddings+experts`, which leave the towers new. */
+bool hot_words_leave_towers(const struct settings *s);
+/* Whether they exclude all tables, as `network` does. */
+bool hot_words_leave_tables(const struct settings *s);
+
+#endif
