@@ -32,6 +32,7 @@ struct raw_cells {
     struct field_form *forms; /* [n] */
     struct field_room *rooms; /* [n] */
     struct arena row;         /* the memory of the current row's data */
+    const void *chunk;        /* of `row`, which later rows may go on filling */
     bool no_memory;
 };
 
@@ -49,6 +50,12 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
+/* Ends the life of the earlier rows' typed values. Their memory is freed once a chunk is full, not for each row. */
+static inline void raw_cells_next_row(struct raw_cells *c)
+{
+    if (c->chunk && c->chunk != c->row.head) arena_close(&c->row);
+    c->chunk = c->row.head;
+}
 /* Sets every requested column with this name to a typed value, whose bytes and items must last for the row. */
 void raw_cells_put_datum(struct raw_cells *c, size_t index, const struct datum *d, size_t offset);
 /* Unwraps a list that stands for its only value. Returns why the column's readers cannot take the value, or NULL. */

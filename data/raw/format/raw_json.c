@@ -79,6 +79,7 @@ static bool is_column(const struct raw_json *j, struct text name)
 static bool needs_text(struct raw_cells *c, size_t index, const struct datum *list)
 {
     if (c->forms[c->first[index]].pair) return false;
+    if (!c->want.source->values->typed) return true; /* its escaped letters are not composed */
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i])
         if (!field_takes_lists(&c->forms[i])) return true;
     return !datum_is_flat(list, false);
@@ -167,7 +168,7 @@ enum status raw_json_parse(struct raw_json *j, struct text record, enum raw_pars
     if (raw_text_trim(record).n == 0) return ST_OK;
     TRY(copy_line(j, record, err));
     raw_cells_clear(&j->cells);
-    arena_close(&j->cells.row);
+    raw_cells_next_row(&j->cells);
     j->record = record.s;
     j->misfit = j->has_value = false;
     jsonin_open(&r, j->line, record.n);

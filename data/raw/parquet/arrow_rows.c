@@ -208,7 +208,7 @@ enum status arrow_rows_names(struct arrow_rows *r, const struct arrow_batch *bat
                              struct error *err)
 {
     r->reading.from_frame = batch->from_frame;
-    arena_close(&r->cells.row);
+    raw_cells_next_row(&r->cells);
     TRY(add_names(r, batch->columns, 0, out, err));
     return memory_status(r, err);
 }
@@ -485,7 +485,7 @@ enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_fi
 {
     r->fault = fault;
     fault->why[0] = '\0';
-    if (r->cells.row.head) arena_close(&r->cells.row);
+    raw_cells_next_row(&r->cells);
     put_strings(r, row);
     put_keys(r, row);
     put_numbers(r, row);
