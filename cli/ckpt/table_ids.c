@@ -347,7 +347,7 @@ static void note_loss(struct search *s, enum status st, const struct error *why)
 static void search_run(struct search *s, struct ckpt *c, bool is_searched, struct table_origin *origin)
 {
     struct table_model m;
-    struct error why;
+    struct error why = {0};
     *origin->earlier = *origin->vectors = '\0';
     enum status st = table_model_open(&(struct common_args){0}, c, &m, &why);
     if (st == ST_OK) st = table_origin_find(c, m.settings, origin, &why);
@@ -368,8 +368,8 @@ static enum status search_origins(struct search *s, struct ckpt *c, struct error
     struct text_set seen = {0}; /* a source's folder may have got a later run since */
     search_run(s, c, true, &origin);
     while (first_lacking(s, NULL) && *origin.earlier) {
-        struct ckpt *earlier;
-        struct error why;
+        struct ckpt *earlier = NULL;
+        struct error why = {0};
         const size_t n_seen = seen.n;
         text_set_add(&seen, raw_text_of(origin.earlier));
         const enum status st = seen.n > n_seen ? ckpt_peek_state(origin.earlier, &earlier, &why)

@@ -242,7 +242,7 @@ static double number_in(const struct raw_field *f)
     if (d && d->kind == DATUM_INT) return (double)d->i;
     if (d) t = d->kind == DATUM_NUMERAL ? (struct text){d->s, d->n} : (struct text){0};
     if (!parse_number(t, &v) || !value_number(&v, &x)) return (double)NAN;
-    return x == 0 && *t.s == '-' ? -0.0 : x;
+    return x == 0 && t.s && *t.s == '-' ? -0.0 : x;
 }
 
 /* A row that was appended to a dump has no count. */
