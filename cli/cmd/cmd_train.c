@@ -113,7 +113,8 @@ static const struct cli_option options[] = {
      .help = "comma-separated hosts that may run parameter servers"},
     {"from", 0, "RUN", AS_TEXT(next.source), .address = true,
      .help =
-         "start a new run from this run's model (a hot start), and without FILE also from its configuration"},
+         "start a new run from this run's model (a hot start), and without FILE also from its configuration; "
+         "with FILE, RUN may be a folder of vectors"},
     {"add-task", 0, "NAME=LABEL", AS_LIST(next.tasks, next.n_tasks, "tasks"),
      .needs = "from",
      .help =
@@ -176,6 +177,7 @@ static const struct cli_syntax command_line = {
         "  mtps train my.yaml --workers 2 --servers 1\n"
         "  mtps train runs/my\n"
         "  mtps train --from runs/my --add-task like=is_like --data 'new/*.csv'\n"
+        "  mtps train my.yaml --from vectors/\n"
         "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer\n"
         "  mtps train my.yaml --seed 2 --fresh"};
 

@@ -7,12 +7,15 @@
 
 #include "cli/config/from_rows.h"
 #include "cli/config/queries.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/text/shell_quote.h"
 #include "common/config/check/hot_words.h"
 #include "common/config/check/stop_rule.h"
 #include "common/config/config.h"
 #include "common/config/load/open_keys.h"
+#include "common/config/load/own_dim.h"
+#include "common/config/presets/presets.h"
 #include "common/config/shape.h"
 #include "common/config/tree/flow.h"
 #include "data/feature/task_columns.h"
@@ -317,6 +320,23 @@ static void settle_epochs(struct settling *x)
     settings_destroy(s);
 }
 
+/* ---- own embeddings ---- */
+
+/* Vectors do not say which tasks they were trained for. So only the command shows which tasks are new to them, and
+ * need embeddings of their own. */
+static enum status settle_own_dims(struct settling *x, struct error *err)
+{
+    struct settings *s = NULL;
+    if (!vector_start_is(x->spec->next->source)) return ST_OK;
+    TRY(probe(x, &(struct key_changes){.arena = x->arena}, &s, err));
+    const bool has_own = !preset_has_vectors(s) && strcmp(settings_model_name(s), "lr") != 0;
+    for (const struct added_task *t = x->tasks; has_own && t < x->tasks + x->n_tasks; t++)
+        key_changes_put(&x->keys, arena_printf(x->arena, "%s.own_dim", t->key),
+                        arena_printf(x->arena, "%d", OWN_DIM_ADDED));
+    settings_destroy(s);
+    return ST_OK;
+}
+
 /* ---- the whole ---- */
 
 static enum status settle(struct settling *x, const struct key_changes *start, struct error *err)
@@ -329,7 +349,7 @@ static enum status settle(struct settling *x, const struct key_changes *start, s
     TRY(settle_losses(x, err));
     settle_early_stop(x);
     settle_epochs(x);
-    return ST_OK;
+    return settle_own_dims(x, err);
 }
 
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,

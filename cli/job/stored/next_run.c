@@ -9,6 +9,7 @@
 #include "cli/job/stored/run_home.h"
 #include "cli/job/stored/stored_keys.h"
 #include "cli/job/stored_config.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
@@ -222,6 +223,10 @@ static enum status refuse_source(const char *source, struct error *err)
     if (!address_is(source) && !file_exists(source)) {
         error_set(err, ST_NOINPUT, "--from: %s does not exist", source);
         return error_hint(err, ST_NOINPUT, "name a run directory, such as runs/my");
+    }
+    if (vector_start_is(source)) {
+        error_set(err, ST_USAGE, "--from: %s has only vectors, so the new run needs a configuration file", source);
+        return error_hint(err, ST_USAGE, "name one, as in `mtps train my.yaml --from %s`", shell_word(source).text);
     }
     error_set(err, ST_USAGE, "--from: %s is no run directory, so it gives the new run no configuration", source);
     return error_hint(err, ST_USAGE,

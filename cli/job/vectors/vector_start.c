@@ -8,6 +8,7 @@
 #include "common/base/text/nearest.h"
 #include "common/config/load/dims.h"
 #include "common/store/ckpt/ckpt_imported.h"
+#include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/mirror/fetch.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
@@ -104,6 +105,17 @@ static enum status import(const struct settings *s, const struct schema *schema,
     log_line(s->split_by ? LOG_DETAIL : LOG_INFO, "hot", "read the vectors of %zu table%s from %s", f->n_rows,
              f->n_rows == 1 ? "" : "s", s->hot_start.from);
     return ckpt_open(h->path, false, &h->ckpt, err);
+}
+
+bool vector_start_is(const char *from)
+{
+    struct ckpt *c = NULL;
+    struct error ignored;
+    if (table_folder_is(from)) return true;
+    if (!file_exists(from) || ckpt_peek_state(from, &c, &ignored) != ST_OK) return false;
+    const bool is = hot_is_imported(c);
+    ckpt_close(c);
+    return is;
 }
 
 enum status vector_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)

@@ -5,6 +5,9 @@
 
 #include "worker/hot/hot_start.h"
 
+/* Whether a local path has only vectors: it is such a folder, or was imported without a model. */
+bool vector_start_is(const char *from);
+
 /* Does what hot_start_find() does, but hot_start.from may also name a folder of vectors. */
 enum status vector_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err) MUST_USE;
 

@@ -7,9 +7,6 @@
 #include "common/config/presets/presets.h"
 #include "common/config/same_meaning.h"
 
-/* A hidden layer soon learns which ids matter to the task. A mere bias for each id does not. */
-enum { ADDED_TASK_DIM = 4 };
-
 static enum status set_dim(struct settings *s, size_t k, size_t dim, struct error *err)
 {
     if (s->tasks[k].own_dim == dim) return ST_OK;
@@ -31,7 +28,7 @@ static size_t dim_after(const struct settings *s, const char *task, const struct
         if (!strcmp(then->tasks[k].name, renamed ? renamed : task)) return then->tasks[k].own_dim;
     /* Pretrained embeddings are made for the tasks that follow. */
     const bool is_pretrained = s->pretrain.given && !then->pretrain.given;
-    return is_hot_start && !is_pretrained ? ADDED_TASK_DIM : 0;
+    return is_hot_start && !is_pretrained ? OWN_DIM_ADDED : 0;
 }
 
 static enum status set_dims(struct settings *s, const struct settings *then, bool is_hot_start, struct error *err)

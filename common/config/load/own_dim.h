@@ -7,6 +7,9 @@
 
 #include "common/config/settings.h"
 
+/* What an added task gets. A hidden layer soon learns which ids matter to the task. A mere bias for each id does not. */
+enum { OWN_DIM_ADDED = 4 };
+
 /* Each task takes the value of its namesake in the stored settings `then`. Without one, or
  * if `then` is NULL, it takes 0. */
 enum status own_dim_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;

@@ -82,7 +82,7 @@ static const struct option hot_start_rows[] = {
     {"from", OPTION_STRING, .def_text = "the result of `pretrain`; otherwise required unless "
                                         "mode is cold",
      AT(hot_start_cfg, from), .flags = OPTION_NOT_EMPTY,
-     .help = "The checkpoint to start from. A run gives its best with early stopping, "
+     .help = "The checkpoint or folder of vectors to start from. A run gives its best with early stopping, "
              "and otherwise its newest."},
     {"mode", OPTION_ENUM, .def = "sparse", .names = hot_words, AT(hot_start_cfg, mode),
      .def_text = "all, but sparse if the network of `from` does not fit, or a task is added in several epochs on other files",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import csv
 import html
 import json
 import os
@@ -16,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 import mtps_infer
-from mtps import advice, calls, hot, models, notices, numbered_columns, scoring, splits, tables, upgrade
+from mtps import advice, calls, hot, models, notices, numbered_columns, scoring, splits, tables, upgrade, vectors
 from mtps.config import (
     ConfigLike,
     Data,
@@ -52,6 +51,7 @@ def train(
     eval: Optional[Data] = None,
     *,
     valid: Optional[Data] = None,
+    embeddings: Optional[Mapping[str, Any]] = None,
     set: Optional[Mapping[str, Any]] = None,
     run_dir: Union[str, os.PathLike[str], None] = None,
     fresh: bool = False,
@@ -62,6 +62,7 @@ def train(
 
     config: a file, a dict of the keys in docs/reference/configuration.md, or the result of init()
     train, eval, valid: data that replaces the configured files, and a draft's own split
+    embeddings: a frame by id for each of some tables, as Run.embeddings() gives it; the run starts from these vectors
     set: overrides of configuration keys, such as {"train.epochs": 3}
     run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
         or has a run with the same settings. Such a run is resumed, or returned if it has finished.
@@ -72,7 +73,7 @@ def train(
         run = os.fspath(config)
         hint = f"to resume it, repeat its first call, or run `mtps train {shlex.quote(run)}` in a shell"
         raise Error(f"{run}: is a run directory, not a configuration", f"{hint}; mtps.Run({run!r}) opens it", _MISSING)
-    setup = Setup(config, set, train=train, eval=eval, valid=valid)
+    setup = Setup(config, vectors.start_keys(embeddings, set), train=train, eval=eval, valid=valid)
     if run_dir is not None:
         return train_in(run_dir, setup, progress, advice.for_train, fresh, workers=workers)
     folders = calls.folders(setup)
@@ -289,7 +290,7 @@ class Run:
             A path names a CSV file of ids. By default, the training data has the ids.
         data: other rows in which to find the ids
         Ids that come from files or data are texts."""
-        return vectors_of(self._path, table, ids, data, home=self._home)
+        return vectors.dump(self._path, table, ids, data, home=self._home)
 
     @notices.once()
     def model(self) -> mtps_infer.Model:
@@ -414,41 +415,9 @@ def scores_of(
         return _read_scores(path, len(texts(keep)))
 
 
-def vectors_of(
-    checkpoint: str, table: str, ids: Any, data: Optional[Data], *options: str, home: Optional[str] = None
-) -> pandas.DataFrame:
-    """The output of `mtps ckpt dump` with these further options; see Run.embeddings()."""
-    pandas = import_pandas()
-    words = ["ckpt", "dump", checkpoint, f"--table={table}", "--with-ids", *options]
-    words += [] if data is None else [f"--data={absolute(path)}" for path in paths(data, [])]
-    with tempfile.TemporaryDirectory() as folder:
-        wanted = None
-        if ids is not None and not isinstance(ids, (str, os.PathLike)):
-            wanted, ids = list(ids), os.path.join(folder, "ids.csv")
-            with open(ids, "w", encoding="utf-8", newline="") as file:
-                csv.writer(file, quoting=csv.QUOTE_ALL).writerows([_id_text(value)] for value in ["id", *wanted])
-        path = os.path.join(folder, "vectors.csv")
-        words += [] if ids is None else [f"--ids={absolute(ids)}"]
-        call([*words, _EXACT, "-o", path], home=home, reword=advice.for_train)
-        vectors = _read_scores(path, 1).set_index("id").drop(columns=["count", "last_step"]).astype("float32")
-    if wanted is not None:
-        vectors = vectors.reindex([_id_text(value) for value in wanted])
-        vectors.index = pandas.Index(wanted, name="id")
-    return vectors
-
-
 def _after_calibration(result: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     """The metrics and deciles of each task that a result.json has for the calibrated scores."""
     return {task: both["after"] for task, both in result.get("calibrated", {}).get("tasks", {}).items()}
-
-
-def _id_text(value: Any) -> str:
-    """An id as a log spells it. A column of whole numbers has floats if some are missing."""
-    if import_pandas().isna(value):
-        return "missing"
-    if isinstance(value, bytes):
-        return value.decode()
-    return str(int(value) if isinstance(value, float) and value.is_integer() else value)
 
 
 def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:

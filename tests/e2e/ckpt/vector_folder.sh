@@ -59,6 +59,12 @@ run train later --from plain "${dnn[@]}"
 same "a later hot start keeps the dims" "$(tables plain)" "$(tables later)"
 expect_exit 0 "a task is added" train added --from dumped --add-task like=like --set data.holdout=0.2
 check "  and tested" grep -q '^like ' "$out"
+check "  with embeddings of its own" grep -q own_dim/like/item:4 <(tables added)
+expect_error 64 'needs a configuration file' "vectors alone are no model" "$MTPS" train --from dumped
+printf 'data: {train: train.csv, user: user}\nfeatures: [{names: [user, item]}]\ntasks: {next: {retrieve: {item: item}}}\n' >r.yaml
+expect_exit 0 "they start a retrieval model" "$MTPS" train r.yaml -q --from from-plain --run-dir towers
+check "  which keeps its own optimiser" grep -q rowwise_adagrad towers/config.yaml
+check "  and misses no catalogue" awk '/restarted/ { exit 1 }' "$err"
 
 cp -r from-plain going
 expect_exit 75 "a run stops" train resumed --from going "${dnn[@]}" --until 4
@@ -81,4 +87,7 @@ refuses 78 "items.parquet: the model has no table 'items'" typo
 refuses 78 "the model has no table 'embeddings'" unknown
 refuses 65 'item.npy: mtps cannot read' numpy
 refuses 78 'dim is 2, but its imported vectors have dim 3' plain "${dnn[@]}" --set tables.item.dim=2
+
+expect_exit 0 "Python passes frames by id" "$python" -B "$TOP/tests/e2e/ckpt/vector_folder.py" train
+same "  and gets the same model" "$(digest plain)" "$(digest python)"
 finish
