@@ -129,7 +129,11 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
     TRY(check_table_names(h->plan, err));
     const struct run_parts state = {.session = s, .plan = h->plan};
     h->state = (struct state_notes){.arena = h->plan->arena};
-    return h->plan->then ? state_describe(&state, origin_of_state(h, s), &h->state, err) : ST_OK;
+    if (!h->plan->then) return ST_OK;
+    TRY(state_describe(&state, origin_of_state(h, s), &h->state, err));
+    /* Nobody expects vectors to bring a catalogue or the states of counters. */
+    for (size_t i = 0; hot_is_imported(h->ckpt) && i < h->state.n; i++) h->state.v[i].warns = false;
+    return ST_OK;
 }
 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)

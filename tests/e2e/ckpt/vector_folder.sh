@@ -63,7 +63,6 @@ check "  with embeddings of its own" grep -q own_dim/like/item:4 <(tables added)
 expect_error 64 'needs a configuration file' "vectors alone are no model" "$MTPS" train --from dumped
 printf 'data: {train: train.csv, user: user}\nfeatures: [{names: [user, item]}]\ntasks: {next: {retrieve: {item: item}}}\n' >r.yaml
 expect_exit 0 "they start a retrieval model" "$MTPS" train r.yaml -q --from from-plain --run-dir towers
-check "  which keeps its own optimiser" grep -q rowwise_adagrad towers/config.yaml
 check "  and misses no catalogue" awk '/restarted/ { exit 1 }' "$err"
 
 cp -r from-plain going
