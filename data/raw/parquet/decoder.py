@@ -394,6 +394,7 @@ def keep_numpy_out() -> None:
 def load(out: IO[bytes]) -> bool:
     """Imports pyarrow, and tells mtps whether that has worked."""
     keep_numpy_out()
+    sys.modules.setdefault("cloudpickle", None)  # type: ignore[arg-type]  # optional, and a fifth of the time
     try:
         importlib.import_module("pyarrow.parquet")
     except Exception as why:  # a pyarrow built for another numpy raises anything
