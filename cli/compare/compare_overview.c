@@ -163,10 +163,10 @@ enum status compare_overview(const struct compare *c, FILE *out, struct error *e
     if (!verdict) return mem_error(err, "verdict", c->n_cells);
     if (c->args->halving) print_wrapped("best on data.valid: ", c->cells[c->baseline].label, out);
     print_wrapped("verdict  ", verdict, out);
+    if (c->n_cells == 1 || !v.winner) return ST_OK;
     const char *best = arena_printf(c->arena, "Over all tasks, '%s' has the best means. `mtps export` takes its model:",
                                     c->cells[v.winner->cell].label);
     if (!best) return mem_error(err, "verdict", c->n_cells);
-    if (c->n_cells == 1) return ST_OK;
     print_wrapped(*verdict ? "         " : "verdict  ", best, out);
     fprintf(out, "         %s\n", v.winner->dir);
     return ST_OK;

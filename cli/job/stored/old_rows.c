@@ -69,7 +69,8 @@ static enum status anchor_files(struct search *x, const struct source_run *run, 
     TRY(run_home_find(&(struct run_home_spec){run->folder, run->config, x->then, NULL}, &home, err));
     const bool is_here = file_is_same(home.path, ".");
     const char **files = (const char **)arena_take(x->arena, stored->n, sizeof *files);
-    for (size_t i = 0; files && i < stored->n; i++) {
+    if (!files) return mem_error(err, "files", stored->n * sizeof *files);
+    for (size_t i = 0; i < stored->n; i++) {
         const char *copy = arena_strdup(x->arena, stored->v[i]);
         files[i] = is_here || !copy ? copy : present_paths_pattern(x->arena, home.path, copy, i);
     }
