@@ -14,6 +14,17 @@ static enum status misfit(const struct loaded_column *c, const struct mtps_value
 
 /* ---- typed values ---- */
 
+/* With data.typed_values, a float beyond 2^53 is the integer of its shortest digits, also under `as_written`. */
+static struct datum of_real(struct row_parser *s, const struct values_cfg *values, double x)
+{
+    static const struct values_cfg typed = {.reading = READ_NORMALIZED, .typed = true};
+    const struct datum d = datum_of_real(x);
+    if (!(fabs(x) > 0x1p53) || d.kind == DATUM_MISSING || values_normalized(values) || !values->typed) return d;
+    char *digits = arena_take(&s->row_arena, VALUES_ID, 1);
+    meter_note(&s->meter, METER_VALUES, expr_steps_to_print(x));
+    return digits ? datum_of_text(values, datum_text(&typed, &d, digits), &s->row_arena) : d;
+}
+
 /* A value that is no list. With data.values: as_written, bytes are a text of training data that was not UTF-8. */
 static inline enum status read_single(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                                       struct datum *out, struct error *err)
@@ -27,7 +38,7 @@ static inline enum status read_single(struct row_parser *s, const struct loaded_
         return ST_OK;
     }
     if (v->kind != MTPS_MISSING && v->kind != MTPS_INTEGER && v->kind != MTPS_REAL) return misfit(c, v, err);
-    *out = v->kind == MTPS_REAL      ? datum_of_real(v->u.real)
+    *out = v->kind == MTPS_REAL      ? of_real(s, c->read.values, v->u.real)
            : v->kind == MTPS_INTEGER ? (struct datum){DATUM_INT, .i = v->u.integer}
                                      : (struct datum){DATUM_MISSING};
     return ST_OK;

@@ -9,6 +9,7 @@ To add a row, yield it from one of the functions in GROUPS. Make its inputs in a
 
 import argparse
 import atexit
+import concurrent.futures
 import fnmatch
 import functools
 import http.client
@@ -223,9 +224,40 @@ def scoring() -> Iterator[Row]:
 
 
 @fixture
+def feed_run() -> str:
+    """A run that retrieves and ranks, with a side table of the items and three counters."""
+    rows = log(LARGE)[["user", "item", "c1", "click"]].assign(time=1_767_225_600 + np.arange(LARGE))
+    items = pd.DataFrame({"item": rows.item.unique()})
+    items.assign(author=items.index % 500, length=items.index / 7).to_csv("items.csv", index=False)
+    rows.to_csv("feed.csv", index=False)
+    counters = [
+        {"name": "shown", "of": "user", "half_life": "1 d"},
+        {"name": "rate", "of": "item", "mean": "click", "half_life": "1 d"},
+        {"name": "clicked", "of": "user", "last": 20, "value": "item", "where": "click"},
+    ]
+    sides = {"user_side": {"of": ["user", "clicked"]}, "item_side": {"of": ["item", "author"]}}
+    job = {
+        **JOB,
+        "data": {"user": "user", "time": "time", "joins": [{"files": ["items.csv"], "key": "item"}], "counters": counters},
+        "features": [
+            {"names": ["user", "item", "author", "c1"]},
+            {"names": ["length", "shown", "rate"], "kind": "dense"},
+            {"name": "clicked", "table": "item"},
+        ],
+        "tasks": {"click": "click", "next": {"label": "click", "retrieve": {"item": "item", **sides}}},
+    }
+    return str(mtps.train(job, "feed.csv", run_dir="feed", progress=False).folder)
+
+
+@fixture
+def feed_bundle() -> str:
+    return str(mtps.Run(feed_run()).export("feed-bundle", with_counters=True))
+
+
+@fixture
 def server() -> tuple[int, http.client.HTTPConnection]:
     """The process id of a server with one thread, and a connection to it."""
-    words = [str(PROGRAM), "serve", f"m={bundle()}", "--port=0", "--threads=1", "--json", "-q"]
+    words = [str(PROGRAM), "serve", f"m={bundle()}", f"feed={feed_bundle()}", "--port=0", "--threads=1", "--json", "-q"]
     child = subprocess.Popen(words, stdout=subprocess.PIPE)
     atexit.register(child.terminate)
     assert child.stdout
@@ -237,9 +269,9 @@ def server_seconds() -> float:
     return sum(int(path.read_text().split()[0]) for path in threads) / 1e9
 
 
-def post(verb: str, body: bytes) -> None:
-    connection = server()[1]
-    connection.request("POST", f"/v1/models/m:{verb}", body, {"Content-Type": "application/json"})
+def post(route: str, body: bytes, connection: Any = None) -> None:
+    connection = connection or server()[1]
+    connection.request("POST", f"/v1/models/{route}", body, {"Content-Type": "application/json"})
     answer = connection.getresponse()
     text = answer.read()
     if answer.status != http.HTTPStatus.OK:
@@ -249,8 +281,51 @@ def post(verb: str, body: bytes) -> None:
 def serving() -> Iterator[Row]:
     """Only the server's time counts, and not that of its client."""
     body = fixture(lambda: json.dumps({"instances": inputs(LARGE)[:200].to_dict("records")}).encode())
-    ours = Job("mtps serve", lambda: [post("predict", body()) for _ in range(100)], server_seconds)
+    ours = Job("mtps serve", lambda: [post("m:predict", body()) for _ in range(100)], server_seconds)
     yield "serve-100-requests-of-200", ours, Job("json.loads", lambda: [len(json.loads(body())) for _ in range(100)])
+    one = fixture(lambda: json.dumps({"instances": inputs(LARGE)[:1].to_dict("records")}).encode())
+
+    def post_on(n_connections: int) -> None:
+        def ask(connection: http.client.HTTPConnection) -> None:
+            for _ in range(1600 // n_connections):
+                post("m:predict", body, connection)
+            connection.close()
+
+        body, port = one(), server()[1].port
+        with concurrent.futures.ThreadPoolExecutor(n_connections) as pool:
+            list(pool.map(ask, [http.client.HTTPConnection("127.0.0.1", port) for _ in range(n_connections)]))
+
+    alone = Job("one connection", lambda: post_on(1), server_seconds)
+    yield "serve-16-connections", Job("mtps serve", lambda: post_on(16), server_seconds), alone
+
+
+def feeds() -> Iterator[Row]:
+    """Ranking and recommending with counters and a side table, for 200 users."""
+    model = fixture(lambda: mtps_infer.Model(feed_bundle()))
+    users = [{"user": user, "c1": "v1"} for user in range(200)]
+
+    def served(verb: str, **members: Any) -> Job:
+        def ask() -> None:
+            for user in users:
+                own = {"context": user} if verb == "predict" else {"user": user}
+                post(f"feed:{verb}", json.dumps({**own, **members}).encode())
+
+        return Job(f"mtps serve, :{verb}", ask, server_seconds)
+
+    def lists(size: str, n: int) -> Iterator[Row]:
+        ids = [f"v{i}" for i in range(n)]
+        rank = served("rank", candidates=ids, item="item", top_k=10, by="click")
+        yield f"serve-rank-{size}", rank, served("predict", inputs={"item": ids})
+        ours = Job("Model.rank", lambda: [model().rank(user, ids, 10, "click", item="item") for user in users])
+        yield f"py-rank-{size}", ours, rank
+        ours = Job("Model.recommend", lambda: [len(model().recommend(user, n, by="click")) for user in users])
+        yield f"py-recommend-{size}", ours, served("recommend", top_k=n, by="click")
+
+    yield from lists("small", 10)
+    yield from lists("large", 1000)
+    rows = fixture(lambda: (feed_run(), pd.read_csv("feed.csv").drop(columns=["click", "time"]))[1])
+    shell = Job("mtps predict", lambda: command("predict", feed_run(), "feed.csv", "-o", "out.csv"))
+    yield "py-predict-counters-large", Job("Model.score", lambda: model().score(rows())), shell
 
 
 @fixture
@@ -310,7 +385,7 @@ def tables() -> Iterator[Row]:
     yield "table-py-embeddings", Job("Run.embeddings", lambda: mtps.Run(table_run()).embeddings("ids")), write
 
 
-GROUPS = (training, scoring, serving, tables)
+GROUPS = (training, scoring, serving, feeds, tables)
 
 
 def main() -> None:

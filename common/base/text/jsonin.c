@@ -43,6 +43,7 @@ static char next_byte(struct jsonin *r)
 static const char *odd_number(const char *s, size_t *n)
 {
     static const char *const words[] = {"NaN", "Infinity", "-Infinity"};
+    if (s[s[0] == '-'] <= '9') return NULL;
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (!strncmp(s, words[i], *n = strlen(words[i]))) return words[i];
     return NULL;

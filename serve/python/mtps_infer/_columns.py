@@ -112,6 +112,9 @@ def _of_any(values: Any) -> Column:
     elif storage in ("IntegerArray", "FloatingArray", "BooleanArray") and hasattr(values, "isna"):
         if column := _of_numpy(values.to_numpy(values.dtype.numpy_dtype, na_value=0)):
             column.valid = _bits(~values.isna())
+    elif storage in ("PeriodArray", "IntervalArray"):
+        codes, distinct = values.factorize()
+        column = _of_objects(list(map([*map(_foreign._plain, distinct), None].__getitem__, codes.tolist())))
     elif len(values) >= MANY and (texts := _zoned_texts(values)):
         column = _of_objects(texts)
     else:

@@ -143,6 +143,10 @@ def _converter(kind: type) -> Callable[[Any], Any]:
     """_plain() for values of one type, without its tests where the type settles them."""
     if kind is datetime.date:
         return functools.cache(str)
+    if kind.__name__ in ("UUID", "Period"):
+        return str
+    if kind is datetime.datetime or (kind.__name__ == "Timestamp" and issubclass(kind, datetime.datetime)):
+        return _of_time
     if kind.__name__ in ("NAType", "NaTType"):
         return lambda _: None
     quick: dict[Any, Any] = {int: _of_whole, bool: int, tuple: list, decimal.Decimal: _of_decimal}
@@ -152,6 +156,10 @@ def _converter(kind: type) -> Callable[[Any], Any]:
 
 def _of_whole(value: int) -> Any:
     return value if -(2**63) <= value < 2**63 else str(value)
+
+
+def _of_time(value: Any) -> Any:
+    return str(value) if getattr(value, "tzinfo", None) else _time(str(value))
 
 
 def _of_array(value: Any) -> Any:
@@ -189,7 +197,7 @@ def _plain(value: Any) -> Any:
     if _is_missing(value):
         return None
     if isinstance(value, (datetime.date, datetime.time)):
-        return str(value) if getattr(value, "tzinfo", None) else _time(str(value))
+        return _of_time(value)
     if hasattr(value, "__index__"):
         return _of_whole(int(value.__index__()))
     if not hasattr(value, "__float__") or isinstance(value, complex):

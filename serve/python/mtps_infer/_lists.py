@@ -95,14 +95,17 @@ def columns_of(scores: Any, width: int) -> list[Any]:
 
 
 def items_of(found: Found) -> list[str]:
-    words = ctypes.cast(found.items, ctypes.POINTER(ctypes.c_uint64))[: _WORDS * found.n]
-    return [text_of(text) for text in map(ctypes.string_at, words[2::_WORDS], words[1::_WORDS])]
+    """Slices of one pointer are several times as fast as a call of ctypes for each id."""
+    words = ctypes.cast(found.items, ctypes.POINTER(ctypes.c_int64))[: _WORDS * found.n]
+    base, texts = ctypes.addressof(found), ctypes.cast(ctypes.pointer(found), ctypes.POINTER(ctypes.c_char))
+    spans = zip(words[2::_WORDS], words[1::_WORDS])  # noqa: B905
+    return [text_of(texts[at - base : at - base + n]) for at, n in spans]  # type: ignore[arg-type]
 
 
 def last_list(scorer: Scorer, found: Found, options: PageOptions, names: Sequence[str]) -> Recommendations:
     page, scores = Page(), by_name(names, columns_of(found.scores[: found.n * len(names)], len(names)))
     scorer.lib.mtps_last_page(scorer.pointer, page)
-    result = Recommendations([{"id": item, "scores": scores[i]} for i, item in enumerate(items_of(found))])
+    result = Recommendations([{"id": item, "scores": row} for item, row in zip(items_of(found), scores)])  # noqa: B905
     result.by, result.retrieved_by = names[found.by], "popularity" if found.is_popular else "model"
     result.next, result.first_position = page.next.decode(), page.first_position
     result.seed = options.explore.contents.seed if options.explore else None
