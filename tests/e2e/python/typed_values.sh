@@ -20,6 +20,8 @@ model: {type: lr}
 YAML
 expect_exit 0 "the model trains" "$MTPS" train -c m.yaml
 expect_exit 0 "and is exported" "$MTPS" export --ckpt runs/m -o bundle
+expect_exit 0 "a model that reads values as written trains" "$MTPS" train -c m.yaml --set data.values=as_written --run-dir written
+expect_exit 0 "and is exported" "$MTPS" export --ckpt written -o written-bundle
 
 cat >typed.py <<'PY'
 import datetime as dt
@@ -48,12 +50,15 @@ for value, text in [
     (np.timedelta64(2, "h"), "7200"),
     (dt.datetime(2024, 3, 1, 2, 30, tzinfo=beijing), "2024-02-29 18:30:00"),
     (pd.Timestamp("2024-03-01", tz="UTC"), "2024-03-01"),
+    (pd.Timestamp("2024-03-01 10:00:00.5-05:00"), "2024-03-01 15:00:00.5"),
     (b"\x00\x01z", r"\x00\x01z"),
     (b"\xffz", r"\xFFz"),
     (b" plain ", "plain"),
     ("7e3", "7e3"),
 ]:
     check([{"id": value}], "id", text)
+large = mtps_infer.Model("written-bundle").onnx_inputs([{"id": 2.0**60}, {"id": 1e20}])["id"].tolist()
+assert large == [mtps_infer.key("1152921504606847000"), mtps_infer.key("1" + "0" * 20)]
 check([{"tags": [b"\x01a", b"b"]}], "tags", r"\x01a", "b")
 check([{"tags": np.array([0.1, 0.3], np.float32)}], "tags", "0.1", "0.3")
 for kind in ("float32", "Float32"):

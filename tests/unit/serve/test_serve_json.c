@@ -124,6 +124,12 @@ static void numbers_are_exact(void **state)
     number_is("1.0", false, false, 0, 1);
     number_is("1e2", false, false, 0, 100);
     number_is("0.1", false, false, 0, 0.1);
+    for (uint64_t i = 0; i < 3000; i++) { /* fractions of up to 18 digits */
+        char text[40];
+        const double x = (double)(int64_t)hash_mix(i) / 0x1p63 * pow(10, (double)(i % 7));
+        snprintf(text, sizeof text, "%.*f", 1 + (int)(i % 12), x);
+        number_is(text, false, false, 0, strtod(text, NULL));
+    }
     number_is("5e-324", false, false, 0, 5e-324);
     number_is("Infinity", false, false, 0, HUGE_VAL);
     number_is("-Infinity", false, false, 0, -HUGE_VAL);
