@@ -152,6 +152,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
                                 .input = &input,
                                 .keep = a->keep,
                                 .n_keep = a->n_keep,
+                                .n_shown = a->n_keep,
                                 .keep_option = "--keep"};
     struct score_file_spec file;
     enum status st = plan_file(a, j->settings, &input, path, j->leader, &file, err);

@@ -247,6 +247,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
                                          .keep_option = "--keep",
+                                         .keeps_written = true,
                                          .model = spec->model,
                                          .vectors = file->vectors,
                                          .every_row = file->every_row,

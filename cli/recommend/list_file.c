@@ -247,6 +247,7 @@ static enum status list_users(struct listing *l, struct error *err)
                                          .keep = spec->keep,
                                          .n_keep = spec->n_keep,
                                          .keep_option = "--keep",
+                                         .keeps_written = true,
                                          .model = spec->model,
                                          .vectors = &side,
                                          .values = true,

@@ -20,6 +20,12 @@ struct column_kind {
 enum status column_kinds(const struct source_cfg *source, const char *const *names, size_t n, struct column_kind *out,
                          struct error *err) MUST_USE;
 
+/* Whether some reader finds numbers in the column, if only as weights. */
+static inline bool column_kind_has_numbers(const struct column_kind *k)
+{
+    return k->number || (k->list && k->list->weight_split);
+}
+
 /* Whether nothing but the numbers in the column's texts matters, and a comma never parts two of them. */
 static inline bool column_kind_is_numeric(const struct column_kind *k)
 {

@@ -741,6 +741,12 @@ enum status raw_next(struct raw *r, const struct raw_row **row, struct error *er
     return ST_OK;
 }
 
+struct text raw_written(const struct raw *r, size_t column)
+{
+    const struct owned_column c = r->columns[column];
+    return c.owner == -1 ? raw_reader_written(r->main, c.place) : (struct text){0};
+}
+
 void raw_reject(struct raw *r, size_t column, const char *why)
 {
     r->bad->n_good--;

@@ -160,6 +160,9 @@ enum status raw_next(struct raw *r, const struct raw_row **row,
 /* Count the row just delivered as bad after all. column: index into the columns
  * asked for, or SIZE_MAX. */
 void raw_reject(struct raw *r, size_t column, const char *why);
+/* Gives a cell of the row just delivered as its file spells it, if the row has it in another spelling
+ * (raw_spelling.h). Otherwise, and for the columns of side tables, the result's `s` is NULL. */
+struct text raw_written(const struct raw *r, size_t column);
 
 /* Lets a caller compute whatever depends on a side row once for each. */
 size_t raw_side_rows(const struct raw *r, size_t join);

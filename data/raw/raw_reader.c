@@ -220,6 +220,12 @@ void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
     if (i != SIZE_MAX) r->kind->locate(r->rows, i, line, column);
 }
 
+struct text raw_reader_written(const struct raw_reader *r, size_t i)
+{
+    if (r->paths) i = raw_path_index(r->paths, i);
+    return i != SIZE_MAX && r->spelling ? raw_spelling_written(r->spelling, i) : (struct text){0};
+}
+
 struct text raw_reader_peek(const struct raw_reader *r, size_t i)
 {
     if (r->paths) i = raw_path_index(r->paths, i);

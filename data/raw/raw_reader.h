@@ -185,6 +185,8 @@ void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
 /* Guesses the text of wanted column i in a row that comes a few rows later, for fetching memory ahead. It is
  * empty if the format allows no quick guess, and valid until the next row is read. */
 struct text raw_reader_peek(const struct raw_reader *r, size_t i);
+/* Implements raw_written() for wanted column i. */
+struct text raw_reader_written(const struct raw_reader *r, size_t i);
 
 void raw_reader_progress(const struct raw_reader *r, uint64_t *done, uint64_t *total);
 struct raw_slot *raw_reader_slot(const struct raw_reader *r); /* NULL for csv */

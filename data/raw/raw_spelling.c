@@ -8,7 +8,7 @@
 #include "common/base/os/address.h"
 #include "common/config/load/open_keys.h"
 #include "common/config/source_settings.h"
-#include "data/feature/item_weights.h"
+#include "data/feature/cell_parts.h"
 #include "data/feature/values/spelling.h"
 #include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_text_rows.h"
@@ -43,6 +43,7 @@ struct raw_spelling {
     void *rows;             /* the instance that reads the file */
     size_t *times, n_times; /* the columns of times */
     /* A translated row; each is [want->n]. */
+    const struct raw_field *written; /* as it was read; NULL if the row is not translated */
     struct raw_field *fields;
     struct text *texts;
     struct buffer *rooms;
@@ -72,33 +73,6 @@ static struct text cell_of(const struct raw_row *row, size_t column)
     return f->n == 1 && !f->typed ? f->v[0] : (struct text){"", 0};
 }
 
-static bool has_any(struct text t, const char *bytes)
-{
-    for (; *bytes; bytes++)
-        if (memchr(t.s, *bytes, t.n)) return true;
-    return false;
-}
-
-/* The separator of a list's items. It is NULL if data.decimal has no say in the cell, as in brackets. */
-static const char *separator_of(const struct feature_cfg *f, struct text cell)
-{
-    if (has_any(cell, "[({")) return NULL;
-    if (f->split) return f->weight_split || !strchr(f->split, ',') ? f->split : NULL;
-    if (f->weight_split) return " ";
-    return has_any(cell, ";") ? ";" : has_any(cell, "|") ? "|" : has_any(cell, " ") ? " " : NULL;
-}
-
-/* An iterator over the parts of a cell that may have a decimal sign: itself, its items, or their weights. */
-struct cell_parts {
-    struct text rest;
-    const char *split, *pair; /* NULL: the cell is one part; it has no weights */
-};
-
-static bool has_numbers(const struct column_kind *kind)
-{
-    return kind->number || (kind->list && kind->list->weight_split);
-}
-
 static bool has_ids(const struct column_kind *kind)
 {
     return kind->id && !kind->is_cut && !(kind->list && kind->list->weight_split);
@@ -108,38 +82,19 @@ static bool has_ids(const struct column_kind *kind)
 static struct text comma_id(struct text t, char *buf)
 {
     static const struct values_cfg commas = {.reading = READ_NORMALIZED, .decimal = DECIMAL_COMMA};
-    return has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
+    return cell_has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
 static void add_id(struct text t, struct evidence *e)
 {
     char buf[VALUES_ID];
     const struct text id = comma_id(t, buf);
-    if (id.s != t.s) *(has_any(id, ".") ? &e->has_fraction_as_id : &e->has_whole_as_id) = true;
-}
-
-static struct cell_parts parts_of(const struct column_kind *kind, struct text cell)
-{
-    if (!kind->list) return (struct cell_parts){.rest = cell};
-    const char *split = separator_of(kind->list, cell);
-    return (struct cell_parts){{cell.s, split ? cell.n : 0}, split, kind->list->weight_split};
-}
-
-static bool next_part(struct cell_parts *i, struct text *out)
-{
-    if (!i->rest.n) return false;
-    const char *end = i->split ? memmem(i->rest.s, i->rest.n, i->split, strlen(i->split)) : NULL;
-    const size_t n = end ? (size_t)(end - i->rest.s) : i->rest.n, used = end ? n + strlen(i->split) : n;
-    size_t skipped = i->pair ? item_weight_id(i->pair, (struct text){i->rest.s, n}).n : 0;
-    if (i->pair && skipped < n) skipped += strlen(i->pair);
-    *out = values_trim((struct text){i->rest.s + skipped, n - skipped});
-    i->rest = (struct text){i->rest.s + used, i->rest.n - used};
-    return true;
+    if (id.s != t.s) *(cell_has_any(id, ".") ? &e->has_fraction_as_id : &e->has_whole_as_id) = true;
 }
 
 static bool is_probed(const struct column_kind *kind, enum aspect aspect)
 {
-    return aspect == DATES ? kind->time : has_numbers(kind) || has_ids(kind);
+    return aspect == DATES ? kind->time : column_kind_has_numbers(kind) || has_ids(kind);
 }
 
 /* Whether the file is one of a configuration without data.decimal. Most jobs read only such files. */
@@ -160,7 +115,8 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
     if (is_usual(s->want->source)) return true; /* its probe costs less than looking at every row */
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
-        if (is_probed(kind, aspect) && has_any(cell_of(row, i), has_numbers(kind) ? ".," : ",")) return true;
+        if (is_probed(kind, aspect) && cell_has_any(cell_of(row, i), column_kind_has_numbers(kind) ? ".," : ","))
+            return true;
     }
     return false;
 }
@@ -178,9 +134,9 @@ static void add_evidence(const struct raw_wanted *want, enum aspect aspect, cons
             e->orders[spelling_of_date(cell_of(row, i))] = true;
             continue;
         }
-        struct cell_parts parts = parts_of(kind, cell_of(row, i));
-        for (struct text t; next_part(&parts, &t);) {
-            const enum number_form form = has_numbers(kind) ? spelling_of_number(t) : FORM_OTHER;
+        struct cell_parts parts = cell_parts_of(kind, cell_of(row, i));
+        for (struct text t; cell_parts_next(&parts, &t);) {
+            const enum number_form form = column_kind_has_numbers(kind) ? spelling_of_number(t) : FORM_OTHER;
             e->forms[form] = forms[i * N_FORMS + form] = true;
             if (has_ids(kind)) add_id(t, e);
         }
@@ -347,12 +303,13 @@ static bool may_differ(const struct raw_spelling *s)
     return cfg && open_keys_is_found(cfg, "data.decimal") && !is_separated_by(s->spec->form, s->rows, ";");
 }
 
-/* Whether commas separate the cells of this file, but not those of the training files. */
-static bool looks_foreign(const struct source_cfg *source)
+/* Whether commas separate the cells of this file, and that tells it from the training files. Their configuration
+ * does not show a delimiter that was detected. */
+static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e)
 {
-    const struct settings *cfg = source_settings(source);
-    return source->named.doubts_decimal && cfg && !strcmp(source->delimiter, ",") &&
-           strcmp(cfg->data.train.delimiter, ",") != 0;
+    if (!may_differ(s) || !is_separated_by(s->spec->form, s->rows, ",")) return false;
+    return strcmp(source_settings(s->want->source)->data.train.delimiter, ",") != 0 ||
+           (!e->has_thousands && !s->configured->matches_spelling);
 }
 
 /* Finds the file's sign. Returns NULL, or else why it is in doubt. */
@@ -374,7 +331,7 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
     if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
         return "the file's delimiter suggests another sign than that of the training files";
     /* Files with thousands often have points in another column, such as a latitude. */
-    if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s->want->source) &&
+    if (has_comma && proven == DECIMAL_POINT && forms[FORM_POINT_OPEN] && !looks_foreign(s, e) &&
         (e->has_thousands || !e->has_proof_beside_open)) {
         const bool is_clear = e->has_thousands ? !e->has_proof_beside_open : !named->given && !may_differ(s);
         return is_clear ? NULL : "the training files have a decimal comma, but another column of this one has points";
@@ -411,13 +368,9 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
  * say nothing of its strings, so it is not probed. */
 static enum status check_strings(const struct raw_spelling *s, const struct raw_row *row, struct error *err)
 {
-    for (size_t i = 0; i < s->want->n; i++) {
-        if (!has_numbers(&s->want->kinds[i])) continue;
-        struct cell_parts parts = parts_of(&s->want->kinds[i], cell_of(row, i));
-        for (struct text t; next_part(&parts, &t);)
-            if (spelling_reads_thousands(s->configured, t))
-                return refuse(s, row->file, "it is written as a string", err);
-    }
+    for (size_t i = 0; i < s->want->n; i++)
+        if (cell_reads_thousands(s->configured, &s->want->kinds[i], cell_of(row, i)))
+            return refuse(s, row->file, "it is written as a string", err);
     return ST_OK;
 }
 
@@ -430,8 +383,8 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     struct values_cfg to = *s->configured;
     if (kind->list && to.decimal == DECIMAL_OPEN) to.decimal = DECIMAL_POINT;
     /* A typed number that has become a text has the configured sign. */
-    if (!is_table(s->spec->form) && !has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
-    const struct text number = has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
+    if (!is_table(s->spec->form) && !cell_has_any(t, to.decimal == DECIMAL_COMMA ? "." : ",")) return t;
+    const struct text number = column_kind_has_numbers(kind) ? spelling_translate_number(&s->of_file, &to, t, buf) : t;
     if (number.s != t.s) return kind->id ? values_typed_number(&to, number, buf) : values_ungrouped(&to, number, buf);
     /* A model that matches by spelling may have learnt ids with their commas. */
     const bool keeps_ids =
@@ -444,8 +397,8 @@ static struct text translate_decimals(const struct raw_spelling *s, const struct
 {
     char buf[VALUES_ID];
     const char *copied = cell.s;
-    struct cell_parts parts = parts_of(kind, cell);
-    for (struct text t; next_part(&parts, &t);) {
+    struct cell_parts parts = cell_parts_of(kind, cell);
+    for (struct text t; cell_parts_next(&parts, &t);) {
         const struct text own = translate_part(s, kind, t, buf);
         if (own.s == t.s) continue;
         buffer_add(room, copied, (size_t)(t.s - copied));
@@ -472,6 +425,8 @@ static struct text translate_cell(const struct raw_spelling *s, size_t column, s
 
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err)
 {
+    s->written = NULL;
+    if (s->stage[DECIMALS] == AS_CONFIGURED && s->stage[DATES] == AS_CONFIGURED) return ST_OK;
     if (s->stage[DECIMALS] == UNSEEN && !is_table(s->spec->form)) TRY(check_strings(s, row, err));
     for (enum aspect a = is_table(s->spec->form) ? DECIMALS : DATES; a < N_ASPECTS; a++)
         if (s->stage[a] == UNSEEN && depends_on(s, a, row)) TRY(settle(s, a, row, err));
@@ -484,9 +439,16 @@ enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, 
         if (s->texts[i].s != cell.s)
             s->fields[i] = (struct raw_field){.v = &s->texts[i], .n = raw_wanted_present(s->want, i, &s->texts[i])};
     }
+    s->written = row->fields;
     row->fields = s->fields;
     row->plain = NULL;
     return ST_OK;
+}
+
+struct text raw_spelling_written(const struct raw_spelling *s, size_t column)
+{
+    const bool is_changed = s->written && s->fields[column].v != s->written[column].v;
+    return is_changed ? s->written[column].v[0] : (struct text){0};
 }
 
 /* ---- instances ---- */

@@ -25,6 +25,8 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows);
 /* Translates the row that was just read. Its fields stay valid until the next call. ST_DATA if the file may have
  * another decimal sign, but does not prove it. */
 enum status raw_spelling_translate(struct raw_spelling *s, struct raw_row *row, struct error *err) MUST_USE;
+/* Gives the text that this column of the row had before it was translated. Its `s` is NULL if it is unchanged. */
+struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
 
 /* Finds whether the first rows of the source prove a decimal comma. Between semicolons, they also need a value that
  * data.decimal would change, such as 1.234 or the id 4,0. It reads only local files, and the source must be no stream. */

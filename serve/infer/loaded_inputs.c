@@ -180,7 +180,10 @@ static enum status find_numeric(struct mtps_model *m, struct error *err)
     if (!names || !kinds) return loaded_no_memory(err);
     for (size_t c = 0; c < p->n_columns; c++) names[c] = p->columns[c].name;
     TRY(column_kinds(&m->settings->data.train, names, p->n_columns, kinds, err));
-    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].read.is_numeric = column_kind_is_numeric(&kinds[c]);
+    for (size_t c = 0; c < p->n_columns; c++) {
+        m->inputs.columns[c].read.is_numeric = column_kind_is_numeric(&kinds[c]);
+        if (values_match_by_value(&m->settings->data.values)) m->inputs.columns[c].doubted = kinds[c];
+    }
     return ST_OK;
 }
 
@@ -647,6 +650,7 @@ static void read_from(struct loaded_column *l, const struct loaded_origin *origi
     l->list |= origin->source && origin->source->format == SOURCE_SLOT;
     l->is_counted = origin->is_counted;
     l->trim = l->trims_sent = false;
+    l->doubted = (struct column_kind){0};
 }
 
 enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *origins, size_t n, struct error *err)

@@ -10,6 +10,7 @@
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 
 #include "common/config/settings.h"
+#include "data/feature/column_kinds.h"
 #include "data/feature/field.h"
 #include "data/feature/values/side_table.h"
 #include "serve/infer/include/mtps.h"
@@ -24,6 +25,8 @@ struct loaded_column {
     const char *side;                     /* the side table's column ... */
     size_t cell;                          /* ... and its place in a row */
     struct field_form read;               /* how a value becomes its field */
+    /* The kind by which a sent text is searched for an ambiguous number. It is zero where files have settled that. */
+    struct column_kind doubted;
     bool trim;
     bool trims_sent;   /* a request's text is trimmed even without `trim`, unlike a side table's cell */
     bool list;         /* slot data: any number of texts */

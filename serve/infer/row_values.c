@@ -1,6 +1,7 @@
 /* Turns the values of a request into typed values (data/feature/values/datum.h), and those into fields. */
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/cell_parts.h"
 #include "serve/infer/row_parser.h"
 
 enum { VALUE_STEPS = 50, COMPOSED_BYTE_STEPS = 25 }; /* for the meter */
@@ -10,6 +11,14 @@ static enum status misfit(const struct loaded_column *c, const struct mtps_value
     return error_set(err, ST_DATA, "%s: %s", c->form.name,
                      v->kind == MTPS_LIST ? "got a list, but this input takes a single value"
                                           : "the value has an unknown kind");
+}
+
+static enum status refuse_thousands(const struct loaded_column *c, struct error *err)
+{
+    return error_set(err, ST_DATA,
+                     "%s: a text such as 2%c375 may have decimals or thousands; send a number, or leave the separator "
+                     "of thousands out",
+                     c->form.name, c->read.values->decimal == DECIMAL_COMMA ? '.' : ',');
 }
 
 /* ---- typed values ---- */
@@ -31,6 +40,8 @@ static inline enum status read_single(struct row_parser *s, const struct loaded_
 {
     if (v->kind == MTPS_TEXT || v->kind == MTPS_BYTES) {
         const struct text t = {v->u.text, v->n};
+        if (c->read.values->decimal != DECIMAL_OPEN && cell_reads_thousands(c->read.values, &c->doubted, t))
+            return refuse_thousands(c, err);
         *out = v->kind == MTPS_BYTES && values_normalized(c->read.values)
                    ? datum_of_bytes(c->read.values, t, &s->row_arena)
                    : datum_of_text(c->read.values, t, &s->row_arena);

@@ -49,6 +49,7 @@ struct score_rows_spec {
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */
+    bool keeps_written;      /* these texts have the spelling of their file, and not that of the model */
     struct mtps_model *model;
     /* The vectors of this side in place of scores, or NULL. The files need only that side's columns. */
     const enum model_side *vectors;

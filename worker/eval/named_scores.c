@@ -18,7 +18,7 @@ static bool append_columns(const struct ranking *r, struct arena *arena, struct 
         if (!names[keep->n + i]) return false;
     }
     const char *option = keep->n ? arena_printf(arena, "%s or ranking.scores", keep->option) : "ranking.scores";
-    *keep = (struct keep_request){names, keep->n + r->n_columns, option};
+    *keep = (struct keep_request){names, keep->n + r->n_columns, option, keep->n_shown};
     return option != NULL;
 }
 
@@ -34,7 +34,7 @@ enum status named_scores_keep(const struct settings *s, struct arena *arena, str
 
 enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena, struct error *err)
 {
-    struct keep_request keep = {spec->keep, spec->n_keep, spec->keep_option};
+    struct keep_request keep = {spec->keep, spec->n_keep, spec->keep_option, spec->n_shown};
     TRY(named_scores_keep(spec->settings, arena, &keep, err));
     spec->keep = keep.names;
     spec->n_keep = keep.n;

@@ -25,7 +25,7 @@ struct session_spec {
     unsigned uses;
     const struct source_cfg *input;  /* SESSION_INPUT: rows to score */
     const char *const *keep;         /* columns whose text is kept */
-    size_t n_keep;
+    size_t n_keep, n_shown;          /* the first n_shown are also kept in the spelling of their files */
     const char *keep_option;         /* who asks for them: "--keep" */
     bool calibrates;                 /* the command replaces the checkpoint's calibration */
     /* The columns of a followed log, or NULL. With them no data is opened: each pass becomes

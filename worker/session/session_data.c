@@ -208,7 +208,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
                                 .arg = s};
     spec.one_pass = data->one_pass && spec.source == &data->train && use != USE_INPUT;
     if (use == USE_EVAL || use == USE_INPUT)
-        spec.keep = (struct keep_request){s->spec.keep, s->spec.n_keep, s->spec.keep_option};
+        spec.keep = (struct keep_request){s->spec.keep, s->spec.n_keep, s->spec.keep_option, s->spec.n_shown};
     struct bad_rows bad;
     bad_rows_init(&bad, data);
     if (use == USE_INPUT) bad_rows_allow_half(&bad);

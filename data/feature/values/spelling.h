@@ -17,13 +17,6 @@ enum number_form {
     N_FORMS
 };
 enum number_form spelling_of_number(struct text t);
-/* Whether data.decimal makes thousands of a text such as 2.375, which the other sign would read as a fraction. */
-static inline bool spelling_reads_thousands(const struct values_cfg *cfg, struct text t)
-{
-    const enum number_form grouped = cfg->decimal == DECIMAL_COMMA ? FORM_POINT_OPEN : FORM_COMMA_OPEN;
-    return cfg->decimal != DECIMAL_OPEN && spelling_of_number(t) == grouped;
-}
-
 /* Whether the text begins as 5/1/2026 and 05-01-26 do. */
 static inline bool spelling_may_order_date(struct text t)
 {

@@ -216,7 +216,7 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     require_labels(m);
     TRY(census_open(m->schema, true, &m->census, err));
     const struct raw_names *time = &m->census.time.columns;
-    const struct keep_request keep = {time->v, time->n, "data.time"};
+    const struct keep_request keep = {time->v, time->n, .option = "data.time"};
     TRY(layout_choose_among(m->schema, &m->source, &keep, &m->kept, err));
     TRY(packed_status(&m->kept, "kept columns", err));
     struct unpacker kept = unpacker_of(&m->kept);

@@ -130,7 +130,7 @@ static enum status open_wider(struct search *s, struct error *err)
     struct dataset_spec spec = s->data->spec;
     struct bad_rows bad = s->data->limit;
     if (!s->n_columns) return ST_OK;
-    spec.keep = (struct keep_request){s->columns, s->n_columns, WHAT};
+    spec.keep = (struct keep_request){s->columns, s->n_columns, .option = WHAT};
     enum status st = dataset_open(&spec, &bad, &s->wider, err);
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
     if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) &&

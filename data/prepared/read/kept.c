@@ -26,6 +26,15 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
     return t.s ? t : (struct text){missing, 0};
 }
 
+/* Gives the cell in the spelling of its file, if the layout has that. */
+static struct text written_at(const struct cursor *c, size_t kept, size_t cell)
+{
+    const struct layout *l = c->page.layout;
+    const bool has_written = kept + 1 < l->n_kept && l->kept[kept + 1].as_written;
+    const struct text t = text_at(c, kept + has_written, cell);
+    return t.n ? t : text_at(c, kept, cell);
+}
+
 static enum status need_cursor(struct kept_reader *r, struct error *err)
 {
     return r->cursor ? ST_OK : cursor_open(r->data, &r->cursor, err);
@@ -37,7 +46,8 @@ void kept_close(struct kept_reader *r)
     r->cursor = NULL;
 }
 
-enum status kept_text(struct kept_reader *r, const char *column, uint64_t row, struct text *out, struct error *err)
+static enum status read_cell(struct kept_reader *r, const char *column, uint64_t row, bool as_written, struct text *out,
+                             struct error *err)
 {
     size_t kept = find_kept(&r->data->inputs.layout, column);
     if (kept == SIZE_MAX)
@@ -45,15 +55,20 @@ enum status kept_text(struct kept_reader *r, const char *column, uint64_t row, s
     TRY(need_cursor(r, err));
     struct cursor *c = r->cursor;
     TRY(cursor_seek(c, row, err));
-    *out = text_at(c, kept, row - c->first_row);
+    *out = (as_written ? written_at : text_at)(c, kept, row - c->first_row);
     return ST_OK;
+}
+
+enum status kept_text(struct kept_reader *r, const char *column, uint64_t row, struct text *out, struct error *err)
+{
+    return read_cell(r, column, row, true, out, err);
 }
 
 enum status kept_values(struct kept_reader *r, const char *const *columns, size_t n, uint64_t row, struct text *out,
                         struct error *err)
 {
     for (size_t i = 0; i < n; i++) {
-        TRY(kept_text(r, columns[i], row, &out[i], err));
+        TRY(read_cell(r, columns[i], row, false, &out[i], err));
         if (out[i].s == missing) out[i].s = NULL;
     }
     return ST_OK;
@@ -91,7 +106,7 @@ enum status kept_skipped_text(struct kept_reader *r, const char *column, size_t 
     struct cursor *c = r->cursor;
     TRY(cursor_seek_skipped(c, i, err));
     /* In a page, the texts of the skipped rows follow those of the accepted ones. */
-    *out = text_at(c, kept, c->page.n_rows + i - c->first_skipped);
+    *out = written_at(c, kept, c->page.n_rows + i - c->first_skipped);
     return ST_OK;
 }
 

@@ -14,7 +14,7 @@
 #include "data/prepared/rows/shown_columns.h"
 #include "data/raw/raw.h"
 
-enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4 };
+enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 8 };
 
 /* The columns of a source, and how each is used. */
 struct choice {
@@ -43,7 +43,7 @@ static enum status add_filter(struct choice *c, const struct text_cfg *text, str
     for (size_t i = 0; i < expr_n_columns(e) && st == ST_OK; i++) {
         bool number = !expr_is_column(e) && !expr_column_is_string(e, i);
         bool strict = number && !expr_column_asks(e, i);
-        st = add(c, (struct kept_column){expr_column(e, i), number, strict, false}, err);
+        st = add(c, (struct kept_column){.name = expr_column(e, i), .as_number = number, .strict = strict}, err);
     }
     expr_destroy(e);
     return st;
@@ -111,6 +111,7 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
         while (j < c->columns.n && strcmp(c->columns.names[j], name) != 0) j++;
         if (j == c->columns.n) return not_in_data(&c->columns, keep->option, keep->names[i], err);
         TRY(add(c, (struct kept_column){.name = name}, err));
+        if (i < keep->n_shown) TRY(add(c, (struct kept_column){.name = name, .as_written = true}, err));
     }
     return ST_OK;
 }
@@ -229,7 +230,9 @@ static enum status add_shown(struct choice *c, const struct schema *s, const str
 
 static int compare_names(const void *a, const void *b)
 {
-    return strcmp(((const struct kept_column *)a)->name, ((const struct kept_column *)b)->name);
+    const struct kept_column *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order ? order : x->as_written - y->as_written;
 }
 
 static void pack_distinct(struct choice *c, struct buffer *out)
@@ -245,8 +248,8 @@ static void pack_distinct(struct choice *c, struct buffer *out)
     pack_u64(out, n);
     for (size_t i = 0; i < n; i++) {
         pack_string(out, c->v[i].name);
-        pack_u64(out,
-                 (c->v[i].as_number ? AS_NUMBER : 0) | (c->v[i].strict ? STRICT : 0) | (c->v[i].stays ? STAYS : 0));
+        pack_u64(out, (c->v[i].as_number ? AS_NUMBER : 0) | (c->v[i].strict ? STRICT : 0) |
+                          (c->v[i].stays ? STAYS : 0) | (c->v[i].as_written ? AS_WRITTEN : 0));
     }
 }
 
@@ -308,7 +311,7 @@ enum status layout_open(const struct schema *s, struct unpacker *kept, struct la
     for (size_t i = 0; i < out->n_kept; i++) {
         const char *name = out->kept_names[i] = unpack_string(kept);
         uint64_t use = unpack_u64(kept);
-        out->kept[i] = (struct kept_column){name, use & AS_NUMBER, use & STRICT, use & STAYS};
+        out->kept[i] = (struct kept_column){use & AS_WRITTEN, name, use & AS_NUMBER, use & STRICT, use & STAYS};
     }
     out->levels = plan->n_single;
     out->group = out->levels + plan->n_one_hot;

@@ -18,6 +18,9 @@
 
 /* A raw column whose text is stored, because a filter or the output needs it. */
 struct kept_column {
+    /* Marks a second entry for the column, which follows the first. It has the cells that were translated from another
+     * spelling, as their files have them (raw_written()). The other rows have no value in it. */
+    bool as_written;
     const char *name;
     bool as_number; /* a filter reads it as a number, so other texts make a row bad */
     bool strict;    /* that includes yes, no and times */
@@ -41,6 +44,7 @@ struct keep_request {
     const char *const *names;
     size_t n;
     const char *option; /* who asks for them: "--keep" */
+    size_t n_shown;     /* so many of the first names are also kept as written */
 };
 
 /* Reads the source's header and packs the list of its kept columns. They cover the filters

@@ -99,6 +99,7 @@ static enum status list_columns(struct parsers *all, struct error *err)
     }
     all->n_names = plan->n_columns;
     for (size_t k = 0; k < l->n_kept; k++) {
+        if (l->kept[k].as_written) all->kept_field[k] = all->kept_field[k - 1];
         if (all->kept_field[k] != SIZE_MAX) continue;
         all->kept_field[k] = all->n_names;
         all->names[all->n_names++] = l->kept[k].name;
@@ -519,8 +520,10 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
     const struct layout *l = p->all->layout;
     const struct values_cfg *values = &l->schema->settings->data.values;
     for (size_t k = 0; k < l->n_kept; k++) {
-        const struct raw_field *f = row ? &row->fields[p->all->kept_field[k]] : NULL;
-        const struct text t = f ? counter_field_text(f, values, &p->kept_list) : (struct text){0};
+        const size_t field = p->all->kept_field[k];
+        const struct text t = !row                    ? (struct text){0}
+                              : l->kept[k].as_written ? raw_written(p->raw, field)
+                                                      : counter_field_text(&row->fields[field], values, &p->kept_list);
         if (p->kept_list.failed || !page_set_text(&p->writer, k, skipped, t)) return no_memory(err);
     }
     if (skipped) {

@@ -50,6 +50,10 @@ expect_exit 0 "a German log trains" "$MTPS" train -q joined.yaml --run-dir germa
     --set data.dates=day_first --set data.encoding=cp1252 --set 'data.joins=[{files: items.csv, key: item}]'
 expect_exit 0 "  and exports" "$MTPS" export -q german -o german.bundle
 scores "points, month first and UTF-8" german clean.csv foreign.csv
+for model in german german.bundle; do
+    same_bytes "$model keeps the cells as they are written" <(cut -d, -f3,4 foreign.csv) \
+        <("$MTPS" predict -q $model foreign.csv --keep weight,at | cut -d, -f1,2)
+done
 head -20 clean.csv >clean-head.csv
 head -20 foreign.csv >head.csv
 expect_error 65 'decimals or thousands' "a file that proves no sign is refused" "$MTPS" predict german head.csv -o got.csv
@@ -137,6 +141,9 @@ like_points thousands '1.234|2.500' '1234|2500' "${two_numbers[@]}"
 rated '1.234|2.500' | sed 's/,5;/;/' | tr ';' , >unproven.csv
 expect_error 65 'decimals or thousands' "a sign that was found does not decide on another kind of file" \
     "$MTPS" train job.yaml --run-dir unproven "${of_rated[@]}" "${two_numbers[@]}" --set data.eval=unproven.csv
+rated '1.234|2.500' | tr ',;' '.,' >fractions.csv
+rated '1,234|2,500' >thousandths.csv
+scores "points in a file with commas between its cells" thousands thousandths.csv fractions.csv
 rated '1.234|7' | sed 's/,5;/;/' >counts.csv
 expect_error 65 'whole numbers' "what may be thousands is refused between semicolons" "$MTPS" predict thousands-points counts.csv
 like_its_test stored-fractions '1.234|2.500' "${two_numbers[@]}" --set data.match_spelling=true
@@ -151,6 +158,12 @@ echo '{"id": 2375, "price": 1.5}' >large.jsonl
 for model in thousands thousands.bundle; do
     expect_error 65 'as a string' "$model refuses the string 2.375" "$MTPS" predict $model string.jsonl
 done
+library=${BUILD:?}/serve/libmtps_infer.so
+if have python3 && ! nm -D "$library" | contains -E '__(asan|tsan)_init'; then
+    expect_exit 1 "so does a request" env MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" python3 -B -c \
+        'import mtps_infer; mtps_infer.Model("thousands.bundle").score([{"id": "2.375", "price": "1,5"}])'
+    check "  with the input's name" grep -q 'id: .*decimals or thousands' "$err"
+fi
 scores "it as a fraction with the key" thousands number.jsonl string.jsonl --set data.decimal=point
 scores "it as thousands with the key" thousands large.jsonl string.jsonl --set data.decimal=comma
 scores "a number whatever the key says" thousands number.jsonl number.jsonl --set data.decimal=comma

@@ -112,6 +112,8 @@ if have "$python" && ! nm -D "$lib" | contains -E '__(asan|tsan)_init'; then
     "$MTPS" train -c small.yaml -q --run-dir runs/comma --set data.values=normalized --set data.decimal=comma >/dev/null 2>&1
     "$MTPS" export --ckpt runs/comma -o comma >/dev/null 2>&1
     expect_exit 0 "also where files have a comma" "$python" use.py comma "t1:1,234 t2"
+    expect_exit 1 "  but the text 1.234 is then ambiguous" "$python" use.py comma "t1:1.234 t2"
+    check "  as the error says" grep -q "tags: .*decimals or thousands" "$err"
 fi
 
 # ---- requests

@@ -156,7 +156,7 @@ static void test_kept_texts(void **state)
     expect_ok(
         s, data_sample_config(
                s, BODY, SETS("data.joins=[{files: [\"${dir}/users.csv\"], key: user}]")));
-    s->spec.keep = (struct keep_request){keep, 3, "--keep"};
+    s->spec.keep = (struct keep_request){keep, 3, .option = "--keep"};
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     struct kept_reader kept = {.data = s->data};
     for (uint64_t i = 0; i < ROWS; i += 37) {
@@ -183,7 +183,7 @@ static void test_keep_unknown(void **state)
     struct data_sample *s = *state;
     const char *const keep[] = {"usr"};
     data_sample_rows(s, "a.csv", 0, 10);
-    s->spec.keep = (struct keep_request){keep, 1, "--keep"};
+    s->spec.keep = (struct keep_request){keep, 1, .option = "--keep"};
     expect_ok(s, data_sample_config(s, BODY, NULL));
     assert_int_equal(data_sample_open(s, USE_TRAIN), ST_USAGE);
     assert_non_null(strstr(s->err.hint, "user"));

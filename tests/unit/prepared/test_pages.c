@@ -388,7 +388,7 @@ static void test_bad_rows_among_good_ones(void **state)
         if (i < shape.n_rows) put_row(&shape, i, &text);
     }
     write_buffer(s, "a.csv", &text);
-    s->spec.keep = (struct keep_request){keep, 2, "--keep"};
+    s->spec.keep = (struct keep_request){keep, 2, .option = "--keep"};
     for (s->spec.range_bytes = 0; s->spec.range_bytes <= 9000; s->spec.range_bytes += 9000) {
         data_sample_train(s, BODY, NULL);
         expect_pages(s, &shape);
