@@ -354,6 +354,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
      .help = "Decimal separator for ambiguous numbers, with values: normalized. point: 1,234 "
              "is read as 1234. comma: it is read as 1.234. open (undecided): it is rejected. "
+             "Without this key, a new model gets comma if its first file needs that. "
              "A file that proves the other separator is read by that (docs/reference/values.md)."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders, AT(data_cfg, values.dates),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .needs = {NEED_NORMALIZED},
