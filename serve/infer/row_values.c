@@ -153,7 +153,7 @@ enum status row_values_fill(struct row_parser *s, size_t column, const struct mt
     const struct loaded_column *c = &s->model->inputs.columns[column];
     struct row_cell *cell = &s->cells[column];
     struct raw_field *field = &s->fields[column];
-    struct datum d;
+    struct datum d = {DATUM_MISSING};
     if (v->kind == MTPS_LIST && (c->list || c->read.split)) {
         TRY(read_list(s, c, v, cell, &d, err));
     } else {
@@ -177,7 +177,7 @@ enum status row_values_key(struct row_parser *s, const struct loaded_column *c, 
 {
     const bool is_slot = v->kind == MTPS_LIST && c->list;
     for (size_t i = 0; i < (is_slot ? v->n : 1); i++) {
-        struct datum d;
+        struct datum d = {DATUM_MISSING};
         TRY(read_single(s, c, is_slot ? &v->u.list[i] : v, &d, err));
         count(s, COLUMN_TEXT, &d);
         *out = trimmed(c, datum_text(c->read.values, &d, digits));
