@@ -285,7 +285,7 @@ static enum status own_config(const struct ckpt_import *spec, char **out, struct
     struct buffer text = {0};
     buffer_puts(&text, "version: 2\nname: import\ndata: {train: {files: [import.csv]}}\n"
                        "tasks: {none: {label: none}}\nmodel: {type: dnn, bottom: {layers: []}}\n"
-                       "tables: {default: {optimizer: sgd}}\nfeatures: [{name: imported_number, kind: dense}");
+                       "features: [{name: imported_number, kind: dense}");
     for (size_t i = 0; i < spec->n_tables; i++) {
         if (!spec->tables[i].has_hashes) continue;
         buffer_printf(&text, ", {name: imported_%zu, table: ", i);
