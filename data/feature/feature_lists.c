@@ -53,7 +53,7 @@ static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n,
 /* Adds the items of a typed list that are not missing. A counter's ids are all kept. */
 static bool add_typed(const struct values_cfg *values, const struct datum *list, struct feature_scratch *x, size_t *n)
 {
-    const size_t count = datum_count(list);
+    const size_t count = list->n;
     if (!ARRAY_RESERVE(x->items, x->max_items, count)) return false;
     for (size_t i = 0; list->kind == DATUM_IDS && i < count; i++) add_piece(x, n, list->ids[i]);
     if (list->kind == DATUM_IDS) return true;
@@ -106,10 +106,14 @@ static enum status written_pieces(const struct schema *s, size_t feature, const 
     bool ok = true, cuts = split && values_normalized(values_of(s));
     if (p->from == FROM_COLUMN) {
         const struct raw_field *f = &fields[p->column];
-        if (f->typed) ok = add_typed(values_of(s), f->typed, x, n);
-        if (cuts && !f->typed) ok = cut_items(x, f->v, f->n, c, p->skipped, n);
-        for (size_t i = 0; ok && !cuts && !f->typed && i < f->n; i++)
-            ok = split ? cut(x, f->v[i], split, n) : add_piece(x, n, f->v[i]);
+        const bool is_list = f->typed && datum_is_list(f->typed);
+        /* A single number is cut like its text, which may hold the separator: 10.25 has two items with `split: .`. */
+        const struct text number = f->typed && !is_list ? datum_text(values_of(s), f->typed, buf) : (struct text){0};
+        const struct text *v = number.s ? &number : f->v;
+        if (is_list) ok = add_typed(values_of(s), f->typed, x, n);
+        if (cuts && !is_list) ok = cut_items(x, v, f->n, c, p->skipped, n);
+        for (size_t i = 0; ok && !cuts && !is_list && i < f->n; i++)
+            ok = split ? cut(x, v[i], split, n) : add_piece(x, n, v[i]);
     } else {
         struct value v;
         TRY(feature_evaluate(s, &p->expr, fields, x, &v, err));

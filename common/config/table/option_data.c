@@ -55,8 +55,8 @@ static const struct option reading_rows[] = {
     {"skip_empty_rows", OPTION_BOOL, .def = "auto", AT(source_cfg, skip_empty_rows), .word = "auto",
      FLAG(source_cfg, predicts_empty_rows),
      .help =
-         "Skips csv and tsv lines that hold only separators, and rows of JSON Lines and Parquet in which every value is null. "
-         "With auto, `predict` and `recommend` still answer each. With false, they are examples without values."},
+         "Skips csv and tsv lines that hold only separators, and rows of JSON Lines, Parquet and data frames in which "
+         "every value is null. With auto, `predict` and `recommend` still answer each. With false, they are examples without values."},
     {"missing", OPTION_STRINGS, .def = "[\"\"]", AT(source_cfg, missing),
      .help = "Strings that count as a missing value. They are compared exactly, after `trim`. "
              "\"NA\" is not missing by default, because it is a real value in some data."},

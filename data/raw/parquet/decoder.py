@@ -77,6 +77,7 @@ class File:
         self.has_dictionaries = any(map(pa.types.is_dictionary, self.schema.types))
         kinds = (pa.string(), pa.large_string(), pa.binary())
         self.strings = {(column.name,) for column in self.schema if column.type in kinds}
+        self.is_never_empty = not all(column.nullable for column in self.schema)
         self.rows = [self.meta.row_group(g).num_rows for g in range(self.meta.num_row_groups)]
         self.leaves = [path for column in self.schema for path in self._leaves(column.type, (column.name,))]
         logical = {path: str(self.meta.schema.column(i).logical_type).lower() for i, path in enumerate(self.leaves)}
@@ -155,17 +156,19 @@ class File:
         return batch.from_arrays(columns, batch.schema.names)
 
     def is_full(self, group: int) -> bool:
-        """Whether the statistics of a row group show that each row has a value. Those of nested columns may not."""
+        """Whether the footer shows that each row of a group has a value. The statistics of nested columns may not."""
         meta = self.meta.row_group(group)
         statistics = (meta.column(i).statistics for i, path in enumerate(self.leaves) if len(path) == 1)
-        return any(s is not None and s.has_null_count and not s.null_count for s in statistics)
+        return self.is_never_empty or any(s is not None and s.has_null_count and not s.null_count for s in statistics)
 
     def empty_rows(self, group: int) -> int:
         """A bit for each row of the group that is null in all columns, also in those that nobody has chosen."""
-        empty = 0 if self.is_full(group) else (1 << self.rows[group]) - 1
-        for name in self.schema.names if empty else ():
+        if not self.rows[group] or self.is_full(group):
+            return 0
+        empty, file = (1 << self.rows[group]) - 1, self.open(metadata=self.meta)
+        for name in self.schema.names:
             first = 0
-            for batch in self.open(metadata=self.meta).iter_batches(BATCH_ROWS, [group], [name], use_threads=False):
+            for batch in file.iter_batches(BATCH_ROWS, [group], [name], use_threads=False):
                 for rows in of_pyarrow(batch, BATCH_ROWS):
                     for c in rows.children:
                         valid = int.from_bytes(c.valid, "little") >> c.first_bit if c.valid else -1

@@ -183,6 +183,18 @@ static enum status next_batch(struct parquet_rows *r, struct error *err)
     return ST_OK;
 }
 
+/* Whether a row is to be skipped for having no value. The decoder marks such rows, since its batches lack the unread
+ * columns. A stored frame has all columns, and pandas marks a missing float as NaN. */
+static bool is_skipped(const struct parquet_rows *r, size_t row)
+{
+    if (!r->file.is_frame || !r->spec.want->source->skip_empty_rows) return !arrow_is_valid(r->root, row);
+    for (size_t k = 0; k < r->root->n_children; k++) {
+        const struct arrow_value v = arrow_at(&r->root->children[k], row);
+        if (v.column && (v.column->type != ARROW_FLOAT || !isnan(arrow_float(v)))) return false;
+    }
+    return true;
+}
+
 static enum status next(void *self, struct raw_row *row, struct error *err)
 {
     struct parquet_rows *r = self;
@@ -194,7 +206,7 @@ static enum status next(void *self, struct raw_row *row, struct error *err)
         if (!r->n) return ST_OK;
         row->line = r->file.rows_before + ++r->given;
         const size_t i = r->next++;
-        if (!arrow_is_valid(r->root, i)) continue; /* an empty row */
+        if (is_skipped(r, i)) continue;
         TRY(arrow_rows_get(r->rows, i, &row->fields, &fault, err));
         if (row->fields) return ST_OK;
         bad_rows_add(r->spec.bad, r->path, row->line, 0, fault.why, fault.excerpt);

@@ -404,6 +404,8 @@ def scores_of(
         if data is not None:  # rows that are scored once are not worth a place in the cache
             files = [absolute(path) for path in paths(data, left_out, folder)]
             words += source("data.eval", files) + [f"--data={path}" for path in files] + assign("data.cache", folder)
+            if tables.is_table(data):  # its scores are matched with its rows by position
+                words += assign("data.eval.skip_empty_rows", False)
         path = os.path.join(folder, "scores.csv")
         try:
             call([*words, _EXACT, "-o", path], progress, home)

@@ -110,3 +110,14 @@ features = [{"names": ["text", "user.age"]}, {"name": "narrow", "kind": "dense"}
 estimator = mtps.Estimator({"features": features, "model": "dnn"}).fit(FRAME[["text", "user", "narrow"]], draw % 2)
 plain = [{"text": row["text"], "user.age": (row["user"] or {}).get("age"), "narrow": row["narrow"]} for row in records]
 assert_scores(estimator.predict_proba(wide)[:50, 1], [row["y"] for row in estimator.model_.score(plain)], "Estimator")
+
+# Rows with only nulls train nothing, as in a Parquet file, but each keeps its place among the scores.
+full = FRAME[["text", "whole", "narrow", "time"]].assign(click=(draw % 2).astype(float))[:200]
+gappy = full.reindex([-1, *range(100), -2, -3, *range(100, 200)])
+job = {
+    "data": {"skip_empty_rows": True}, "features": [{"names": ["text", "whole"]}, {"name": "narrow", "kind": "dense"}],
+    "tasks": {"click": "click"}, "model": "lr", "train": {"batch_size": 16},
+}  # fmt: skip
+clean = mtps.train(job, full, run_dir="full", progress=False).predict(gappy)
+assert list(clean.index) == list(gappy.index) and not clean.isna().any().any()
+assert_scores(mtps.train(job, gappy, run_dir="gappy", progress=False).predict(gappy), clean, "empty rows")
