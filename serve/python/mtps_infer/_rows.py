@@ -41,7 +41,7 @@ class Rows:
         self._noun, self._flags, self.given = noun, flags, layout.no_counts[:]
         if isinstance(rows, dict):
             self.n = len(next(iter(rows.values()), ()))
-            self._rows: Any = (self.n <= _FEW_ROWS and _records_of(rows)) or rows
+            self._rows: Any = (self.n <= _FEW_ROWS and _records_of(rows)) or _decoded(rows)
         else:
             self.n, self._rows = len(rows), rows
         if layout.numbered or layout.ignored:
@@ -74,6 +74,12 @@ class Rows:
             place = f"{self._noun} {why.row}: " if self._noun else ""
             raise Error(DATA, place + why.fault, row=why.row) from None
         return kind(data, len(data), flags, self._noun.encode(), first, self.given.buffer_info()[0])
+
+
+def _decoded(columns: dict[str, Any]) -> dict[str, Any]:
+    """polars would export all its categories with each block, so these columns become texts."""
+    is_coded = {name for name, c in columns.items() if type(getattr(c, "dtype", None)).__name__ in ("Enum", "Categorical")}
+    return {name: column.cast(str) if name in is_coded else column for name, column in columns.items()}
 
 
 def _records_of(columns: dict[str, Any]) -> list[dict[str, Any]]:
