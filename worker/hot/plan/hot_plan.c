@@ -372,12 +372,6 @@ static enum status plan_tensor(struct planning *pl, struct hot_target *t)
         return ST_OK;
     }
     if (!t->source) return is_new && hot_is_gate(t) ? plan_new_gate(pl, t) : ST_OK;
-    /* A dump has its model's wide tables too, with a weight for each of that model's tasks. */
-    const bool is_wide = !strncmp(t->name, "table/wide/", strlen("table/wide/"));
-    if (is_wide && hot_is_imported(pl->ckpt) && t->source_cols != t->cols && t->source_cols * members_of(&pl->now) != t->cols) {
-        t->reason = "its imported weights are for another number of tasks";
-        return ST_OK;
-    }
     t->reason = "";
     t->action = HOT_LOADED;
     t->keep_state = pl->h->state_dense == HOT_KEEP;
