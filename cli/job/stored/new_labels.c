@@ -1,6 +1,7 @@
 #include "cli/job/stored/new_labels.h"
 
 #include <ctype.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -212,7 +213,7 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);
     /* Nothing would hold a task without labels in place while the shared layers move. The tasks of lr share nothing,
      * and a new one has its weights in the old tables. */
-    x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && strcmp(settings_model_name(s), "lr") != 0;
+    x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && !preset_lacks_embeddings(&s->model);
     if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
     const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
     if (typed) x->found.is_frozen = strtod(typed, NULL) >= (double)TASK_COLUMNS_WHOLE_RUN;
@@ -301,7 +302,9 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
     const struct settings *begun = x->spec->begun; /* a resume may change the epochs, but not this */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
-    return shape_counted_epochs(s, false) > 1;
+    /* An unfinished epoch would keep only a part of the rows, and a linear model has nothing else that could learn. */
+    const bool ends_with_epoch = s->train.epochs == floor(s->train.epochs) && !s->train.has_max_steps;
+    return ends_with_epoch && !preset_lacks_embeddings(&s->model) && shape_counted_epochs(s, false) > 1;
 }
 
 /* From the second epoch on, the embeddings would memorise the labels of an added task, unless early stopping prevents
