@@ -112,7 +112,8 @@ void next_run_start(const struct next_run *next, const struct settings *old, con
                     struct key_changes *keys)
 {
     key_changes_put_text(keys, "hot_start.from", next->source);
-    if (next->load) key_changes_put_text(keys, "hot_start.mode", next->load);
+    /* The run's name has a hash of these keys, and two words for one start must find the same run. */
+    if (next->load) key_changes_put_text(keys, "hot_start.mode", hot_words_plain(next->load));
     if (!next->n_files) return;
     const struct data_cfg *d = &old->data;
     replace_files(next, "data.train", &d->train.files, keys);

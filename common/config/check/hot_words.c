@@ -13,6 +13,12 @@ enum { WORD_NONE = HOT_ALL + 1, WORD_EMBEDDINGS, WORD_EXPERTS, WORD_NETWORK };
 const char *const hot_words[] = {
     "cold", "sparse", "sparse+shared", "all", "none", "embeddings", "embeddings+experts", "network", NULL};
 
+const char *hot_words_plain(const char *word)
+{
+    if (!strcmp(word, hot_words[WORD_NONE])) return hot_words[HOT_COLD];
+    return strcmp(word, hot_words[WORD_EMBEDDINGS]) ? word : hot_words[HOT_SPARSE];
+}
+
 static bool has_pattern(const struct list_cfg *patterns, const char *pattern)
 {
     for (size_t i = 0; pattern && i < patterns->n; i++)

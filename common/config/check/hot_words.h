@@ -8,6 +8,9 @@
 /* The names of enum hot_mode, and then the words. It ends with NULL. */
 extern const char *const hot_words[];
 
+/* The mode's own name for a word that only names a mode, such as "sparse" for "embeddings"; otherwise the word. */
+const char *hot_words_plain(const char *word);
+
 /* Comes before any check that reads the mode. */
 enum status hot_words_resolve(struct settings *s, struct error *err) MUST_USE;
 
