@@ -167,6 +167,6 @@ size_t compare_count(const struct compare *c, enum run_state state);
 
 /* A run is trained from a file that has every key, so a cell with a hot start takes from that
  * checkpoint now what `mtps train` would take. */
-enum status compare_inherit(struct settings *s, struct error *err) MUST_USE;
+enum status compare_inherit(const struct compare *c, struct settings *s, struct error *err) MUST_USE;
 
 #endif

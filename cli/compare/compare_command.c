@@ -29,7 +29,7 @@ static enum status write_config(struct compare *c, const struct compare_run *r, 
     put_sets(c, r, 0, threads, &sets);
     if (sets.failed || !path) return mem_error(err, "run", sets.n);
     TRY(settings_load_to_measure(c->cells[r->cell].file, sets.v, sets.n, &s, err));
-    enum status st = compare_inherit(s, err);
+    enum status st = compare_inherit(c, s, err);
     if (st == ST_OK) st = assemble_check(s, err);
     /* All runs are compared with the same shape. */
     if (st == ST_OK) st = shape_set(s, shape_of(s), err);

@@ -10,6 +10,7 @@
 #include "cli/config/from_rows.h"
 #include "cli/hints/valid_rows.h"
 #include "cli/job/inherit.h"
+#include "cli/job/vectors/vector_start.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/os/presence.h"
@@ -124,24 +125,26 @@ enum status planner_add_set(struct planner *p, struct compare_cell *cell, const 
 }
 
 /* A checkpoint that cannot be opened is left for the run to report. */
-enum status compare_inherit(struct settings *s, struct error *err)
+enum status compare_inherit(const struct compare *c, struct settings *s, struct error *err)
 {
     const struct hot_start_cfg *h = &s->hot_start;
     struct error ignored;
-    struct ckpt *c = NULL;
-    char *path = NULL;
+    struct ckpt *ckpt = NULL;
+    char *path = NULL, imported[PATH_MAX];
     TRY(from_rows_settle(s, false, err));
     TRY(from_rows_settle_streams(s, false, err));
     if (!h->from) return ST_OK;
-    enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
-    if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
+    enum status st = ckpt_resolve_to_load(vector_start_as_run(h->from, imported), NULL, NULL, &path, &ignored);
+    if (st == ST_OK) st = ckpt_open(path, false, &ckpt, &ignored);
     mem_free(path);
     if (st != ST_OK) return ST_OK;
-    st = inherit_from_checkpoint(s, NULL, &(struct hot_start){.ckpt = c}, err);
+    log_setup("", 0, LOG_WARN); /* a cell is loaded many times */
+    st = inherit_from_checkpoint(s, NULL, &(struct hot_start){.ckpt = ckpt}, err);
+    log_setup("", 0, c->args->log_level);
     /* cell.yaml gets these numbers, and a finished run is reused only if that file agrees. */
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         if (s->tasks[k].own_dim) s->tasks[k].own_dim_is_auto = false;
-    ckpt_close(c);
+    ckpt_close(ckpt);
     return st;
 }
 
@@ -151,7 +154,7 @@ enum status planner_load_cell(struct planner *p, const struct compare_cell *cell
     enum status st = settings_load_to_measure(cell->file, cell->sets, cell->n_sets, out, p->err);
     if (st != ST_OK) return p->c->n_keys ? error_wrap(p->err, st, "variant %s", cell->label) : st;
     st = settings_check_paths(*out, p->err);
-    if (st == ST_OK) st = compare_inherit(*out, p->err);
+    if (st == ST_OK) st = compare_inherit(p->c, *out, p->err);
     if (st == ST_OK) st = assemble_check(*out, p->err);
     const struct rule_facts facts = {.has = {[TRAIT_COMPARE] = true, [TRAIT_FOLLOW] = (*out)->follow.enabled}};
     if (st == ST_OK) st = rules_check(RULES_TRAINING, NULL, &facts, p->err);
@@ -424,11 +427,11 @@ static enum status start_digest(const struct settings *s, char hex[33], struct e
     struct error ignored;
     struct digest d;
     struct ckpt *c = NULL;
-    char *path = NULL;
+    char *path = NULL, imported[PATH_MAX];
     hex[0] = '\0';
     if (s->pretrain.settings) return pretrain_digest(s->pretrain.settings, hex, err);
     if (!h->given || !h->from || h->mode == HOT_COLD) return ST_OK;
-    enum status st = ckpt_resolve(h->from, NULL, NULL, &path, &ignored);
+    enum status st = ckpt_resolve(vector_start_as_run(h->from, imported), NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
     if (st == ST_OK) unfinished_run_warn(h->from, h->from, c, warn_of_source, NULL);
     if (st == ST_OK) st = ckpt_digest(c, &d, &ignored);

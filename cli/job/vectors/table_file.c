@@ -6,6 +6,7 @@
 
 #include "cli/job/input_format.h"
 #include "common/base/containers/array.h"
+#include "common/base/log.h"
 #include "common/base/text/csv_quote.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
@@ -116,15 +117,34 @@ static enum status want_numbered(struct reading *r, size_t n)
     return ST_OK;
 }
 
+/* Whether a column is neither a row number, nor the id, key, count or step. */
+static bool may_be_weight(const struct reading *r, const char *name)
+{
+    for (size_t k = 0; k < r->weights; k++)
+        if (r->wanted[k] == name) return false;
+    return !is_row_number(name);
+}
+
 static void want_others(struct reading *r)
 {
-    for (size_t i = 0; i < r->names.n; i++) {
-        bool is_taken = is_row_number(r->names.v[i]);
-        for (size_t k = 0; k < r->weights; k++) is_taken |= r->wanted[k] == r->names.v[i];
-        if (!is_taken) want_column(r, r->names.v[i], COLUMN_FLOAT);
-    }
+    for (size_t i = 0; i < r->names.n; i++)
+        if (may_be_weight(r, r->names.v[i])) want_column(r, r->names.v[i], COLUMN_FLOAT);
     r->is_list = r->want.n == r->weights + 1; /* or a single number, which reads as a list of one */
     if (r->is_list) r->uses[r->weights] = COLUMN_VECTOR;
+}
+
+/* A column beside w0, w1 and so on may be a title, but also a bias that was meant as a weight. */
+static void tell_of_unread(const struct reading *r)
+{
+    const char *first = NULL;
+    size_t n = 0;
+    char shown[SHOWN];
+    for (size_t i = 0; i < r->names.n; i++)
+        if (may_be_weight(r, r->names.v[i]) && !is_numbered_weight(r->names.v[i]) && !n++) first = r->names.v[i];
+    if (!first) return;
+    raw_text_print(raw_text_of(first), 60, shown, sizeof shown);
+    log_line(LOG_INFO, "ckpt", "%s: the column '%s'%s not read, because the weights are w0, w1 and so on", r->file.path,
+             shown, n > 1 ? " and others are" : " is");
 }
 
 static enum status want_weights(struct reading *r)
@@ -139,6 +159,7 @@ static enum status want_weights(struct reading *r)
         return error_set(r->err, ST_DATA, "%s: has both the column 'vector' and w0, w1 and so on; keep only one form",
                          r->file.path);
     if (n_numbered) TRY(want_numbered(r, n_numbered));
+    if (n_numbered) tell_of_unread(r);
     if (r->want.n == r->weights) want_others(r);
     r->n_weights = r->want.n - r->weights;
     if (r->n_weights) return ST_OK;

@@ -192,14 +192,30 @@ enum status table_folder_read(struct table_folder *f, const struct schema *schem
     return f->n_rows ? ST_OK : error_set(err, ST_DATA, "%s: has no rows", f->files[0].path);
 }
 
+static void add_sample(struct source_hash *hash, const char *path)
+{
+    uint64_t sample = 0;
+    if (source_sample(path, &sample)) source_hash_add(hash, &sample, sizeof sample);
+}
+
+static void add_samples_of_parts(struct source_hash *hash, const char *folder)
+{
+    const char **names = NULL;
+    size_t n = 0;
+    char path[PATH_MAX];
+    if (file_list(folder, &names, &n, NULL) != ST_OK) return;
+    for (size_t i = 0; i < n; i++)
+        if (stem_of(names[i], readable) && snprintf(path, sizeof path, "%s/%s", folder, names[i]) < PATH_MAX)
+            add_sample(hash, path);
+    mem_free((void *)names);
+}
+
 void table_folder_digest(const struct table_folder *f, char out[TABLE_FOLDER_DIGEST])
 {
     struct source_hash hash = source_hash_contents();
     for (const struct table_file *file = f->files; file < f->files + f->n; file++) {
-        uint64_t sample = 0;
         source_hash_text(&hash, file->table);
-        if (!file_is_dir(file->path) && source_sample(file->path, &sample))
-            source_hash_add(&hash, &sample, sizeof sample);
+        (file_is_dir(file->path) ? add_samples_of_parts : add_sample)(&hash, file->path);
     }
     snprintf(out, TABLE_FOLDER_DIGEST, "%016" PRIx64, hash.a);
 }

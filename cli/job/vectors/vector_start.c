@@ -1,9 +1,11 @@
 #include "cli/job/vectors/vector_start.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
 
 #include "build_id.h"
 #include "cli/job/vectors/table_folder.h"
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/text/nearest.h"
 #include "common/config/load/dims.h"
@@ -85,23 +87,30 @@ static enum status check_names(const struct table_folder *f, const struct schema
     return fits_any ? ST_OK : refuse_name(f->files, NULL, schema, err);
 }
 
+/* Reads the listed files into a checkpoint, which replaces all that `folder` has. `schema` may be NULL. */
+static enum status write_checkpoint(struct table_folder *f, const struct schema *schema, const char *folder,
+                                    char **path, struct error *err)
+{
+    char digest[TABLE_FOLDER_DIGEST];
+    table_folder_digest(f, digest);
+    TRY(table_folder_read(f, schema, err));
+    TRY(file_remove_tree(folder, err));
+    const struct ckpt_import spec = {
+        .tables = f->rows, .n_tables = f->n_rows, .run_dir = folder, .build = MTPS_BUILD_ID, .data_digest = digest};
+    return ckpt_import(&spec, path, err);
+}
+
 static enum status import(const struct settings *s, const struct schema *schema, struct table_folder *f,
                           struct hot_start *h, struct error *err)
 {
     char folder[PATH_MAX];
-    char digest[TABLE_FOLDER_DIGEST];
     TRY(table_folder_list(s->hot_start.from, f, err));
     if (schema) TRY(check_names(f, schema, err));
-    table_folder_digest(f, digest);
-    TRY(table_folder_read(f, schema, err));
     if (h->in_run_dir)
         hot_start_fetched_folder(s->run_dir, folder);
     else
         TRY(fetch_scratch_path("vectors", folder, err));
-    TRY(file_remove_tree(folder, err));
-    const struct ckpt_import spec = {
-        .tables = f->rows, .n_tables = f->n_rows, .run_dir = folder, .build = MTPS_BUILD_ID, .data_digest = digest};
-    TRY(ckpt_import(&spec, &h->path, err));
+    TRY(write_checkpoint(f, schema, folder, &h->path, err));
     log_line(s->split_by ? LOG_DETAIL : LOG_INFO, "hot", "read the vectors of %zu table%s from %s", f->n_rows,
              f->n_rows == 1 ? "" : "s", s->hot_start.from);
     return ckpt_open(h->path, false, &h->ckpt, err);
@@ -128,6 +137,23 @@ enum status vector_start_find(const struct settings *s, bool hashes, struct hot_
     table_folder_close(&folder);
     close_preview(&model);
     return st;
+}
+
+const char *vector_start_as_run(const char *from, char folder[PATH_MAX])
+{
+    struct table_folder f = {0};
+    struct error ignored;
+    char name[32];
+    char *path = NULL;
+    if (!table_folder_is(from)) return from;
+    snprintf(name, sizeof name, "vectors-%016" PRIx64, hash_bytes(from, strlen(from), 0));
+    if (fetch_scratch_path(name, folder, &ignored) != ST_OK) return from;
+    if (file_exists(folder)) return folder;
+    enum status st = table_folder_list(from, &f, &ignored);
+    if (st == ST_OK) st = write_checkpoint(&f, NULL, folder, &path, &ignored);
+    mem_free(path);
+    table_folder_close(&f);
+    return st == ST_OK ? folder : from;
 }
 
 bool vector_start_has_changed(const char *run_dir, const char *from)

@@ -145,7 +145,7 @@ class Study:
     def best(self) -> Run:
         """The first seed of the combination whose means are best over all tasks."""
         if "best" not in self._result:
-            raise Error(f"{self.folder} names no best run", "repeat the comparison, which reuses its finished runs", 66)
+            raise Error(f"{self.folder} names no best run", "repeat the comparison", 66)
         return self.run(self._result["best"]["run"])
 
     def _repr_html_(self) -> str:

@@ -2,6 +2,7 @@
 # All embedding tables go out as a folder, and a folder that anyone has written starts a run.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
+need jq
 python=$(python_with pandas pyarrow) || skip "no Python has pandas and pyarrow"
 export MTPS_PYTHON=$python MTPS_PROGRAM=$MTPS PYTHONPATH=$TOP/serve/python
 rows 1 1000 | sed 's/,i\([0-9]\)/,10\1/' >train.csv
@@ -73,6 +74,26 @@ same "  and resumes without its folder" "$(digest plain)" "$(digest resumed)"
 cp -r from-unit going
 run train resumed --from going "${dnn[@]}"
 check "other vectors in its place are noticed" grep -q 'going now has another model' "$err"
+
+# ---- a table in parts is replaced
+parts() { # SEED
+    mkdir -p swapped/item
+    awk -v seed="$1" 'BEGIN { srand(seed); print "id,w0,w1,w2,bias"
+        for (i = 0; i < 84; i++) print 10 i "," rand() "," rand() "," rand() ",0" }' >swapped/item/part-0.csv
+}
+compared() { "$MTPS" compare m.yaml "${dnn[@]}" --set data.eval=train.csv -o study --json "$@"; }
+parts 1
+run "$MTPS" train m.yaml --run-dir first --from swapped "${dnn[@]}"
+check "a column beside the weights is named" grep -q "the column 'bias' is not read" "$err"
+run compared --set hot_start.from=swapped
+same "a comparison counts the parameters with the vectors' dim" \
+    "$(grep -om1 'dense parameters [0-9]*' first/logs/* | sed -n '1s,.* ,,p')" "$(jq '.cells[0].params' "$out")"
+parts 2
+run train first --from swapped "${dnn[@]}"
+check "other parts are noticed" grep -q 'swapped now has another model' "$err"
+run train second --from swapped "${dnn[@]}"
+run compared --set hot_start.from=swapped
+same "  and a comparison trains from them" "$(digest second)" "$(digest "$(jq -r .best.folder "$out")")"
 
 refuses() { # CODE PATTERN FOLDER [ARGUMENT...]
     expect_error "$1" "$2" "$3 is refused" train "refused-$3" --from "from-$3" "${@:4}"

@@ -85,6 +85,8 @@ is_trained_by six none --from base "${like[@]}" --load cold --seed 43
 is_trained_by six embeddings+experts --from base "${like[@]}" --set hot_start.mode=embeddings+experts --seed 43
 is_trained_by six none job.yaml --set data.train=new.csv --set 'tasks.like={label: like}' --seed 43 \
     --set 'hot_start={from: base, mode: none}'
+for load in embeddings sparse; do run "$MTPS" train --from base "${like[@]}" --load $load; done
+same "two words for one start find one run" 1 "$(find runs -maxdepth 1 -name 'job-from-*' | wc -l)"
 expect_error 64 "--load: 'expert' is unknown" "an unknown part" "$MTPS" compare --from base --load all,expert
 compare grid --from base "${like[@]}" --load sparse,all --vary tasks.like.own_dim=1,4
 has_starts grid "load=sparse own_dim=1,load=sparse own_dim=4,load=all own_dim=1,load=all own_dim=4"
@@ -133,4 +135,11 @@ check "  several epochs do not overfit the added task" jq -es '.[0].eval.like.lo
 train overfitted --from base "${like[@]}" --set train.epochs=6 --set tables.default.evict.each_epoch=false
 check "  unless the tables go on" jq -es '.[0].eval.like.logloss > 1.1 * .[1].eval.like.logloss' \
     overfitted/result.json once/result.json
+goes_on() { # NAME OPTION...
+    train "$@" "${like[@]}"
+    same "  does not restart its tables" 0 "$(grep -c 'each_epoch: true' "$1/config.yaml")"
+}
+goes_on partial --from base --set train.epochs=2.5
+goes_on cut --from base --set train.epochs=3 --set train.max_steps=16
+goes_on weights --from linear --set train.epochs=3
 finish
