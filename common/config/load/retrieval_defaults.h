@@ -28,7 +28,7 @@ enum status settings_inherit(struct settings *s, const char *config, enum inheri
 
 /* The stored configurations that give each kind of keys. Each may be NULL. */
 struct inherited {
-    const char *open_keys; /* with the defaults of retrieval */
+    const char *open_keys; /* with the defaults of retrieval, if former_defaults is set too */
     const char *former_defaults;
 };
 enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how,

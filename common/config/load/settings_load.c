@@ -306,7 +306,7 @@ static enum status inherit_keys(struct settings *s, struct inherited from, enum 
     if (kept) TRY(upgrade_keep(s->arena, root, kept, how == INHERIT_RUN, err));
     TRY(vector_features_inherit(s, root, earlier, how, err));
     TRY(open_keys_fill(s, root, earlier, err));
-    TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
+    TRY(retrieval_defaults_add(s->arena, root, kept ? earlier : NULL, how, err));
     if (how == INHERIT_RUN) TRY(dims_keep(s->arena, root, earlier, err));
     enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;

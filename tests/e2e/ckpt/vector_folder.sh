@@ -65,6 +65,11 @@ expect_error 64 'needs a configuration file' "vectors alone are no model" "$MTPS
 printf 'data: {train: train.csv, user: user}\nfeatures: [{names: [user, item]}]\ntasks: {next: {retrieve: {item: item}}}\n' >r.yaml
 expect_exit 0 "they start a retrieval model" "$MTPS" train r.yaml -q --from from-plain --run-dir towers
 check "  and misses no catalogue" awk '/restarted/ { exit 1 }' "$err"
+run "$MTPS" train r.yaml -q --run-dir cold-towers --set train.epochs=1
+default_table() { awk '/^  default:/ { on = 1; next } on && !/^    / { exit } on' "$1/config.yaml"; }
+run "$MTPS" ckpt dump cold-towers --with-ids -o of-towers/
+expect_exit 0 "a retrieval model starts from its own dump" "$MTPS" train r.yaml -q --from of-towers --run-dir hot-towers
+same "  with the tables' settings of a cold start" "$(default_table cold-towers)" "$(default_table hot-towers)"
 
 cp -r from-plain going
 expect_exit 75 "a run stops" train resumed --from going "${dnn[@]}" --until 4
