@@ -650,7 +650,6 @@ static void read_from(struct loaded_column *l, const struct loaded_origin *origi
     l->list |= origin->source && origin->source->format == SOURCE_SLOT;
     l->is_counted = origin->is_counted;
     l->trim = l->trims_sent = false;
-    l->doubted = (struct column_kind){0};
 }
 
 enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *origins, size_t n, struct error *err)
@@ -659,6 +658,7 @@ enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *
     const struct schema_plan *plan = m->schema->plan;
     struct list_cfg *markers = arena_take(m->arena, n + 1, sizeof *markers);
     if (!markers) return loaded_no_memory(err);
+    loaded_trust_spelling(m);
     for (size_t i = 0; i < n; i++)
         if (origins[i].source) TRY(copy_markers(m, &origins[i].source->missing, &markers[i], err));
     for (size_t c = 0; c < plan->n_columns; c++) {
@@ -671,6 +671,11 @@ enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *
             if (key->sent < n) read_from(key, &origins[key->sent], &markers[key->sent], NULL);
         }
     return ST_OK;
+}
+
+void loaded_trust_spelling(struct mtps_model *m)
+{
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) m->inputs.columns[c].doubted = (struct column_kind){0};
 }
 
 enum status loaded_set_missing(struct mtps_model *m, const struct data_cfg *data, struct error *err)

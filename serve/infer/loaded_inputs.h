@@ -79,6 +79,9 @@ struct loaded_origin {
  * by the keys of the training files. origins[n] is for the first n places. No thread may be scoring. */
 enum status loaded_read_files(struct mtps_model *m, const struct loaded_origin *origins, size_t n,
                               struct error *err) MUST_USE;
+/* Declares that later texts come from a reader of files, so that one such as 2.375 is no longer refused as ambiguous.
+ * loaded_read_files() implies it. No thread may be scoring. */
+void loaded_trust_spelling(struct mtps_model *m);
 /* Replaces the `missing` of the model's training files and side tables by those of `data`. They apply to the cells of
  * the bundle's side tables, and to the elements of lists of numbers. No thread may be scoring. */
 enum status loaded_set_missing(struct mtps_model *m, const struct data_cfg *data, struct error *err) MUST_USE;

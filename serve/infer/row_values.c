@@ -13,6 +13,12 @@ static enum status misfit(const struct loaded_column *c, const struct mtps_value
                                           : "the value has an unknown kind");
 }
 
+/* Whether a text points into the cells of the catalogue, which have the model's spelling. */
+static bool is_of_catalogue(const struct mtps_model *m, struct text t)
+{
+    return (uintptr_t)t.s - (uintptr_t)m->catalogue.cells.bytes < m->catalogue.cells.n_bytes;
+}
+
 static enum status refuse_thousands(const struct loaded_column *c, struct error *err)
 {
     return error_set(err, ST_DATA,
@@ -40,7 +46,8 @@ static inline enum status read_single(struct row_parser *s, const struct loaded_
 {
     if (v->kind == MTPS_TEXT || v->kind == MTPS_BYTES) {
         const struct text t = {v->u.text, v->n};
-        if (c->read.values->decimal != DECIMAL_OPEN && cell_reads_thousands(c->read.values, &c->doubted, t))
+        if (c->read.values->decimal != DECIMAL_OPEN && cell_reads_thousands(c->read.values, &c->doubted, t) &&
+            !is_of_catalogue(s->model, t))
             return refuse_thousands(c, err);
         *out = v->kind == MTPS_BYTES && values_normalized(c->read.values)
                    ? datum_of_bytes(c->read.values, t, &s->row_arena)

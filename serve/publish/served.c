@@ -378,6 +378,7 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
     struct bad_rows bad;
     uint64_t n_rows;
     TRY(loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, &c->served, err));
+    loaded_trust_spelling(c->served);
     TRY(loaded_open_to_score(candidate, OPEN_LIGHTLY | LOADED_ALL_TASKS, NULL, &c->candidate, err));
     if (mtps_scorer_create(c->served, &c->scorer, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);

@@ -171,6 +171,26 @@ rated '1.234|2.500' | tee rated.csv >test.csv
 expect_exit 0 "the run resumes with its sign" "$MTPS" train -q job.yaml --run-dir thousands "${of_rated[@]}" \
     "${two_numbers[@]}" --set data.eval=test.csv --set train.epochs=2
 
+# The catalogue keeps the thousands of its files, which are not in doubt as those of a request are.
+cat >shop.yaml <<'YAML'
+version: 2
+data: {train: shop.csv, decimal: comma, user: user}
+features: [{names: [user, item]}, {name: price, kind: dense, transform: [log1p]}]
+tasks: {click: {label: click}, next: {retrieve: {item: item, keep_seen: true, columns: [price]}}}
+model: {type: share_bottom, bottom: {layers: [4]}, towers: {layers: [4]}}
+ranking: {scores: {feed: "click * price"}}
+cluster: {threads: 1}
+YAML
+printf 'user\n1\n' >users.csv
+for price in 1234 1.234; do
+    awk -v p=$price 'BEGIN { print "user;item;price;click"
+        for (n = 0; n < 90; n++) printf "%d;%d;%s;%d\n", n % 7, n % 3, n % 3 ? "2,5" : p, n % 2 }' >shop.csv
+    expect_exit 0 "a shop with the price $price trains" "$MTPS" train -q shop.yaml --run-dir "shop-$price"
+    "$MTPS" recommend -q "shop-$price" users.csv -o "list-$price.csv"
+done
+same "all three items are recommended" 4 "$(wc -l <list-1.234.csv)"
+same_bytes "as without the separator" list-1234.csv list-1.234.csv
+
 # With a decimal comma, -1,0 is the marker -1 only where it is one value.
 marked=(--set data.decimal=comma --set 'data.missing=["", "-1"]')
 rated '-1,0|-1|2,3' >rated.csv
