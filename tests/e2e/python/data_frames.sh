@@ -16,7 +16,7 @@ from mtps import frames
 
 def read(table, column, **keys):
     """The texts that the program reads from a column; a list is split into its items."""
-    config = {"data": {"train": frames.write(table), "values": "as_written"}, "features": [{"name": "f", "column": column, **keys}], "tasks": {"y": {"label": "1"}}, "model": {"type": "lr"}}
+    config = {"data": {"train": frames.write(table), "values": "as_written", "skip_empty_rows": False}, "features": [{"name": "f", "column": column, **keys}], "tasks": {"y": {"label": "1"}}, "model": {"type": "lr"}}
     with open("head.yaml", "w") as file:
         json.dump(config, file)
     done = subprocess.run([os.environ["MTPS_PROGRAM"], "data", "head", "-q", "-c", "head.yaml", "--json"], stdout=subprocess.PIPE, check=True)
