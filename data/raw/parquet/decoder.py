@@ -324,8 +324,11 @@ def write(source: Connection, descriptor: int, columns: list[list[str]]) -> None
     vector = pa.list_(pa.float32())
     schema = pa.schema([(name, vector if kind == "vector" else pa.type_for_alias(kind)) for name, kind in columns])
     batches, texts = received_batches(source, schema), [name for name, kind in columns if kind == "string"]
+    # The floats of a vector do not shrink, and nobody selects rows by their range.
+    scalars = [name for name, kind in columns if kind != "vector"]
+    options = {"use_dictionary": texts, "compression": dict.fromkeys(scalars, "snappy"), "write_statistics": scalars}
     try:
-        with open(descriptor, "wb", closefd=False) as out, pq.ParquetWriter(out, schema, use_dictionary=texts) as file:
+        with open(descriptor, "wb", closefd=False) as out, pq.ParquetWriter(out, schema, **options) as file:
             group, size = [], 0
             for batch in batches:
                 group.append(batch)
