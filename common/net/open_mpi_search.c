@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/os/child.h"
+#include "common/base/os/fork_server.h"
 #include "common/base/os/launcher.h"
 #include "common/base/os/program_path.h"
 
@@ -177,7 +178,7 @@ static bool uses_mpi(long pid)
 long open_mpi_search_caller(void)
 {
     const char *task = launcher_kind() == LAUNCHER_SRUN ? getenv("SLURM_TASK_PID") : NULL;
-    const long callers[] = {getppid(), task ? strtol(task, NULL, 10) : launcher_ancestors().started};
+    const long callers[] = {fork_server_caller(), task ? strtol(task, NULL, 10) : launcher_ancestors().started};
     for (size_t i = 0; i < sizeof callers / sizeof *callers; i++)
         if (uses_mpi(callers[i])) return callers[i];
     return 0;

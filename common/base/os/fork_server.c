@@ -19,9 +19,11 @@
 static const char option[] = "--fork-server", end_mark[] = "exit ";
 /* The fields of a request, after the number of its words. */
 enum { FOLDER, STREAMS, WORDS = STREAMS + 3 };
-enum { MOST_WORDS = 1 << 20 };
+enum { MOST_WORDS = 1 << 20, ABORT_SIGNAL = SIGALRM };
 
 /* ---- the server ---- */
+
+static pid_t client; /* in a server and its copies; otherwise 0 */
 
 static _Noreturn void fail(enum status st, const char *what)
 {
@@ -68,16 +70,29 @@ static void enter_command(char *const *fields, pid_t server)
     }
 }
 
-/* Reports the command's end. `watched` are SIGCHLD and SIGTERM, which are blocked. */
-static void see_to_end(pid_t pid, const sigset_t *watched)
+static sigset_t set_of(int one, int other)
 {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, one);
+    sigaddset(&set, other);
+    return set;
+}
+
+/* Waits for the command and reports its end, unless a signal has asked the server to end too. */
+static void see_to_end(pid_t pid)
+{
+    sigset_t watched = set_of(SIGTERM, ABORT_SIGNAL);
+    sigaddset(&watched, SIGCHLD);
     struct child_exit end;
+    int ending = 0;
     while (!child_poll(pid, &end)) {
-        if (sigwaitinfo(watched, NULL) != SIGTERM) continue;
-        kill(pid, SIGKILL);
-        child_wait(pid);
-        _exit(128 + SIGTERM);
+        const int number = sigwaitinfo(&watched, NULL);
+        if (number != SIGTERM && number != ABORT_SIGNAL) continue;
+        ending = number;
+        kill(pid, number == SIGTERM ? SIGTERM : SIGKILL);
     }
+    if (ending) _exit(128 + ending);
     dprintf(STDERR_FILENO, "%c%s%d\n", '\0', end_mark, end.signal ? -end.signal : end.code);
 }
 
@@ -87,27 +102,37 @@ void fork_server_serve_if_asked(int *argc, char ***argv)
     FILE *requests = fdopen(dup(STDIN_FILENO), "r");
     if (!requests) fail(ST_IO, "standard input");
     const pid_t server = getpid();
-    sigset_t watched, usual;
-    sigemptyset(&watched);
-    sigaddset(&watched, SIGCHLD);
-    sigaddset(&watched, SIGTERM);
-    signal(SIGCHLD, SIG_DFL); /* if the client ignores it, no command would have an exit code */
+    const sigset_t endings = set_of(SIGTERM, ABORT_SIGNAL);
+    sigset_t all, inherited;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, &inherited);
+    /* The client may have ignored these. Without SIGCHLD, no command would have an exit code. */
+    signal(SIGCHLD, SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
+    signal(ABORT_SIGNAL, SIG_DFL);
+    client = getppid();
     for (;;) {
+        sigprocmask(SIG_UNBLOCK, &endings, NULL);
         char **fields = read_request(requests, argc);
-        sigprocmask(SIG_BLOCK, &watched, &usual);
+        sigprocmask(SIG_BLOCK, &endings, NULL);
         const pid_t pid = fork();
         if (pid < 0) fail(ST_NOMEM, "cannot start a process");
-        if (pid) see_to_end(pid, &watched);
-        sigprocmask(SIG_SETMASK, &usual, NULL);
         if (!pid) {
+            sigprocmask(SIG_SETMASK, &inherited, NULL);
             fclose(requests);
             enter_command(fields, server);
             *argv = fields + WORDS;
             return;
         }
+        see_to_end(pid);
         for (char **field = fields; *field; field++) free(*field);
         mem_free(fields);
     }
+}
+
+pid_t fork_server_caller(void)
+{
+    return client ? client : getppid();
 }
 
 /* ---- a client ---- */
@@ -121,8 +146,8 @@ static enum status start_server(struct fork_server *s, struct error *err)
                                     .program = CHILD_SELF,
                                     .in = {.fd = ends[1]},
                                     .errors = {.fd = ends[1]},
-                                    .death_signal = SIGTERM,
-                                    .restored = SIGTERM};
+                                    .death_signal = ABORT_SIGNAL,
+                                    .restored = ABORT_SIGNAL};
     const enum status st = child_start(&spec, &s->pid, err);
     const int why = errno;
     close(ends[1]);
@@ -157,18 +182,20 @@ void fork_server_wait(struct fork_server *s, int milliseconds)
 {
     char answer[32] = "";
     if (!s->is_busy || poll(&(struct pollfd){.fd = s->socket, .events = POLLIN}, 1, milliseconds) <= 0) return;
+    /* Any text before the zero byte is skipped. The loader, for example, warns there of a library's version. */
+    if (read(s->socket, answer, 1) == 1 && *answer) return;
     const ssize_t n = read(s->socket, answer, sizeof answer - 1);
     s->is_busy = false;
-    if (n > (ssize_t)sizeof end_mark && !answer[0])
-        s->code = (int)strtol(answer + sizeof end_mark, NULL, 10);
+    if (n >= (ssize_t)sizeof end_mark)
+        s->code = (int)strtol(answer + strlen(end_mark), NULL, 10);
     else
-        fork_server_stop(s); /* it has died, or has said why it must */
+        fork_server_stop(s); /* it has died */
 }
 
 void fork_server_stop(struct fork_server *s)
 {
     if (!s->pid) return;
-    kill(s->pid, SIGTERM);
+    kill(s->pid, ABORT_SIGNAL);
     close(s->socket);
     child_wait(s->pid);
     *s = (struct fork_server){.code = s->code};

@@ -1,6 +1,8 @@
 /* A fork server runs commands of mtps one after another, each in a copy of itself. Loading the program's libraries
- * takes longer than a small command, and a server does that only once. It is for commands whose work may be lost:
- * SIGTERM kills the running one and ends the server, and so does the server's death.
+ * takes longer than a small command, and a server does that only once.
+ *
+ * The server passes SIGTERM on to the running command, and ends after it. SIGALRM kills the command and ends the
+ * server. All other signals are blocked. A command is killed if its server dies.
  *
  * `mtps --fork-server` reads requests from standard input. A request is a series of texts that each end with a zero
  * byte: the number of words, the working directory, the files for the three standard streams, and the words from the
@@ -18,6 +20,8 @@
 /* Serves requests if the command line asks for that, and then returns only in a copy, with that copy's command line.
  * main() calls it first, before any thread starts. */
 void fork_server_serve_if_asked(int *argc, char ***argv);
+/* The process that has started this command: the fork server's client, or else the parent. */
+pid_t fork_server_caller(void);
 
 /* A client's view of a server. A zeroed struct has none yet. Not thread-safe. */
 struct fork_server {
@@ -31,9 +35,9 @@ struct fork_server {
  * the file `output`, and its messages are discarded. On ST_NOINPUT nothing was started, and errno says why. */
 enum status fork_server_begin(struct fork_server *s, const char *const *argv, const char *input, const char *output,
                               struct error *err) MUST_USE;
-/* Waits for the end of the command, but no longer than so many milliseconds or the next signal. */
+/* Waits at most so many milliseconds for the end of the command. It may return earlier with is_busy still set. */
 void fork_server_wait(struct fork_server *s, int milliseconds);
-/* Ends the server and a running command, and waits for both. A later command starts another server. */
+/* Kills the server and a running command, and waits for both. A later command starts another server. */
 void fork_server_stop(struct fork_server *s);
 
 #endif

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/fork_server.h"
 #include "common/base/os/launcher_table.h"
 #include "common/base/os/process_file.h"
 #include "common/base/text/raw_text.h"
@@ -31,7 +32,7 @@ const char *launcher_name(enum launcher_kind kind)
 
 static bool size_was_removed(void)
 {
-    const long scripts[] = {getppid(), launcher_ancestors().started};
+    const long scripts[] = {fork_server_caller(), launcher_ancestors().started};
     for (const char *const *size = launcher_table_sizes; *size; size++)
         for (size_t i = 0; i < sizeof scripts / sizeof *scripts && !getenv(*size); i++)
             if (process_file_has_variable(scripts[i], *size)) return true;

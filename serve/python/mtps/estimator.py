@@ -297,7 +297,7 @@ class Estimator(Routing, Shorthands):
         split, workers = splits.for_estimator(setup, keeps_run=bool(run_dir)), self._shorthand("workers")
         with _files.scratch() as scratch:
             folder = run_dir or os.path.join(scratch, "run")
-            is_scratch = not run_dir and workers is None  # several ranks must be stopped in order
+            is_scratch = not run_dir and workers is None  # with workers, mpirun starts the program anew
             run = train_in(folder, setup, self.progress, advice.for_fitting, False, split, workers, is_scratch)
             model, whole = run._model(*validation.WITHOUT_ROWS * bool(plan)), hot.config_of(run.folder, os.getcwd())
             whole = with_changes(whole, validation.later_keys(plan, run)) if plan else whole

@@ -38,6 +38,7 @@ class Process:
             start_new_session=True,
         )
         self.code = 0  # of the command, once log() has ended; negative for a signal
+        self._is_idle = False  # whether it is a fork server between two commands
 
     @property
     def has_ended(self) -> bool:
@@ -48,6 +49,7 @@ class Process:
         fields = [os.fsencode(text) for text in (str(len(words)), home or "", os.devnull, "", "", *words)]
         if any(b"\0" in field for field in fields):
             raise ValueError("embedded null byte")
+        self._is_idle = False
         self._output.seek(0)
         self._output.truncate()
         assert self._child.stdin
@@ -63,7 +65,7 @@ class Process:
             if text:
                 yield text
             if is_last:
-                self.code = int(code)
+                self.code, self._is_idle = int(code), True
                 return
         self.code = self._child.wait()
 
@@ -80,8 +82,8 @@ class Process:
                 return
             self._child.send_signal(signal.SIGTERM)
             try:
-                # A full pipe would block a training, so it is read on. A fork server writes nothing more.
-                self._child.wait() if self._child.stdin else self._child.communicate(timeout=_STOP_S)
+                # A full pipe would block a training, so it is read on. An idle server writes nothing more.
+                self._child.wait() if self._is_idle else self._child.communicate(timeout=_STOP_S)
             except (KeyboardInterrupt, subprocess.TimeoutExpired):
                 self._child.kill()
 

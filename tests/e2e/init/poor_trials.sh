@@ -17,4 +17,9 @@ expect_exit 0 "a log whose click rate rises" draft 'int(4 * rand()) + 4 * (rand(
 check "  has relative losses above 1" awk '/relative loss 0/ { n = -99 } /relative loss 1/ { n++ } END { exit n < 1 }' "$err"
 same "  but beats the constant on those rows" 0 "$(warnings)"
 
+cp "$out" plain.yaml
+expect_exit 0 "a program whose loader complains at each start" \
+    env LD_PRELOAD="${LD_PRELOAD:-} absent.so" "$MTPS" init --data log.csv --label click
+check "  has the same trials" cmp plain.yaml "$out"
+
 finish
