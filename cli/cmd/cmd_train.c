@@ -21,7 +21,6 @@
 #include "common/base/os/scratch.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/earlier_run.h"
-#include "common/store/lock.h"
 #include "data/raw/listing/path_hint.h"
 #include "worker/session/signals.h"
 
@@ -296,7 +295,6 @@ int cmd_train(int argc, char **argv)
     signals_install(); /* before other ranks are waited for */
     workers_enter_rank(argc, argv);
     shell_put_typed(&typed, &(struct typed_command){argc, argv, NULL}, NULL, NULL);
-    lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.workers) {
         buffer_close(&typed);

@@ -286,7 +286,6 @@ int cmd_retrain(int argc, char **argv)
     struct error err = {0};
     bool is_worse = false;
     signals_install(); /* before other ranks are waited for */
-    lock_stop_waiting_when(signals_stopping);
     train_again_put_retrain(&r.typed, argc, argv);
     enum status st = retrain_config_read(argc, argv, &r.config, &err);
     if (st == ST_OK) idle_keys_warn_in_retraining(&r.config.options.common);

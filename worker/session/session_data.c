@@ -20,8 +20,6 @@
 #include "data/prepared/read/newest.h"
 #include "data/prepared/rows/layout.h"
 #include "data/prepared/fit/lists.h"
-#include "data/raw/convert/raw_command.h"
-#include "data/raw/objects/object_patience.h"
 #include "data/counters/finished/history.h"
 #include "data/counters/warnings.h"
 #include "data/raw/schema_check.h"
@@ -425,8 +423,6 @@ enum status session_open_data(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
     unsigned uses = s->spec.uses;
-    raw_command_stop_when(signals_stopping);
-    object_stop_when(signals_stopping);
     if (s->spec.carried) TRY(carried_share(s->spec.carried, s->spec.settings, s->team, err));
     if (session_follows(s)) {
         enum status st = schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);

@@ -7,6 +7,9 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/net/wire.h"
+#include "common/store/lock.h"
+#include "data/raw/convert/raw_command.h"
+#include "data/raw/objects/object_patience.h"
 
 static atomic_int commit_requested, stop_requested, stop_said;
 static atomic_llong interrupted_ms; /* when the first Ctrl-C came */
@@ -52,6 +55,10 @@ void signals_install(void)
     handle(SIGTERM, on_stop);
     if (!is_ignored(SIGINT)) handle(SIGINT, on_stop);
     if (!is_ignored(SIGHUP)) handle(SIGHUP, on_stop);
+    /* These signals no longer end the process, so every long wait must look for a stop itself. */
+    lock_stop_waiting_when(signals_stopping);
+    raw_command_stop_when(signals_stopping);
+    object_stop_when(signals_stopping);
 }
 
 bool signals_stopping(void)
