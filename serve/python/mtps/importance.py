@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import functools
 import json
 import math
 import os
+import threading
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Optional
 
@@ -38,26 +38,32 @@ class Drops(Mapping[str, float]):
         self._options = [*options, *(word for key, value in keys.items() for word in assign(key, value))]
         self._checkpoint, self._tasks, self._progress = checkpoint, tasks, progress
         read = [("", files), *sides.of_settings(settings)]
-        # The caller's own files and commands may give other rows later.
-        waits = all(_is_stored_table(path) for _, paths in read for path in paths) and not find(settings, "data.command")
+        # The caller's own files and commands may give other rows later. A side table without files has a command.
+        waits = all(paths and all(map(_is_stored_table, paths)) for _, paths in read) and not find(settings, "data.command")
         self._tables = sides.read_tables(read) if waits else {}
-        if not waits:
-            len(self)
+        self._lock = threading.Lock()
+        self._measured = None if waits else self._measure()
 
-    @functools.cached_property
+    @property
     def _figures(self) -> dict[str, float]:
+        with self._lock:
+            if self._measured is None:
+                self._measured, self._tables = self._measure(), {}
+            return self._measured
+
+    def _measure(self) -> dict[str, float]:
         with _files.scratch() as folder:
             checkpoint = os.path.join(folder, "checkpoint")
             _files.write(checkpoint, self._checkpoint)
             _files.write(folder, self._tables)
             words = ["importance", "--columns", "--json", f"--ckpt={checkpoint}", *self._options]
+            words += assign("data.cache", folder) if self._tables else []
             # The training has warned of these rows.
             measured = json.loads(call(words, self._progress, folder if self._tables else None, without_warnings))
         drops = {}
         for entry in measured["columns"]:
             known = [own["drop"] for task, own in entry["tasks"].items() if task in self._tasks and "drop" in own]
             drops[entry["column"]] = sum(known) / len(known) if known else math.nan
-        self._tables = {}
         return drops
 
     def __getitem__(self, column: str) -> float:

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import mtps
@@ -96,6 +97,39 @@ def test_an_ended_fit_leaves_no_process():
         time.sleep(0.02)
 
 
+def test_an_interrupt_ends_the_command_that_gives_the_rows():
+    command = ["sh", "-c", "echo $$ >query.tmp; mv query.tmp query; exec sleep 600", "{file}"]
+    X.assign(click=y).to_csv("rows.csv", index=False)
+
+    def interrupt():
+        while not os.path.exists("query"):
+            time.sleep(0.02)
+        os.kill(os.getpid(), signal.SIGINT)
+
+    threading.Thread(target=interrupt).start()
+    config = {**CONFIG, "tasks": ["click"], "data": {"train": {"command": command}}}
+    refuses(KeyboardInterrupt, "", mtps.Estimator(config).fit, "rows.csv")
+    if is_running(pid := int(pathlib.Path("query").read_text())):
+        os.kill(pid, signal.SIGKILL)
+        raise AssertionError("the command has outlived the fit")
+
+
+def test_a_fit_ends_whatever_its_caller_does_with_signals():
+    before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    mtps.Estimator(CONFIG).fit(X, y)
+    signal.signal(signal.SIGTERM, before)
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+    mtps.Estimator(CONFIG).fit(X, y)
+    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    assert not children(os.getpid())
+
+
+def test_a_rank_that_removes_the_size_of_its_job_fits_alone():
+    pathlib.Path("alone.pickle").write_bytes(pickle.dumps((mtps.Estimator(CONFIG), X, y)))
+    script = "import os, pickle; del os.environ['PMI_SIZE']; e, X, y = pickle.load(open('alone.pickle', 'rb')); e.fit(X, y)"
+    subprocess.run([sys.executable, "-c", script], env={**os.environ, "PMI_SIZE": "2", "PMI_RANK": "1"}, check=True)
+
+
 def test_importances_wait_until_they_are_read():
     shops = pd.DataFrame({"video": range(20), "shop": np.arange(20) % 2})
     joined = {**CONFIG, "data": {"joins": [{"files": shops, "key": "video"}]}}
@@ -121,6 +155,17 @@ def test_importances_wait_until_they_are_read():
     for own in model, pickle.loads(stored):
         figures, words = starts(getattr, own, "feature_importances_")
         assert (figures == wanted).all() and not words
+    shops.to_csv("shops.csv", index=False)
+    joined["data"] = {"joins": [{"command": ["cat", "shops.csv"], "format": "csv", "key": "video"}]}
+    of_command = fit(rows[200:])
+    os.remove("shops.csv")
+    assert of_command.feature_importances_[0] > 0.1
+    joined["data"] = {"joins": [{"files": shops, "key": "video"}], "cache": os.path.abspath("own cache")}
+    model = fit(rows[200:])
+    shutil.rmtree("own cache")
+    with ThreadPoolExecutor(3) as pool:
+        figures, words = starts(lambda: list(pool.map(getattr, [model] * 3, ["feature_importances_"] * 3)))
+    assert (np.array(figures) == wanted).all() and words == ["importance"] and not os.path.exists("own cache")
     with heard() as said:
         fit(rows[200:].assign(click=1))
     assert "no two labels of click differ" in said.getvalue()
@@ -130,4 +175,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ign
 test_a_fit_starts_the_program_once()
 test_commands_share_nothing_but_their_server()
 test_importances_wait_until_they_are_read()
+test_an_interrupt_ends_the_command_that_gives_the_rows()
+test_a_fit_ends_whatever_its_caller_does_with_signals()
+test_a_rank_that_removes_the_size_of_its_job_fits_alone()
 test_an_ended_fit_leaves_no_process()
