@@ -246,8 +246,14 @@ class Run:
             tasks = [*(list(self.metrics.index) or self._keys_under("tasks")), *self._keys_under("ranking.scores")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         test = splits.for_scoring(self._path) if data is None else []
-        rows = scoring.without_unread(self._rows(data), lambda: stored_settings(self._path), texts(keep))
-        scores = scores_of(self._path, rows, *test, keep=keep, progress=progress, home=self._home)
+        whole = self._rows(data)
+        rows = scoring.without_unread(whole, lambda: stored_settings(self._path), texts(keep))
+        try:
+            scores = scores_of(self._path, rows, *test, keep=keep, progress=progress, home=self._home)
+        except Error as error:
+            if rows is not whole and error._absent_columns:  # the error for the whole table can name a misspelt column
+                scores_of(self._path, tables.rows_of(whole, 0, 1), keep=keep, home=self._home)
+            raise
         index = getattr(data, "index", None)
         if tables.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index

@@ -42,6 +42,8 @@ def without_unread(data: Any, get_settings: Callable[[], Any], keep: Sequence[st
     """A large table without the columns that no key of the model can name. Other data stays as it is."""
     if not tables.is_table(data) or len(data) * len(data.columns) < _MANY_CELLS or not (settings := get_settings()):
         return data
+    if len({*map(str, tables.names_of(data))}) < len(data.columns):  # frames.write() leaves out a repeated name
+        return data
     sources = (settings["data"], *(settings["data"].get(name) or {} for name in ("train", "eval")))
     if any(source.get(key) for source in sources for key in ("columns", "command", "items")):
         return data

@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
+from refusal import refuses
 
 N = 1500  # more than the first block
 rng = np.random.default_rng(1)
@@ -106,6 +107,9 @@ class Untouchable:
 wide = pd.concat([FRAME, pd.DataFrame({f"junk{i}": [Untouchable()] * N for i in range(60)})], axis=1)
 assert_scores(run.predict(wide), want, "Run.predict")
 assert cached_files() == before
+plain_junk = pd.DataFrame(0, FRAME.index, [f"junk{i}" for i in range(60)])
+assert_scores(run.predict(pd.concat([FRAME, plain_junk, plain_junk.junk0], axis=1)), want, "a repeated name")
+refuses(mtps.Error, "did you mean", run.predict, pd.concat([FRAME, plain_junk], axis=1).rename(columns={"text": "Text"}))
 features = [{"names": ["text", "user.age"]}, {"name": "narrow", "kind": "dense"}]
 estimator = mtps.Estimator({"features": features, "model": "dnn"}).fit(FRAME[["text", "user", "narrow"]], draw % 2)
 plain = [{"text": row["text"], "user.age": (row["user"] or {}).get("age"), "narrow": row["narrow"]} for row in records]
