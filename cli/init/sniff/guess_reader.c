@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
+#include "common/base/text/nearest.h"
 #include "common/config/source_settings.h"
 #include "data/raw/raw.h"
 #include "data/raw/row_sample.h"
@@ -14,7 +14,7 @@ size_t guess_find_in_any_case(const struct list_cfg *names, const char *name)
     size_t found = SIZE_MAX, n_alike = 0;
     for (size_t i = 0; i < names->n; i++) {
         if (!strcmp(names->v[i], name)) return i;
-        if (strcasecmp(names->v[i], name) != 0) continue;
+        if (nearest_compare(names->v[i], name, SIZE_MAX) != 0) continue;
         found = i;
         n_alike++;
     }
@@ -51,7 +51,8 @@ static bool finds_header(const struct source_cfg *source, const char *delimiter,
     size_t n_found = 0;
     bool is_same = true;
     for (size_t i = 0; is_same && i < source->columns.n; i++) {
-        const bool is_next = n_found < known.n && !strcasecmp(known.names[n_found], source->columns.v[i]);
+        const bool is_next =
+            n_found < known.n && !nearest_compare(known.names[n_found], source->columns.v[i], SIZE_MAX);
         n_found += is_next;
         is_same = is_next || guess_is_unnamed(&source->columns, i);
     }

@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <stdint.h>
 #include <string.h>
-#include <strings.h>
 
 enum { MAX_WORD = 64 };
 
@@ -53,12 +52,24 @@ const char *nearest_word(const char *word, const char *const *known, size_t n)
     return best;
 }
 
+static int folded(char c)
+{
+    return c == ' ' || c == '-' ? '_' : tolower((unsigned char)c);
+}
+
+int nearest_compare(const char *a, const char *b, size_t n)
+{
+    size_t i = 0;
+    while (i < n && a[i] && folded(a[i]) == folded(b[i])) i++;
+    return i < n ? folded(a[i]) - folded(b[i]) : 0;
+}
+
 const char *known_spelling(const char *word, const char *const *known, size_t n)
 {
     const char *alike = word;
     size_t n_alike = 0;
     for (size_t i = 0; i < n; i++) {
-        if (strcasecmp(known[i], word) != 0) continue;
+        if (nearest_compare(known[i], word, SIZE_MAX) != 0) continue;
         alike = known[i];
         n_alike++;
     }

@@ -2,8 +2,7 @@
  * were *skipped*, and the values of expressions over these columns. */
 #include "data/prepared/read/kept.h"
 
-#include <strings.h>
-
+#include "common/base/text/nearest.h"
 #include "data/prepared/read/cursor.h"
 
 /* A column may have been requested in other capitals (known_spelling()). */
@@ -11,7 +10,7 @@ static size_t find_kept(const struct layout *l, const char *column)
 {
     size_t kept = layout_kept(l, column);
     for (size_t i = 0; kept == SIZE_MAX && i < l->n_kept; i++)
-        if (!strcasecmp(l->kept[i].name, column)) kept = i;
+        if (!nearest_compare(l->kept[i].name, column, SIZE_MAX)) kept = i;
     return kept;
 }
 

@@ -4,9 +4,9 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/mem.h"
+#include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/source_settings.h"
@@ -20,7 +20,7 @@ static int compare_caseless(const void *x, const void *y)
 {
     const struct text *a = x, *b = y;
     if (a->n != b->n) return a->n < b->n ? -1 : 1;
-    return a->n ? strncasecmp(a->s, b->s, a->n) : 0;
+    return nearest_compare(a->s, b->s, a->n);
 }
 
 /* Takes the names from `texts`, or else from `strings`. The caller frees out->v. */

@@ -1,5 +1,5 @@
 /* The columns that a configuration names. They show which line of a file is its header, and how
- * a name is spelt that the file has in other capitals. */
+ * a name is spelt that the file has in other capitals. Here, `User Id` is `user_id` in other capitals (nearest_compare()). */
 #ifndef MTPS_DATA_RAW_FORMAT_NAMED_COLUMNS_H
 #define MTPS_DATA_RAW_FORMAT_NAMED_COLUMNS_H
 
