@@ -6,6 +6,7 @@
 #include "cli/init/columns/marked_lists.h"
 #include "cli/init/columns/nested_cells.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/times/times.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -47,10 +48,7 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     /* A date may count the days of the log, but a `day` may be that of the week. */
     bool counts_days = hints & HINT_DAY && strcasestr(c->name, "date") && guess_is_number(p) &&
                        p->tally.n >= FEWEST_AMOUNTS && p->falls * 10 < p->numbers;
-    /* A spreadsheet counts its dates in days since 1900. These are the years from 1980 to 2040. */
-    bool is_serial = hints & HINT_DAY && guess_is_number(p) && p->usual_low >= 29221 && p->usual_high < 51136 &&
-                     p->tally.n > 1;
-    return c->placeholder || counts_days || is_serial ? TIME_OTHER : TIME_NONE;
+    return c->placeholder || counts_days || times_are_serial(c) ? TIME_OTHER : TIME_NONE;
 }
 
 /* ---- numbers ---- */

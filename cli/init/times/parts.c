@@ -173,10 +173,12 @@ static bool add_date(struct time_parts *t, struct guess_column *first)
     WORD_LIST(endings, "date", "dateutc", "day", "dt", "ds");
     struct guess *g = t->g;
     t->v[t->n++] = first;
-    if (holds_dates(g, first)) {
+    const bool is_serial = times_are_serial(first) && first->profile->whole == first->profile->numbers;
+    if (is_serial || holds_dates(g, first)) {
         const char *stem = stem_of(g, first->name, endings);
         t->stem = stem ? stem : "";
-        t->arguments = guess_print(g, "date(concat(%s))", guess_quoted(g, first->name));
+        t->arguments = is_serial ? times_serial_formula(g, first)
+                                 : guess_print(g, "date(concat(%s))", guess_quoted(g, first->name));
         return true;
     }
     t->stem = stem_of(g, first->name, units[YEAR].words);

@@ -119,11 +119,16 @@ static bool count_column(void *arg, size_t i, const struct row_block *b)
     return true;
 }
 
+static bool may_be_read_as_time(const struct guess_column *c, const struct guess_request *q)
+{
+    if (c->is_time_part || (c->said != SAID_NOTHING && c->said != SAID_FLOAT)) return false;
+    return !guess_contains(q->labels.v, q->labels.n, c->name);
+}
+
 static bool may_hold_times(const struct guess_column *c, const struct guess_request *q)
 {
     const struct guess_profile *p = c->profile;
-    if (c->is_time_part || (c->said != SAID_NOTHING && c->said != SAID_FLOAT)) return false;
-    if (guess_contains(q->labels.v, q->labels.n, c->name)) return false;
+    if (!may_be_read_as_time(c, q)) return false;
     uint64_t n = p->dates_unclear;
     for (size_t form = 0; form < TIME_OTHER; form++) n += p->times[form];
     if (name_says(c->name, ROLE_TIME) || (q->time && !strcmp(q->time, c->name))) return n || p->high >= YEAR_1980;
@@ -230,6 +235,35 @@ static bool spell_out_digits(const struct time_scan *s)
     return has_changed;
 }
 
+bool times_are_serial(const struct guess_column *c)
+{
+    enum { DAY_OF_1980 = 29221, DAY_OF_2040 = 51136 };
+    const struct guess_profile *p = c->profile;
+    const unsigned hints = guess_hints(c->name);
+    const bool is_moment = hints & HINT_TIME && !(hints & (HINT_NUMBER | HINT_AMOUNT)) && p->whole < p->numbers;
+    return (hints & HINT_DAY || is_moment) && guess_is_number(p) && p->usual_low >= DAY_OF_1980 &&
+           p->usual_high < DAY_OF_2040 && p->tally.n > 1;
+}
+
+/* Day 25569 is 1970-01-01. */
+const char *times_serial_formula(struct guess *g, const struct guess_column *c)
+{
+    const char *seconds = guess_print(g, "round((%s - 25569) * 86400)", guess_quoted(g, c->name));
+    return c->profile->whole < c->profile->numbers ? seconds : guess_print(g, "date(%s)", seconds);
+}
+
+/* Gives a formula to each column of a spreadsheet's day numbers, and returns whether there is one. */
+static bool convert_serial_dates(struct guess *g, const struct guess_request *q)
+{
+    bool has_changed = false;
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_own; c++) {
+        if (!may_be_read_as_time(c, q) || c->formula || !times_are_serial(c)) continue;
+        c->formula = times_serial_formula(g, c);
+        has_changed = true;
+    }
+    return has_changed;
+}
+
 /* ---- placeholders ---- */
 
 /* Dates of birth and large amounts have many unlikely values, and must stay as they are. */
@@ -266,7 +300,8 @@ enum status times_prepare(struct guess *g, struct guess_request *q, struct error
     TRY(scan(&s, q, err));
     TRY(settle_dates(&s, q, err));
     const bool has_joined = times_join_parts(g, q) != NULL;
-    if (spell_out_digits(&s) || has_joined) {
+    const bool has_serial_dates = convert_serial_dates(g, q);
+    if (spell_out_digits(&s) || has_joined || has_serial_dates) {
         TRY(guess_profile_again(g, q->rows, err));
         TRY(scan(&s, q, err));
     }

@@ -17,6 +17,10 @@ enum status times_prepare(struct guess *g, struct guess_request *q, struct error
 /* The step of times_prepare() that joins the parts of a time. Returns the column with the formula,
  * or NULL. */
 struct guess_column *times_join_parts(struct guess *g, struct guess_request *q);
+/* Whether the column has the day numbers of a spreadsheet, which counts from 1900, for the years 1980 to 2039. */
+bool times_are_serial(const struct guess_column *c);
+/* An expression that gives the Unix time of such a column, or yyyymmdd if it has only whole days. */
+const char *times_serial_formula(struct guess *g, const struct guess_column *c);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
 

@@ -59,7 +59,17 @@ awk 'BEGIN { srand(1); print "user;day;price;count;click"
 expect_exit 0 "a German sheet" "$MTPS" init --quick --data german.csv --label click
 check "  has counts such as 1.921, which are numbers" grep -q 'names: .*count.*kind: dense' "$out"
 same "  without a long tail" 0 "$(grep -c log1p "$out")"
-check "  and serial dates, by which the newest rows are held out" grep -q 'newest(day' "$out"
+check "  and serial dates, by which the newest rows are held out" grep -q 'newest(.*day' "$out"
+for form in iso serial; do
+    awk -v form=$form 'BEGIN { srand(2); print "user,item,event_time,click"
+        for (n = 0; n < 600; n++) { day = int(n / 24); hour = n % 24
+            at = form == "iso" ? sprintf("2026-03-%02d %02d:00", 1 + day, hour) : sprintf("%.6f", 46082 + day + hour / 24)
+            printf "u%d,i%d,%s,%d\n", rand() * 20, rand() * 20, at, rand() < hour / 24 } }' >$form.csv
+    expect_exit 0 "$form times are drafted" "$MTPS" init --quick --data $form.csv --label click -o $form.yaml
+    expect_exit 0 "  and train" "$MTPS" train -q $form.yaml --run-dir $form --set train.epochs=1 --set cluster.threads=1
+done
+check "  with their hour" grep -q 'name: hour' serial.yaml
+same_bytes "  to the same scores" <("$MTPS" predict -q iso iso.csv) <("$MTPS" predict -q serial serial.csv)
 
 # ---- capitals
 sed '1s/.*/\U&/' clean.csv >capitals.csv
