@@ -28,6 +28,7 @@ struct evidence {
     bool forms[N_FORMS];
     bool orders[DATES_MONTH_FIRST + 1];
     bool has_fraction_as_id, has_whole_as_id; /* such as 4,5 and 4,0 */
+    bool has_grouped_id, has_dotted_code;     /* such as 4.804, and 1.10 */
     bool has_semicolons;                      /* between its cells */
     /* Whether some column with numbers such as 2.375 also has one that proves a sign, and whether some has no such
      * proof but whole numbers such as 7, as a column with thousands does. */
@@ -40,6 +41,7 @@ struct raw_spelling {
     const struct values_cfg *configured;
     struct values_cfg of_file;
     enum stage first_stage[N_ASPECTS], stage[N_ASPECTS];
+    bool has_dotted_codes;  /* the file's id 1.100 is one of them, and no thousand */
     void *rows;             /* the instance that reads the file */
     size_t *times, n_times; /* the columns of times */
     /* A translated row; each is [want->n]. */
@@ -85,11 +87,21 @@ static struct text comma_id(struct text t, char *buf)
     return cell_has_any(t, ",") ? values_id_by(&commas, t, buf) : t;
 }
 
+/* Whether the id 4.804 of a file with decimal commas is 4804. A model of such files has learnt it as it is written. */
+static bool ungroups_ids(const struct values_cfg *configured)
+{
+    return configured->decimal != DECIMAL_COMMA && !configured->matches_spelling;
+}
+
 static void add_id(struct text t, struct evidence *e)
 {
     char buf[VALUES_ID];
     const struct text id = comma_id(t, buf);
     if (id.s != t.s) *(cell_has_any(id, ".") ? &e->has_fraction_as_id : &e->has_whole_as_id) = true;
+    if (spelling_ungrouped_id(t, '.', buf).s == buf)
+        e->has_grouped_id = true;
+    else if (cell_has_any(t, ".") && !cell_has_any(t, ",") && spelling_of_number(t) != FORM_OTHER)
+        e->has_dotted_code = true;
 }
 
 static bool is_probed(const struct column_kind *kind, enum aspect aspect)
@@ -115,8 +127,8 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
     if (is_usual(s->want->source)) return true; /* its probe costs less than looking at every row */
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
-        if (is_probed(kind, aspect) && cell_has_any(cell_of(row, i), column_kind_has_numbers(kind) ? ".," : ","))
-            return true;
+        const bool has_say = column_kind_has_numbers(kind) || ungroups_ids(s->configured);
+        if (is_probed(kind, aspect) && cell_has_any(cell_of(row, i), has_say ? ".," : ",")) return true;
     }
     return false;
 }
@@ -286,7 +298,7 @@ enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out,
     if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
     const struct raw_kind_spec spec = {.want = &(struct raw_wanted){.source = &form.source}, .form = &form};
     if (st == ST_OK && n && is_table(&form)) st = probe(&spec, DECIMALS, form.first, &e, err);
-    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || !e.has_semicolons);
+    *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || e.has_grouped_id || !e.has_semicolons);
     mem_free(files);
     return st;
 }
@@ -354,6 +366,7 @@ static enum status settle(struct raw_spelling *s, enum aspect aspect, const stru
     /* Where commas separate the cells, a decimal comma is too rare to probe every training file for it. */
     if (aspect == DATES || !is_usual(s->want->source) || !is_separated_by(s->spec->form, s->rows, ","))
         TRY(find_evidence(s, aspect, row, &e, err));
+    s->has_dotted_codes |= e.has_dotted_code;
     const char *doubt = aspect == DECIMALS ? find_sign(s, &e, &s->of_file.decimal) : NULL;
     if (doubt && !s->configured->matches_spelling) return refuse(s, row->file, doubt, err);
     if (aspect == DATES && e.orders[DATES_DAY_FIRST] != e.orders[DATES_MONTH_FIRST])
@@ -389,7 +402,10 @@ static struct text translate_part(const struct raw_spelling *s, const struct col
     /* A model that matches by spelling may have learnt ids with their commas. */
     const bool keeps_ids =
         to.matches_spelling && s->configured->decimal == DECIMAL_OPEN && s->want->source->named.decimal == DECIMAL_OPEN;
-    return has_ids(kind) && s->of_file.decimal == DECIMAL_COMMA && !keeps_ids ? comma_id(t, buf) : t;
+    if (!has_ids(kind) || s->of_file.decimal != DECIMAL_COMMA || keeps_ids) return t;
+    if (cell_has_any(t, ",")) return comma_id(t, buf);
+    return is_table(s->spec->form) && ungroups_ids(&to) && !s->has_dotted_codes ? spelling_ungrouped_id(t, '.', buf)
+                                                                                : t;
 }
 
 static struct text translate_decimals(const struct raw_spelling *s, const struct column_kind *kind, struct text cell,
@@ -458,6 +474,7 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows)
     const struct named_files *named = &s->want->source->named;
     s->of_file = *s->configured;
     s->rows = rows;
+    s->has_dotted_codes = false;
     if (named->decimal != DECIMAL_OPEN) s->of_file.decimal = named->decimal;
     if (named->dates != DATES_OPEN) s->of_file.dates = named->dates;
     memcpy(s->stage, s->first_stage, sizeof s->stage);

@@ -36,6 +36,18 @@ enum number_form spelling_of_number(struct text t)
     return n[0] ? FORM_POINT : FORM_COMMA;
 }
 
+struct text spelling_ungrouped_id(struct text t, char mark, char *buf)
+{
+    const size_t longest = mark == '.' ? sizeof "999.999.999" - 1 : VALUES_ID - 1;
+    if (t.n < 5 || t.n > longest || t.n % 4 == 0 || t.s[0] == '0') return t;
+    for (size_t i = 0; i < t.n; i++)
+        if ((t.n - i) % 4 ? t.s[i] < '0' || t.s[i] > '9' : t.s[i] != mark) return t;
+    size_t n = 0;
+    for (size_t i = 0; i < t.n; i++)
+        if (t.s[i] != mark) buf[n++] = t.s[i];
+    return (struct text){buf, n};
+}
+
 enum date_order spelling_of_date(struct text t)
 {
     double seconds;

@@ -17,6 +17,9 @@ enum number_form {
     N_FORMS
 };
 enum number_form spelling_of_number(struct text t);
+/* The digits of a whole number with `mark` between its thousands, in buf[VALUES_ID]; or else t. With points it is
+ * below a billion, because 192.168.100.200 is an address. */
+struct text spelling_ungrouped_id(struct text t, char mark, char *buf);
 /* Whether the text begins as 5/1/2026 and 05-01-26 do. */
 static inline bool spelling_may_order_date(struct text t)
 {

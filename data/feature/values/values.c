@@ -174,7 +174,9 @@ struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
 {
     if (!values_normalized(cfg)) return t;
     if (cfg->typed && t.n >= 16 && t.s[4] == '-' && t.s[7] == '-') return values_timestamp_id(cfg, t, buf);
-    return reads_commas(cfg) && t.n && memchr(t.s, ',', t.n) ? comma_id(t, buf) : values_operand(cfg, t, buf);
+    if (reads_commas(cfg) && t.n && memchr(t.s, ',', t.n)) return comma_id(t, buf);
+    if (t.n > 4 && t.s[t.n - 4] == ',' && !cfg->matches_spelling) return spelling_ungrouped_id(t, ',', buf);
+    return values_operand(cfg, t, buf);
 }
 
 bool values_differ(struct text t)

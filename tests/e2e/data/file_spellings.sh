@@ -211,6 +211,27 @@ rated '4,0|4,5|1921|123456' >sheet.csv
 scores "the id 4,5 as 4.5, with the key," halves rated.csv sheet.csv --set data.decimal=comma
 rated $'4|4.5|1\xc2\xa0921|123\xe2\x80\xaf456' | tr , . >sheet.csv
 scores "ids with no-break spaces between their thousands" halves rated.csv sheet.csv
+rated '4|4,5|1.921|123.456' >sheet.csv
+scores "ids with points between their thousands" halves rated.csv sheet.csv
+rated '4|4.5|1,921|123,456' | sed 's/,5;\(.\)$/.5;\1/' >sheet.csv
+scores "ids with commas between their thousands" halves rated.csv sheet.csv
+train grouped-ids "${of_rated[@]}" --set data.train=sheet.csv
+same "  which train the same model" "$(digest halves)" "$(digest grouped-ids)"
+rated '1.100|1.10|2.5' | tee sheet.csv | tr , . >rated.csv
+train versions "${of_rated[@]}"
+scores "versions such as 1.100 beside decimal commas" versions rated.csv sheet.csv
+like_its_test articles '1.100|2.200'
+echo '{"id": "1.100", "price": 0.5}' >article.jsonl
+sed -n 1,2p copy.csv >article.csv
+scores "the article 1.100 as a string" articles article.csv article.jsonl
+
+rated '4|7' | sed '1s/id/user_id/' | tee rated.csv | sed '1s/user_id/User Id/' >sheet.csv
+train words "${of_rated[@]}" --set 'features=[{name: user_id}]'
+scores "the header User Id as user_id" words rated.csv sheet.csv
+same "  and keeps it by either name" 4,4 "$("$MTPS" predict -q words sheet.csv --keep 'User Id' | sed -n '2s/,.*//p'),$(
+    "$MTPS" predict -q words sheet.csv --keep user_id | sed -n '2s/,.*//p')"
+sed -e '1s/^/user id;/' -e '2,$s/^/7;/' rated.csv >both.csv
+scores "the exact name beside a similar one" words rated.csv both.csv
 
 # The points of one column do not overrule the key while a later row may confirm it.
 placed() { # PRICE
