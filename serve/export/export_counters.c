@@ -376,17 +376,6 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     return count_rows(e, &rows, out, err);
 }
 
-static enum status states_of_job(const struct export *e, struct stored_joins saved, struct state_lists *out,
-                                 struct error *err)
-{
-    struct join_state *joins;
-    const struct log_clock no_clock = {0};
-    enum status st = join_state_open(e->settings, saved, &no_clock, &joins, err);
-    if (st == ST_OK) st = export_states_of_counts(e, join_state_counts(joins), false, out, err);
-    join_state_close(joins);
-    return st;
-}
-
 static void drop_lost_sources(const struct export *e, struct counted_rows *r)
 {
     size_t n_kept = 1;
@@ -416,6 +405,31 @@ static void choose_stored(struct text snapshots, struct counted_rows *rows, stru
         to->which[to->n++] = k;
     }
     for (size_t i = 1; i < rows->n_sources; i++) stored->sources[stored->n_sources++] = rows->sources[i];
+}
+
+/* Lists the states that a hot start has brought. A followed job takes them in only with its first counted pass. */
+static enum status inherited_states(struct export *e, struct state_lists *out, struct error *err)
+{
+    struct data_cfg *data = &e->settings->data;
+    struct counted_rows rows, stored = {.data = data, .before = INFINITY};
+    struct carried *c;
+    TRY(choose_rows(e, data, &rows, err));
+    TRY(carried_create(data, e->settings->arena, &c, err));
+    TRY(carried_read(c, e->ckpt, err));
+    choose_stored(c->before.snapshots, &rows, &stored);
+    return stored.n ? count_rows(e, &stored, out, err) : ST_OK;
+}
+
+static enum status states_of_job(struct export *e, struct stored_joins saved, struct state_lists *out,
+                                 struct error *err)
+{
+    struct join_state *joins;
+    const struct log_clock no_clock = {0};
+    enum status st = join_state_open(e->settings, saved, &no_clock, &joins, err);
+    if (st == ST_OK) st = export_states_of_counts(e, join_state_counts(joins), false, out, err);
+    const bool has_counted = st != ST_OK || followed_counts_groups(join_state_counts(joins)) || isfinite(out->until);
+    join_state_close(joins);
+    return has_counted ? st : inherited_states(e, out, err);
 }
 
 /* A snapshot cannot give up rows. It takes in further ones as a hot start does, which is not exact for

@@ -149,6 +149,15 @@ expect_exit 0 "  and is replayed" "$MTPS" train "${followed[@]}" --replay whole-
 same "  to the same model" "$(digest whole-log)" "$(digest replayed)"
 train relearning "${followed[@]}" --set hot_start.relearn=true
 same "  unless it is told to learn both" "$((2 * $(steps only-new)))" "$(steps relearning)"
+counted=(job.yaml --set 'data.counters=[{name: views, of: item}]' --set 'features=[item, {name: views, kind: dense}]')
+train counted "${counted[@]}"
+follow 1.csv
+train waiting "${counted[@]}" "${followed[@]:1}" --set hot_start.from=counted
+same "  has only learnt files" 0 "$(steps waiting)"
+expect_exit 0 "  is exported" "$MTPS" export waiting -o waiting.bundle
+head -n 2 9.csv >asked.csv
+same "  with the counts that it has inherited" "$(grep -c ",$(tail -n 1 asked.csv | cut -d, -f3)," 1.csv)" \
+    "$("$MTPS" predict waiting.bundle asked.csv --keep views | tail -n 1 | cut -d, -f1)"
 
 # ---- several epochs, in which an added task would overfit under a loaded network ----
 
