@@ -1,9 +1,7 @@
 """The drawn configurations of tests/e2e/combinations, and what users do with them. Each seed also draws its steps."""
 
 import argparse
-import json
 import random
-import re
 
 import draw
 import everyday
@@ -32,6 +30,27 @@ HOT_KEYS = {
 OWN_FOLDER = 'cd "shard-${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" && "$@"'
 
 
+def alternatives(schema):
+    """The JSON Schemas of a key's value, and of its elements."""
+    if isinstance(schema, dict):
+        yield schema
+        for inner in [*schema.get("anyOf", []), schema.get("items"), schema.get("additionalProperties")]:
+            yield from alternatives(inner)
+
+
+def draw_only(schemas, row=draw.ROOT):
+    """Removes the keys and words that a release's JSON Schema lacks from the draws, since that release would refuse them."""
+    forms = [form for schema in schemas for form in alternatives(schema)]
+    words = {word for form in forms for word in form.get("enum", [])}
+    if row.type == "enum":
+        row.words = [word for word in row.words if word in words]
+    for key, inner in list(row.rows.items()):
+        if known := [form["properties"][key] for form in forms if key in form.get("properties", {})]:
+            draw_only(known, inner)
+        elif key not in words:
+            del row.rows[key]
+
+
 class User(Trial):
     """A Trial that records its commands instead of judging them."""
 
@@ -41,14 +60,8 @@ class User(Trial):
         self.sets = []  # for every training
         super().__init__(seed, everyday.draw(seed) or draw.draw(seed, True), folder, argparse.Namespace(old=None))
 
-    def lists_with_missing(self):
-        return [f for f in self.config["features"] if isinstance(f, dict) and {"split", "missing"} <= f.keys() and "bucketize" not in f]
-
     def write_files(self):
         if not self.log:
-            # Named items give another model than the release's, which could hide other differences. So few seeds keep them.
-            for feature in self.lists_with_missing() if self.seed % 10 else ():
-                feature["missing"] = [""]
             super().write_files()
             return
         self.log = ShapedLog(self.seed)
@@ -70,14 +83,7 @@ class User(Trial):
         """What was drawn for all steps, as far as a reader or intended.py needs it."""
         if self.log:
             return {"kind": everyday.kind_of(self.seed), "has_new_items": self.log.has_new_items}
-        names_items = any(any(feature["missing"]) for feature in self.lists_with_missing())
-        has_list_weight = any(isinstance(task, dict) and task.get("list_weight") for task in self.config["tasks"].values())
-        gates = [task.get("gate") for task in self.config["tasks"].values() if isinstance(task, dict)]
-        train, model = self.config["train"], json.dumps(self.config["model"])
-        return {"kind": "option table", "train.epochs": train.get("epochs", 1), "train.precision": train.get("precision"),
-                "products of blocks": re.findall(r'"(cross|aitm|transfer)"', model), "names_items": names_items,
-                "has_list_weight": has_list_weight, "has_optional_columns": "optional_columns" in self.config["data"],
-                "has_default_gate": {"layers": []} in gates, "has_counters": "counters" in self.config["data"]}
+        return {"kind": "option table"}
 
     def settings(self):
         return [f"--set={setting}" for setting in self.sets]
@@ -87,6 +93,12 @@ class User(Trial):
             super().train(run, "--json", *self.settings(), *words, **how)
         finally:
             self.record.note_run(run)
+
+    def export(self, folder, *options, run="whole"):
+        """What the options do not name is left to each release's defaults."""
+        self.record.note_settings(run)
+        self.mtps("export", run, "-o", folder, *options, *self.states * ("--with-counters" not in options))
+        return folder
 
     def predict(self, *model):
         rows, _ = super().predict(*model)
@@ -116,7 +128,8 @@ def train(t, _):
 
 def export(t, dice):
     bundle = t.export_all("whole")
-    t.predict(dice.choice([bundle, "published"]))
+    t.record.drawn["model"] = model = dice.choice([bundle, "published"])
+    t.predict(model)
     t.evaluate(bundle, *dice.choice([[], ["--json"]]))
     if options := dice.choice([None, None, None, ["--rows=f16"], ["--rows=int8"], ["--project"], ["--shared=user"]]):
         t.record.drawn.update(options=options, retrieves="next" in t.config["tasks"])

@@ -49,12 +49,13 @@ def named_figure(line):
 class Record:
     """One step with one release. A fact's name is "COMMAND: WHAT", such as "train: exit code" or "predict 2: scores.click".
 
-    `drawn` has what the seed and the step have drawn, for the report and for intended.py."""
+    `drawn` has what the seed and the step have drawn, for the report and for intended.py.
+    `settings` has the keys that the step's runs have stored, such as "tasks.like.loss". They are not compared, but show causes."""
 
     def __init__(self, release, folder, drawn):
         self.release, self.folder = release, folder
         self.facts, self.seconds, self.drawn, self.transcript = {}, {}, drawn, []
-        self.command, self.counts = "", collections.Counter()
+        self.command, self.counts, self.settings = "", collections.Counter(), {}
         self.has_sound_input, self.is_published = True, False  # a night sets these for outcomes.py
 
     def begin(self, command):
@@ -90,8 +91,16 @@ class Record:
     def note_versions(self, folder):
         self.note("published versions", " ".join(sorted(path.name for path in self.folder.glob(f"{folder}/[0-9]*"))))
 
+    def written_keys(self, path):
+        done = self.execute([self.release.program, "config", "get", path, "--written"])
+        return {} if done.returncode else json.loads(done.stdout)
+
+    def note_settings(self, run):
+        self.settings |= {name[1:]: value for name, value in flattened(self.written_keys(f"{run}/config.yaml"), "")}
+
     def note_run(self, run):
-        """The decisions, checkpoints and digest of a run directory."""
+        """The settings, decisions, checkpoints and digest of a run directory."""
+        self.note_settings(run)
         for path in self.folder.glob(f"{run}/decisions.json"):
             self.note("decisions", {name: d["value"] for name, d in json.loads(path.read_text())["decisions"].items()})
         checkpoints = sorted(path.name for path in self.folder.glob(f"{run}/checkpoints/step-*"))
@@ -102,7 +111,7 @@ class Record:
 
     def note_draft(self, path):
         """Gives the written keys. Features are recorded one by one, however the file groups them."""
-        config = json.loads(self.execute([self.release.program, "config", "get", path, "--written"]).stdout)
+        config = self.written_keys(path)
         features = {name: {key: value for key, value in entry.items() if key != "names"} | {"name": name}
                     for entry in config["features"] for name in entry.get("names") or [entry["name"]]}
         self.note("draft", config | {"features": features, "order of features": " ".join(features)})
@@ -160,7 +169,7 @@ class Record:
         sys.stdout = sys.stderr = output
         script()
         output.flush()
-        pipe.send((self.facts, self.drawn))
+        pipe.send((self.facts, self.drawn, self.settings))
 
     def python(self, script):
         """Calls script() in a forked process, which imports this release's packages but has pandas loaded already."""
@@ -172,7 +181,7 @@ class Record:
             writer.close()
             try:
                 if reader.poll(PATIENCE):
-                    self.facts, self.drawn = reader.recv()
+                    self.facts, self.drawn, self.settings = reader.recv()
                 else:
                     child.kill()
             except EOFError:

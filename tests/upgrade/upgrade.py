@@ -133,6 +133,7 @@ class Report:
 def main():
     args = arguments()
     report = Report(args)
+    configurations.draw_only([json.loads(subprocess.check_output([args.releases[0].program, "config", "schema"]))])
     print(*(f"{release.program} ({release.version})" for release in args.releases), sep=" -> ", flush=True)
     # Each Python step imports the packages anew. They are compiled once, and not into their own folders.
     sys.dont_write_bytecode, sys.pycache_prefix = False, os.path.join(tempfile.gettempdir(), "bytecode")
