@@ -14,6 +14,7 @@
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 #include "data/feature/vector_tables.h"
+#include "data/prepared/learnt/stand_in.h"
 #include "model/assemble/loss_expression.h"
 #include "serve/versions/bucket_cache.h"
 #include "serve/versions/version_folder.h"
@@ -197,17 +198,21 @@ static enum status plan_sample(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
+/* Makes the served model count the new one's files. Its own may be gone, and its command must not run. */
+static void count_todays_files(struct comparison *c)
+{
+    const struct data_cfg *today = &c->candidate.spec.settings->data;
+    c->served_settings->data.train = today->train;
+    c->served_settings->data.valid.source = today->valid.source;
+    c->served_settings->data.eval_counters = today->eval_counters;
+}
+
 /* Makes a default bundle count the files in place of using its states. Returns whether that is a change. */
 static bool count_from_files(struct comparison *c, struct side *s)
 {
     if (!s->spec.as_requests || !like_its_run_recounts(s->spec.model)) return false;
     s->spec.as_requests = false;
-    if (s != &c->served) return true;
-    /* Its own files may be gone, and its command must not run. */
-    const struct data_cfg *today = &c->candidate.spec.settings->data;
-    c->served_settings->data.train = today->train;
-    c->served_settings->data.valid.source = today->valid.source;
-    c->served_settings->data.eval_counters = today->eval_counters;
+    if (s == &c->served) count_todays_files(c);
     return true;
 }
 
@@ -328,9 +333,18 @@ static enum status check_judged(const struct comparison *c, struct error *err)
     return error_hint(err, ST_DATA, "test on more rows, and check that guard.ignore leaves a task");
 }
 
+/* Whether the served bundle has no states and would count the test from zero, unlike the new model. */
+static bool would_start_at_zero(const struct comparison *c)
+{
+    const struct data_cfg *today = &c->candidate.spec.settings->data;
+    return has_fresh_counters(&c->served) && c->served_settings->data.eval_counters == EVAL_COUNTERS_SEPARATE &&
+           today->eval_counters != EVAL_COUNTERS_SEPARATE && !stand_in_are_gone(&today->train);
+}
+
 static enum status compare_tasks(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
+    if (would_start_at_zero(c)) count_todays_files(c);
     if (has_fresh_counters(&c->candidate)) count_from_files(c, &c->served);
     TRY(score_side(c, &c->served, "served", err));
     const bool follows_served = has_fresh_counters(&c->served) && count_from_files(c, &c->candidate);

@@ -217,6 +217,12 @@ done
 expect_exit 0 "  tests another model on the rows that it has counted" night --hot --count-test --set train.epochs=2
 expect_error 65 'no later than' "  while eval refuses any test that a version has counted" "$MTPS" eval served log/7.csv --against served
 
+begin 'data.counters=[{name: views, of: video}]' 'features=[video, {name: views, kind: dense, transform: [log1p]}]'
+expect_exit 0 "a version without states, which counts a test from zero" \
+    night --hot --set publish.with_counters=false --set data.eval_counters=separate
+expect_exit 0 "  is followed by the same weights with states" night --hot
+same "  and the comparison counts alike for both" 1 "$(awk '$1 == "click" { print $4 == $6 }' runs/retrain/current/comparison.txt)"
+
 # ---- a run and its bundle have the same labels
 day 1 | edit 'if (!$4 && NR % 4) next' >sampled.csv
 day 1 | edit 'if (NR > 2000) next; $1 += 5' | cut -d, -f1-3,6 | sed 1s/seconds/played/ >plays.csv
