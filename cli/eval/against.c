@@ -19,9 +19,6 @@
 #include "serve/versions/bucket_cache.h"
 #include "serve/versions/version_folder.h"
 
-/* Logs have some late rows, so this share of the test may be older than a bundle's counters. */
-static const double MOST_COVERED = 0.1;
-
 struct side {
     struct from_bundle_spec spec;
     struct scored_limits limits;

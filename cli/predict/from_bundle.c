@@ -35,6 +35,7 @@ struct predicting {
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
+    bool allows_early_rows; /* rows from the period of the states get their counters from those */
     struct bad_rows bad;
     struct arena arena; /* owns the arrays */
 };
@@ -242,7 +243,8 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .what = spec->what,
                                          .labels_optional = spec->labels_optional,
                                          .as_requests = spec->as_requests,
-                                         .refuses_early_rows = like_its_run_recounts(spec->model),
+                                         .refuses_early_rows =
+                                             like_its_run_recounts(spec->model) && !p->allows_early_rows,
                                          .joins_files = spec->joins_files,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
@@ -380,8 +382,13 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
     TRY(like_its_run_joins_files(spec->model, &settings, &continued.joins_files, err));
     if (!continued.joins_files) warn_of_own_tables(spec->model, spec->settings);
-    if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model))
-        continued.as_requests = !like_its_run_has_early_rows(spec->model, &settings, spec->source);
+    if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model)) {
+        const struct hot_start_cfg *hot = &spec->model->settings->hot_start;
+        const double early = like_its_run_early_share(spec->model, &settings, spec->source);
+        /* The files of a hot start may lack earlier days. Counting them for a few late rows would spoil all others. */
+        p.allows_early_rows = hot->given && hot->from && early > 0 && early <= MOST_COVERED;
+        continued.as_requests = early == 0 || p.allows_early_rows;
+    }
     TRY(continue_counters(&continued, &settings, err));
     enum status st = open_predicting(&p, err);
     if (st == ST_OK) st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);

@@ -62,7 +62,7 @@ bool like_its_run_recounts(const struct mtps_model *m)
     return m->counters.n && node_get(m->bundle->header, BUNDLE_RECOUNTS);
 }
 
-static bool has_rows_before(double time, const struct score_columns *rows)
+static double share_before(double time, const struct score_columns *rows)
 {
     struct data_cfg data = rows->data;
     struct glancer glancer = {.data = &data};
@@ -70,28 +70,30 @@ static bool has_rows_before(double time, const struct score_columns *rows)
     const char **files;
     size_t n;
     data.train = rows->source;
-    if (raw_expand(&data.train, &files, &n, &unused) != ST_OK) return false;
-    bool has = false;
-    for (size_t i = 0; !has && i < n; i++) {
+    if (raw_expand(&data.train, &files, &n, &unused) != ST_OK) return 0;
+    uint64_t n_rows = 0, n_early = 0;
+    for (size_t i = 0; i < n; i++) {
         char pattern[2 * PATH_MAX];
         struct glance found;
         log_file_pattern(files[i], pattern);
         const struct glance_spec spec = {.path = pattern, .reads_all = true, .from = time};
-        has = glance_at(&glancer, spec, &found, &unused) == ST_OK && found.rows.n_earlier;
+        if (glance_at(&glancer, spec, &found, &unused) != ST_OK) continue;
+        n_rows += found.rows.n;
+        n_early += found.rows.n_earlier;
     }
     glancer_close(&glancer);
     mem_free((void *)files);
-    return has;
+    return n_early ? (double)n_early / (double)n_rows : 0;
 }
 
 /* The states keep the rows of their latest time apart, so a row of that very time does not see itself. */
-bool like_its_run_has_early_rows(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
+double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
 {
     const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};
     struct score_columns rows;
-    if (!isfinite(m->counters.until)) return false;
-    const bool has =
-        score_columns_read(&spec, &rows, &(struct error){0}) == ST_OK && has_rows_before(m->counters.until, &rows);
+    if (!isfinite(m->counters.until)) return 0;
+    const double share =
+        score_columns_read(&spec, &rows, &(struct error){0}) == ST_OK ? share_before(m->counters.until, &rows) : 0;
     score_columns_close(&rows);
-    return has;
+    return share;
 }

@@ -5,6 +5,9 @@
 
 #include "serve/infer/loaded.h"
 
+/* Logs have some late rows, so this share of a later file may be older than a bundle's counters. */
+static const double MOST_COVERED = 0.1;
+
 /* Makes the paths of the bundle's settings start in its run's folder, if that is found. Otherwise they start in the
  * current folder. */
 enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, struct error *err) MUST_USE;
@@ -15,7 +18,7 @@ enum status like_its_run_joins_files(const struct mtps_model *m, const struct se
 
 /* Whether a row from the period of the bundle's states must not get its counters from them. */
 bool like_its_run_recounts(const struct mtps_model *m);
-/* Whether the files have such a row. */
-bool like_its_run_has_early_rows(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
+/* Returns the share of the files' rows that are from the period of the bundle's states. */
+double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
 
 #endif

@@ -56,6 +56,14 @@ expect_exit 0 "which repeats the run from there" "$MTPS" train ../north/run/conf
 same "with the same bits" "$(digest ../north/run)" "$(digest again)"
 
 cd ../north || exit 1
+log 1700002000 500 >next.csv
+expect_exit 0 "a hot start on the next file" "$MTPS" train m.yaml --from run --set data.train=next.csv --run-dir hot --publish hot.versions
+(cat ../later.csv && log 1700002100 1 | tail -n 1) >late_row.csv
+same "one late row does not cost the other rows the earlier file's counts" "$(scores hot ../later.csv)" \
+    "$("$MTPS" predict -q hot.versions late_row.csv | head -n -1 | checksum)"
+same "and learnt rows still do not see their own labels" 0.000 \
+    "$("$MTPS" predict -q hot.versions next.csv --keep rate | awk -F, 'NR == 2 { a = $1 } NR == 3 { printf "%.3f", a - $1 }')"
+
 items 2 | sed -n 1,30p >items.csv
 different "a new side table changes the run's scores" "$later" "$(scores run ../later.csv)"
 same "and those of the default bundle alike" "$(scores run ../later.csv)" "$(scores whole ../later.csv)"
