@@ -62,6 +62,9 @@ class User(Trial):
 
     def write_files(self):
         if not self.log:
+            # With the wrong sign, the releases read other numbers, which could hide other differences. So few seeds keep it.
+            if self.config["data"].get("decimal") == "comma" and self.seed % 7 != 6:
+                self.config["data"]["decimal"] = "point"
             super().write_files()
             return
         self.log = ShapedLog(self.seed)

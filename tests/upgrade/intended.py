@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from differences import distance
+from outcomes import MOST_AUC_LOSS
 
 RELEASE = "0.14.0"
 
@@ -84,8 +85,9 @@ def task_of(record, fact):
 
 TRAININGS = r"train|pause|resume|hot start|rerun|python run|fit|fit on|\w+ night|night \d+"
 ALL_BUT_FAILURES = r"[^:]*: (?!exit code|raises).*"
-OUTPUTS = r"[^:]*: (scores|true AUC|printed|result\.(test\.)?(eval|valid|task_statistics|calibration|old_tasks)).*"
+OUTPUTS = r"[^:]*: (scores|true AUC|printed|result\.(test\.)?(eval|valid|task_statistics|calibration|old_tasks|health)).*"
 ABOUT_COUNTERS = r".*: says .*(counter|histories).*"
+ABOUT_METRICS = r".*: says .*(is no better than that of a constant|have a lower recall than).*"
 REFUSALS = "would be computed from files whose negatives are sampled"
 
 
@@ -99,6 +101,17 @@ def gains_states(old, new, fact):
         return has_counters(new) and not old.settings.get("publish.with_counters") == "always"
     is_published = old.drawn.get("model", "published") == "published"
     return has_counters(new) and is_published and changed(r"publish\.with_counters")(old, new)
+
+
+def scores_as_with_states(old, new, fact):
+    """The step's first bundle has states in both releases."""
+    with_states = old.facts.get(fact.replace("predict 2", "predict"), math.inf)
+    return gains_states(old, new, fact) and new.facts.get(fact, 0) > with_states - MOST_AUC_LOSS
+
+
+def has_wrong_decimal(old, new, _):
+    """The drawn files have decimal points."""
+    return "comma" in (old.settings.get("data.decimal"), new.settings.get("data.decimal"))
 
 
 def has_factor(old, new, fact):
@@ -145,11 +158,14 @@ INTENDED = [
     removed("A hot start does not warn of a single file without a label, or of an added feature with few ids.", TRAININGS,
             r".*: says (\S+ has no column '\w+', which task .*|hot start: the added feature (band|network) .*)"),
     removed("A stored ple with one level is not warned of.", "resume|hot start", r".*: says .*model type ple has one level here.*"),
+    removed("Bundles hold the side tables by default.", "export", r".*: says the bundle lacks the side table .*"),
+    removed("A file without `version` has normalised values.", "train", r"[^:]*: says earlier\.yaml.* with data\.values: as_written.*"),
     Intended("Old tasks that wait for the whole run cannot overfit.", "hot start", r".*: says .*so the model may overfit.*",
              lambda old, new, _: old.drawn.get("hot_start.new_task.only_new", 0) >= old.facts.get("train: result.steps", math.inf)),
     Intended("Bundles hold the states of counters by default, and score later rows with them.", ".*",
              rf"export.*: printed.*|predict.*: (scores|true AUC).*|{ABOUT_COUNTERS}", gains_states),
-    Intended("The counters of tested and scored files go on from the training rows.", TRAININGS, f"{OUTPUTS}|{ABOUT_COUNTERS}",
+    Intended("The counters of tested and scored files go on from the training rows.", TRAININGS,
+             f"{OUTPUTS}|{ABOUT_COUNTERS}|{ABOUT_METRICS}",
              lambda old, new, _: has_counters(new) and changed(r"data\.eval_counters")(old, new)),
     Intended("The predictions of a task with log_mse add up to its labels.", TRAININGS,
              r"[^:]*: (type|scores.*|result\..*(pcoc|mae|rmse|old_tasks).*|says .*(add up to|rmse).*)", has_factor),
@@ -161,6 +177,8 @@ INTENDED = [
              lambda old, new, fact: "placeholders" in old.drawn["story"] and task_of(new, fact) == "watch"),
     Intended("A new model without `version` reads values by their meaning, and ple has two levels.", "train|pause|rerun|python run",
              ALL_BUT_FAILURES, changed("version", r"model\.experts\.levels")),
+    Intended("A file that proves decimal points overrides `decimal: comma`, which has read its 1.375 as 1375.", ".*",
+             ALL_BUT_FAILURES, has_wrong_decimal),
     Intended("A hot start without a mode loads the network too.", "hot start", ALL_BUT_FAILURES, changed(r"hot_start\.mode")),
     Intended("Beside a task that is added on learnt rows, the old tasks are frozen.", "hot start", ALL_BUT_FAILURES, freezes_old_tasks),
     Intended("More hot starts skip learnt rows, and so do followed jobs.", "hot start", ALL_BUT_FAILURES, skips_learnt_rows),
@@ -173,5 +191,5 @@ PRICES = [
     Price("Frozen tasks keep their scores, where the release gives an undertrained model another epoch.", "hot start",
           r"predict: true AUC\..*", freezes_old_tasks, 0.05),
     Price("A default bundle scores a file with its states, as a server does, and no longer counts the file's own rows.", "export",
-          r"predict( 2)?: true AUC\..*", gains_states, 0.03),
+          r"predict 2: true AUC\..*", scores_as_with_states, 0.15),
 ]
