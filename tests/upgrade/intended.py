@@ -160,6 +160,7 @@ INTENDED = [
     removed("A stored ple with one level is not warned of.", "resume|hot start", r".*: says .*model type ple has one level here.*"),
     removed("Bundles hold the side tables by default.", "export", r".*: says the bundle lacks the side table .*"),
     removed("A file without `version` has normalised values.", "train", r"[^:]*: says earlier\.yaml.* with data\.values: as_written.*"),
+    removed("skip_empty_rows also applies to JSON Lines and Parquet.", ".*", r".*: says .*skip_empty_rows has no effect without csv.*"),
     Intended("Old tasks that wait for the whole run cannot overfit.", "hot start", r".*: says .*so the model may overfit.*",
              lambda old, new, _: old.drawn.get("hot_start.new_task.only_new", 0) >= old.facts.get("train: result.steps", math.inf)),
     Intended("Bundles hold the states of counters by default, and score later rows with them.", ".*",
@@ -188,6 +189,8 @@ INTENDED = [
              lambda old, new, _: says(new, REFUSALS) and says(old, "will be wrong")),
 ]
 PRICES = [
+    Price("A loaded network keeps the noise of a task that a tiny log cannot teach.", "hot start", r"predict: true AUC\..*",
+          lambda old, new, fact: changed(r"hot_start\.mode")(old, new) and old.facts[fact] < 0.55, 0.05),
     Price("Frozen tasks keep their scores, where the release gives an undertrained model another epoch.", "hot start",
           r"predict: true AUC\..*", freezes_old_tasks, 0.05),
     Price("A default bundle scores a file with its states, as a server does, and no longer counts the file's own rows.", "export",
