@@ -134,6 +134,17 @@ def freezes_old_tasks(old, new, _):
     return matching(new.facts, r".*: decisions\.hot_start\.frozen\.loaded parts") - old.facts.keys()
 
 
+def keeps_buckets(old, new, _):
+    return matching(old.facts, r".*: decisions\.hot_start\.refitted\..*") - new.facts.keys()
+
+
+def moves_by_chance(old, new, fact):
+    """The release barely beats guessing in this task, and the common task does not lose."""
+    click = "predict: true AUC.click"
+    loads_more = changed(r"hot_start\.mode")(old, new) or keeps_buckets(old, new, fact)
+    return loads_more and old.facts[fact] < 0.56 and new.facts.get(click, 0) > old.facts[click] - MOST_AUC_LOSS
+
+
 def skips_learnt_rows(old, new, _):
     """The release has no count of the new rows where it learns all."""
     if says(new, "the hot start's checkpoint has learnt its rows"):
@@ -153,6 +164,7 @@ INTENDED = [
     reworded("The printed metrics of a task with log_mse have that loss.", ".*", r"eval: printed.*", r"  log_mse [\d.]+"),
     added("The results of a task with log_mse have that loss.", ".*", r".*\.log_mse(_error)?"),
     added("Python names the inputs that a row lacks.", "library|fit", r".*: says absent inputs are scored as missing: .*"),
+    added("A default bundle reads the present side tables, as its run does.", "export", r"predict 2: says .* taken for later snapshots.*"),
     added("More hot starts count their new rows.", "hot start", r"train: decisions\.rows\.(new|idle)"),
     removed("Drafts leave out what is now the default.", "train", r"init: draft\.(version|features\.[^.]+\.default)"),
     removed("A hot start does not warn of a single file without a label, or of an added feature with few ids.", TRAININGS,
@@ -181,6 +193,7 @@ INTENDED = [
     Intended("A file that proves decimal points overrides `decimal: comma`, which has read its 1.375 as 1375.", ".*",
              ALL_BUT_FAILURES, has_wrong_decimal),
     Intended("A hot start without a mode loads the network too.", "hot start", ALL_BUT_FAILURES, changed(r"hot_start\.mode")),
+    Intended("A hot start keeps the buckets that still suit the values.", "train|pause|hot start", ALL_BUT_FAILURES, keeps_buckets),
     Intended("Beside a task that is added on learnt rows, the old tasks are frozen.", "hot start", ALL_BUT_FAILURES, freezes_old_tasks),
     Intended("More hot starts skip learnt rows, and so do followed jobs.", "hot start", ALL_BUT_FAILURES, skips_learnt_rows),
     Intended("Earlier versions that know an erased id are rewritten or deleted.", r"night \d+",
@@ -189,8 +202,8 @@ INTENDED = [
              lambda old, new, _: says(new, REFUSALS) and says(old, "will be wrong")),
 ]
 PRICES = [
-    Price("A loaded network keeps the noise of a task that a tiny log cannot teach.", "hot start", r"predict: true AUC\..*",
-          lambda old, new, fact: changed(r"hot_start\.mode")(old, new) and old.facts[fact] < 0.55, 0.05),
+    Price("A hot start that loads more has other noise in a rare task that a tiny log cannot teach.", "hot start",
+          r"predict: true AUC\.(like|share)", moves_by_chance, 0.05),
     Price("Frozen tasks keep their scores, where the release gives an undertrained model another epoch.", "hot start",
           r"predict: true AUC\..*", freezes_old_tasks, 0.05),
     Price("A default bundle scores a file with its states, as a server does, and no longer counts the file's own rows.", "export",
