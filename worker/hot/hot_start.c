@@ -122,7 +122,8 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .n_tensors = n_tensors,
                           .graph = model_graph(s->model),
                           .changes = s->changes,
-                          .freeze = s->freeze};
+                          .freeze = s->freeze,
+                          .session = s};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     if (h->ckpt) stale_state_forget(h->ckpt);
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));

@@ -105,12 +105,12 @@ same "each member gets the vector" "1,2,1,2 3,4,3,4" "$(vectors members)"
 run import number floats.csv members2 members
 same "  also within a checkpoint" "1,2,1,2 3,4,3,4" "$(vectors members2 number)"
 
-# The root mean square of 1, 2, 3 and 4 is 2.7386, and no row has item 9999.
+# The root mean square of 1 and 2 is 1.5811. No row has item 9999, so its 3 and 4 do not count, and are not trained.
 printf 'id,a,b\n105.0,1024,2048\n9999.0,3072,4096\n' >large.csv
 run import item large.csv large
 for start in floats large; do run train "from-$start" --set hot_start.from=$start; done
-check "a hot start logs the factor of vectors that it trains" grep -q 'scaled by 0.1095' from-floats/logs/*.log
-same "  which brings them to 0.3" "0.3286 0.4382" "$(vectors from-floats | awk -F'[, ]' '{ printf "%.4f %.4f", $3, $4 }')"
+check "a hot start logs the factor of vectors that it trains" grep -q 'scaled by 0.1897' from-floats/logs/*.log
+same "  which brings them to 0.3" "0.5692 0.7589" "$(vectors from-floats | awk -F'[, ]' '{ printf "%.4f %.4f", $3, $4 }')"
 same "  so that their unit does not matter" "$(dump from-floats item)" "$(dump from-large item)"
 run import item floats.csv within old
 run train from-within --set hot_start.from=within --set data.train=day2.csv

@@ -79,6 +79,8 @@ struct hot_plan {
     struct arena *arena;
 };
 
+struct session;
+
 /* The new model's side. */
 struct hot_model {
     const char *const *tables;
@@ -89,6 +91,7 @@ struct hot_model {
     const struct graph *graph;
     const struct hot_changes *changes; /* borrowed; NULL: none are known */
     struct hot_freeze freeze;
+    const struct session *session; /* for its training rows; only a plan with a checkpoint needs it */
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits
