@@ -31,6 +31,7 @@ struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
     size_t params, n_loaded; /* dense parameters; loaded tables and tensors. Only planner_decide_start() sets them. */
+    double learnt_share;     /* of the training rows, those that the source has learnt; likewise */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;

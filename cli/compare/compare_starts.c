@@ -11,6 +11,7 @@
 #define TEST_SHARE "20%"
 #define ON_BOTH " on old+new"
 
+static const double MOST_REPEATED = 0.1; /* of the new rows, so many may be in the old files too */
 static const char *const usual_loads[] = {"none", "embeddings", "embeddings+experts", "all"};
 enum { N_USUAL = sizeof usual_loads / sizeof *usual_loads, N_ON_BOTH = 2 };
 
@@ -194,16 +195,22 @@ static const char *without(struct arena *arena, const char *where, const char *t
     return arena_printf(arena, "(%s) and (is_missing(%s) or not (%s))", where ? where : "true", tested, tested);
 }
 
+static struct source_cfg old_source(const struct both_rows *b, const struct source_cfg *train)
+{
+    struct source_cfg old = *train;
+    old.files = b->old.old;
+    return old;
+}
+
 /* Fixes the files and the resolved condition of data.eval or data.valid, and keeps their rows out of the training. */
 static void keep_source(struct both_rows *b, const struct source_cfg *train, const struct source_cfg *source)
 {
     struct arena *arena = b->keys.arena;
-    struct source_cfg old = *train;
+    const struct source_cfg old = old_source(b, train);
     const char *where = source->where.text;
     if (!source->files.n) return;
     key_changes_put_texts(&b->keys, arena_printf(arena, "%s.files", source->key), source->files.v, source->files.n);
     if (where) key_changes_put_text(&b->keys, arena_printf(arena, "%s.where", source->key), where);
-    old.files = b->old.old;
     if (old_rows_share_files(&old, source) && (!where || b->old.is_loose))
         b->obstacle = "the old files have test or validation rows, which no condition would keep out";
     else if (b->old.is_loose && where && old_rows_share_files(train, source))
@@ -227,7 +234,7 @@ static enum status keep_holdout(struct planner *p, const struct settings *first,
 }
 
 /* The open data are those of the first start. */
-static enum status find_both_rows(struct planner *p, struct both_rows *b)
+static enum status find_both_rows(struct planner *p, const struct trial *first, struct both_rows *b)
 {
     const struct settings *open = p->owner;
     const struct data_cfg *d = &open->data;
@@ -236,6 +243,9 @@ static enum status find_both_rows(struct planner *p, struct both_rows *b)
     const enum status st = old_rows_find(whole ? whole : open, p->c->arena, &b->old, p->err);
     settings_destroy(whole);
     if (st != ST_OK || !b->old.are_left_out) return st;
+    const struct source_cfg old = old_source(b, &d->train);
+    if (first->decided.learnt_share > MOST_REPEATED && !old_rows_share_files(&d->train, &old))
+        b->obstacle = "the new files have old rows too, which would be learnt twice";
     if (d->valid.where.text) key_changes_put_text(&b->keys, "data.valid.where", d->valid.where.text);
     keep_source(b, &d->train, &d->valid.source);
     if (open->split_by)
@@ -276,11 +286,12 @@ static enum status list_on_both(struct planner *p, const struct both_rows *b, ui
     if (b->old.are_gone) log_line(LOG_INFO, "compare", "'%s' is left out: the old files are gone", cold.label);
     if (!b->old.are_left_out || p->c->on[0] == ON_TRAIN) return ST_OK;
     const enum status of_hot = try_on_both(p, b, n_tested, &hot);
+    if (of_hot == ST_DATA) return leave_out(p, b->old.labelled ? "old+new" : cold.label, of_hot);
     if (of_hot != ST_OK && b->old.labelled) TRY(leave_out(p, hot.label, of_hot));
-    const enum status of_cold = of_hot == ST_DATA ? of_hot : try_on_both(p, b, n_tested, &cold);
+    const enum status of_cold = try_on_both(p, b, n_tested, &cold);
     if (of_cold == ST_OK) p->starts[p->n_starts++] = cold;
     if (of_hot == ST_OK && b->old.labelled) p->starts[p->n_starts++] = hot;
-    return of_cold == ST_OK || (of_hot == ST_DATA && b->old.labelled) ? ST_OK : leave_out(p, cold.label, of_cold);
+    return of_cold == ST_OK ? ST_OK : leave_out(p, cold.label, of_cold);
 }
 
 /* ---- all starts ---- */
@@ -292,7 +303,7 @@ static enum status list_all(struct planner *p)
     struct both_rows both = {.keys.arena = p->c->arena, .without_holdout.arena = p->c->arena};
     struct trial trial = {0};
     TRY(try_start(p, &first, &trial));
-    TRY(find_both_rows(p, &both));
+    TRY(find_both_rows(p, &trial, &both));
     TRY(list_usual(p));
     return list_on_both(p, &both, trial.n_tested);
 }

@@ -166,7 +166,8 @@ static enum status check_network_is_loaded(const struct session *s, uint64_t n_r
     TRY(hot_mode_network_fits(settings, ckpt_meta(s->hot)->config, &fits, err));
     if (!fits) return ST_OK;
     error_set(err, ST_DATA,
-              "hot start: the embeddings have learnt these %" PRIu64 " rows, so a new network would overfit on them",
+              "hot start: the embeddings have learnt most or all of these %" PRIu64
+              " rows, so a new network would overfit on them",
               n_rows);
     return error_hint(err, ST_DATA,
                       "use --load all (hot_start.mode: all), or list new rows; "

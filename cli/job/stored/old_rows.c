@@ -150,7 +150,7 @@ void old_rows_tell(const struct settings *now)
     if (old_rows_find(now, &arena, &rows, &(struct error){0}) == ST_OK && rows.labelled)
         log_line(LOG_INFO, "hot",
                  "the old rows in %s%s have the label of %s too, and learning it there may gain much; "
-                 "add them to the training rows, or measure that with `mtps compare` and the same options",
+                 "add them if the training rows lack them, or measure that with `mtps compare` and the same options",
                  shell_word(rows.old.v[0]).text, rows.old.n > 1 ? " and the other files" : "", rows.labelled);
     arena_close(&arena);
 }

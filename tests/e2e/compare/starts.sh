@@ -126,6 +126,11 @@ cut -d, -f1-4,6 new.csv >likes.csv
 compare frozen --from base --add-task like --data likes.csv
 has_starts frozen "all,none on old+new,all on old+new"
 
+sed 1d new.csv | cat old.csv - >grown.csv
+compare grown --from base --add-task like --data grown.csv
+check "  says that the new file has the old rows" grep -q 'left out: the new files have old rows too' "$err"
+holds grown "and learns no row twice" '[.runs[].rows] | max == 6900'
+
 # ---- several epochs ----
 
 train once --from base "${like[@]}"
