@@ -13,7 +13,7 @@ enum { LINE_BYTES = 4096 };
 /* The suffix of a compression may follow. */
 static bool has_suffix(const char *path, const char *suffix)
 {
-    const char *slash = strrchr(path, '/'), *at = strstr(slash ? slash : path, suffix);
+    const char *slash = strrchr(path, '/'), *at = strcasestr(slash ? slash : path, suffix);
     if (!at) return false;
     at += strlen(suffix);
     return !*at || (*at == '.' && strlen(at) <= strlen(".zst"));

@@ -71,6 +71,9 @@ def _as_set(found: re.Match[str]) -> str:
 
 def for_train(text: str) -> str:
     text = _SETS.sub(_as_set, _with_remedies(text, _OF_TRAIN))
+    text = re.sub(r"\S*mtps/vectors/\w+/\S+\.frame(?=: the model has no table)", "embeddings", text)
+    text = re.sub(r" Rename the file, or add table/\S+ to hot_start\.exclude", "", text)
+    text = re.sub(r"name each file after its table, as in (\S+)\.parquet", r"name a table, such as '\1'", text)
     return text.replace("--fresh", "fresh=True").replace("--run-dir NEW", "another run_dir")
 
 

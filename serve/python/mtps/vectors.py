@@ -52,6 +52,13 @@ def _with_ids(name: str, frame: Any) -> Any:
         raise TypeError(f"embeddings: {name} must be a frame, such as pandas.DataFrame(weights, index=ids)")
     if not hasattr(frame, "iloc") or {"id", "key", name} & set(frame.columns):
         return frame
+    kinds = {column: dtype.kind for column, dtype in frame.dtypes.items() if column not in ("count", "last_step")}
+    whole = [column for column, kind in kinds.items() if kind in "iu"]
+    if whole and frame.index.name is None and "f" in kinds.values():
+        raise ValueError(
+            f"embeddings: {name}: the column {whole[0]!r} has whole numbers, so it may hold ids or weights; "
+            f"pass frame.set_index({whole[0]!r}), or frame.astype(float) if the index has the ids"
+        )
     return frame.dropna(how="all").rename_axis("id").reset_index()
 
 

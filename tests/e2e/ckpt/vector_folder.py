@@ -1,6 +1,7 @@
 """The parts of vector_folder.sh that need pandas: `write` makes folders of vectors, and `train` passes frames."""
 
 import sys
+import unittest
 from pathlib import Path
 
 import mtps
@@ -46,6 +47,9 @@ def write():
     item[40:].to_parquet(folder("parts", item[:40], "item/part-0.parquet").with_name("part-1.parquet"))
     Path("from-parts/item/_SUCCESS").touch()
     folder("unit", listed("item", 1024))
+    unused = pd.DataFrame({"id": range(10**6, 10**6 + 5000), "vector": [np.zeros(3, "float32")] * 5000})
+    folder("unused", pd.concat([item, unused]))
+    wide("item").to_csv(folder("sheet", None, "item.CSV"), sep=";", decimal=",", encoding="utf-8-sig")
 
     folder("twice", pd.concat([item, item[:1]]))
     folder("nan", with_third([1, np.nan, 3]))
@@ -65,6 +69,12 @@ def train():
     assert asked.loc[7].isna().all()
     copy = mtps.train("m.yaml", set={**keys, "train.max_steps": 0}, embeddings={"item": asked})
     assert copy.embeddings("item").sort_index().equals(run.embeddings("item").sort_index())
+    misnamed = wide("item").rename_axis("item_id").reset_index()
+    for frame in (misnamed, misnamed[::2]):
+        with unittest.TestCase().assertRaisesRegex(ValueError, "set_index.'item_id'"):
+            mtps.train("m.yaml", set=keys, embeddings={"item": frame})
+    with unittest.TestCase().assertRaisesRegex(mtps.Error, "^embeddings: the model has no table 'items'.*'item'\\?\\)"):
+        mtps.train("m.yaml", set=keys, embeddings={"items": wide("item")})
 
 
 {"write": write, "train": train}[sys.argv[1]]()

@@ -47,10 +47,13 @@ check "a model without wide tables takes the folder in silence" awk '/^warning.*
 expect_exit 0 "pandas writes vectors" "$python" -B "$TOP/tests/e2e/ckpt/vector_folder.py" write
 expect_exit 0 "they start a run" train plain --from from-plain "${dnn[@]}"
 same "  and give their tables a dim" "item:3 number:2 pair:2 user:3 " "$(tables plain)"
-for form in columns floats mixed parts unit; do
+for form in columns floats mixed parts sheet unit; do
     run train $form --from from-$form "${dnn[@]}"
     same "  $form: the same model" "$(digest plain)" "$(digest $form)"
 done
+run train unused --from from-unused "${dnn[@]}"
+same "  rows that the data never look up change no score" "$("$MTPS" predict -q plain train.csv)" \
+    "$("$MTPS" predict -q unused train.csv)"
 run train workers --from from-plain "${dnn[@]}" --workers 2 --servers 2
 same "  --workers: the same model" "$(digest plain)" "$(digest workers)"
 same_count "their ids are found" 84 "$("$MTPS" ckpt dump plain --table item --with-ids | grep -c '^[0-9]')"
