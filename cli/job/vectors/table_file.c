@@ -88,7 +88,9 @@ static enum status want_ids(struct reading *r)
     if (r->id != ABSENT || r->key != ABSENT) return ST_OK;
     raw_text_print(raw_text_of(r->names.v[0]), 60, shown, sizeof shown);
     error_set(r->err, ST_DATA, "%s: has no column 'id' or 'key'; its first column is '%s'", r->file.path, shown);
-    return error_hint(r->err, ST_DATA, "name the columns id and vector, or id, w0, w1 and so on; an index of pandas may need reset_index()");
+    return error_hint(
+        r->err, ST_DATA,
+        "name the columns id and vector, or id, w0, w1 and so on; an index of pandas may need reset_index()");
 }
 
 /* pandas writes its row numbers under these names. */

@@ -11,8 +11,9 @@
 
 static const double WANTED_SIZE = 0.3; /* three times the default rate of a table */
 enum {
-    SAMPLE_ROWS = 1 << 16, /* of a table, whose rows are in the order of their hashes, so the first ones are a fair sample */
-    DATA_PARTS = 16,       /* evenly spread stretches of the training data, with so many examples each: */
+    SAMPLE_ROWS =
+        1 << 16,     /* of a table, whose rows are in the order of their hashes, so the first ones are a fair sample */
+    DATA_PARTS = 16, /* evenly spread stretches of the training data, with so many examples each: */
     PART_ROWS = 1 << 12
 };
 
