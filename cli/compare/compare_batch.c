@@ -4,20 +4,9 @@
 #include "cli/compare/compare_planner.h"
 #include "cli/config/from_rows.h"
 #include "cli/job/decide.h"
-#include "data/prepared/learnt/overlap.h"
 #include "model/assemble/describe.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session_shape.h"
-
-static enum status find_learnt_share(const struct session *s, double *out, struct error *err)
-{
-    struct learnt_overlap o;
-    if (!s->learnt) return ST_OK;
-    const struct learnt earlier = learnt_earlier(s->learnt);
-    TRY(overlap_find(&earlier, s->train, false, &o, err));
-    if (o.rows) *out = (double)(o.learnt + o.doubtful) / (double)o.rows;
-    return ST_OK;
-}
 
 static enum status decide(struct planner *p, const struct compare_cell *cell, bool whole, bool with_model,
                           struct length *out)
@@ -36,7 +25,7 @@ static enum status decide(struct planner *p, const struct compare_cell *cell, bo
             (struct length){shape_of(s), session_total_steps(j.session), .epoch_steps = session_epoch_steps(j.session)};
     if (st == ST_OK && with_model) st = decide_model(&j, &start, p->err);
     if (st == ST_OK && with_model) st = session_count_params(j.session, s, &out->params, p->err);
-    if (st == ST_OK && with_model) st = find_learnt_share(j.session, &out->learnt_share, p->err);
+    if (st == ST_OK && with_model) st = decide_learnt_share(&j, &out->learnt_share, p->err);
     if (st == ST_OK && start.hot.plan) out->n_loaded = start.hot.plan->n_loaded;
     log_setup("", 0, p->c->args->log_level);
     decide_close(&start);

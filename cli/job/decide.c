@@ -20,6 +20,7 @@
 #include "common/kinds/loss.h"
 #include "common/remote/remote.h"
 #include "common/store/earlier_run.h"
+#include "data/prepared/learnt/overlap.h"
 #include "data/prepared/learnt/record.h"
 #include "data/raw/listing/left_out.h"
 #include "worker/counters/inherit.h"
@@ -372,4 +373,15 @@ enum status decide_if_skipped(struct job *j, enum status outcome, bool *is_skipp
     *is_skipped = holds_out && !holds_out->flag;
     TRY(job_tell_flag(j, is_skipped, err));
     return *is_skipped ? ST_OK : outcome;
+}
+
+enum status decide_learnt_share(const struct job *j, double *out, struct error *err)
+{
+    struct learnt_overlap o;
+    *out = 0;
+    if (!j->session->learnt) return ST_OK;
+    const struct learnt earlier = learnt_earlier(j->session->learnt);
+    TRY(overlap_find(&earlier, j->session->train, false, &o, err));
+    if (o.rows) *out = (double)(o.learnt + o.doubtful) / (double)o.rows;
+    return ST_OK;
 }

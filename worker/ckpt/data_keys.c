@@ -98,6 +98,18 @@ enum status data_keys_add(struct data_keys *k, struct dataset *data, struct rang
     return st;
 }
 
+enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint64_t most, struct error *err)
+{
+    enum { PARTS = 64 };
+    const uint64_t rows = dataset_rows(data);
+    if (rows <= most) return data_keys_add(k, data, (struct range){0, rows}, err);
+    for (size_t i = 0; i < PARTS; i++) {
+        const uint64_t first = partition_part(rows, i, PARTS).first;
+        TRY(data_keys_add(k, data, (struct range){first, first + most / PARTS}, err));
+    }
+    return ST_OK;
+}
+
 /* ---- sorting ---- */
 
 static uint64_t key_of(const struct key_use *use)

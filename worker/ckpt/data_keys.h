@@ -16,6 +16,9 @@ void data_keys_destroy(struct data_keys *k); /* NULL is fine */
 /* Adds the keys of these examples. The session's transport is told of the progress. */
 enum status data_keys_add(struct data_keys *k, struct dataset *data, struct range examples, struct error *err) MUST_USE;
 
+/* Adds those of at most `most` examples, in evenly spread stretches. */
+enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint64_t most, struct error *err) MUST_USE;
+
 struct key_use {
     uint64_t key;
     uint32_t feature; /* of the schema */

@@ -12,8 +12,6 @@
 #include "worker/ckpt/data_keys.h"
 
 enum {
-    SAMPLE_PARTS = 64,
-    PART_ROWS = HOT_COVERAGE_ROWS / SAMPLE_PARTS,
     COUNTED_PARTS = 16 /* a table is cut into these, so that threads can count its rows */
 };
 
@@ -109,18 +107,14 @@ static enum status read_data(struct covering *c, struct error *err)
     struct dataset *train = c->s->train;
     uint64_t rows = dataset_rows(train);
     TRY(data_keys_create(c->s, &c->keys, err));
-    if (rows <= SAMPLE_PARTS * PART_ROWS) {
+    if (rows <= HOT_COVERAGE_ROWS) {
         const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
         const enum status st = data_keys_add(c->keys, train, (struct range){0, rows}, err);
         cpu_account_mark(before);
         return st;
     }
-    c->out->sampled = SAMPLE_PARTS * PART_ROWS;
-    for (size_t i = 0; i < SAMPLE_PARTS; i++) {
-        uint64_t first = partition_part(rows, i, SAMPLE_PARTS).first;
-        TRY(data_keys_add(c->keys, train, (struct range){first, first + PART_ROWS}, err));
-    }
-    return ST_OK;
+    c->out->sampled = HOT_COVERAGE_ROWS;
+    return data_keys_add_sample(c->keys, train, HOT_COVERAGE_ROWS, err);
 }
 
 /* Sets found[i] if the hot start loads a row for key i. */

@@ -14,6 +14,7 @@
 #include "common/store/earlier_run.h"
 #include "common/store/mirror/fetch.h"
 #include "data/prepared/learnt/record.h"
+#include "worker/ckpt/data_keys.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
@@ -111,6 +112,38 @@ static enum status check_table_names(const struct hot_plan *p, struct error *err
     return ST_OK;
 }
 
+/* Gives the keys of each table that a sample of the training rows looks up. They are in the arena. */
+static enum status sample_keys(const struct session *s, struct arena *arena, const struct hot_keys **out,
+                               struct error *err)
+{
+    enum { SAMPLE_ROWS = 1 << 16 };
+    struct data_keys *keys = NULL;
+    struct hot_keys *used = NULL;
+    ARENA_ARRAY(arena, used, s->tables->n + 1);
+    TRY(arena_status(arena, "the ids of the examples", err));
+    TRY(data_keys_create(s, &keys, err));
+    enum status st = data_keys_add_sample(keys, s->train, SAMPLE_ROWS, err);
+    for (size_t i = 0; st == ST_OK && i < s->tables->n; i++) {
+        struct table_keys t;
+        st = data_keys_of_table(keys, s->tables->source[i], &t, err);
+        uint64_t *copy = st == ST_OK && t.n_keys ? arena_take(arena, t.n_keys, sizeof *copy) : NULL;
+        if (copy) used[i] = (struct hot_keys){memcpy(copy, t.keys, t.n_keys * sizeof *copy), t.n_keys};
+        table_keys_close(&t);
+    }
+    data_keys_destroy(keys);
+    *out = used;
+    return st == ST_OK ? arena_status(arena, "the ids of the examples", err) : st;
+}
+
+static enum status make_plan(struct hot_start *h, const struct session *s, struct hot_model m, struct error *err)
+{
+    struct arena arena = {0};
+    enum status st = h->ckpt && s->train && hot_is_imported(h->ckpt) ? sample_keys(s, &arena, &m.used, err) : ST_OK;
+    if (st == ST_OK) st = hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err);
+    arena_close(&arena);
+    return st;
+}
+
 enum status hot_start_plan(struct hot_start *h, struct session *s, struct error *err)
 {
     size_t n_tensors;
@@ -122,11 +155,10 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
                           .n_tensors = n_tensors,
                           .graph = model_graph(s->model),
                           .changes = s->changes,
-                          .freeze = s->freeze,
-                          .session = s};
+                          .freeze = s->freeze};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     if (h->ckpt) stale_state_forget(h->ckpt);
-    TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
+    TRY(make_plan(h, s, m, err));
     TRY(check_table_names(h->plan, err));
     const struct run_parts state = {.session = s, .plan = h->plan};
     h->state = (struct state_notes){.arena = h->plan->arena};

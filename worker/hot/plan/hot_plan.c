@@ -609,7 +609,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     hot_drop_spent_wait(pl);
     TRY(hot_apply_freeze(pl, &m->freeze));
     TRY(find_min_steps(pl));
-    TRY(hot_scale_imported(pl, m->session));
+    TRY(hot_scale_imported(pl, m->used));
     list_skipped(pl);
     TRY(arena_status(p->arena, "plan of the hot start", pl->err));
     return check_loaded(pl);

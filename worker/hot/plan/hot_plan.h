@@ -79,7 +79,11 @@ struct hot_plan {
     struct arena *arena;
 };
 
-struct session;
+/* Distinct keys of a table, in (bucket, key) order. */
+struct hot_keys {
+    const uint64_t *v;
+    size_t n;
+};
 
 /* The new model's side. */
 struct hot_model {
@@ -91,7 +95,7 @@ struct hot_model {
     const struct graph *graph;
     const struct hot_changes *changes; /* borrowed; NULL: none are known */
     struct hot_freeze freeze;
-    const struct session *session; /* for its training rows; only a plan with a checkpoint needs it */
+    const struct hot_keys *used; /* [n_tables] those that a sample of the training rows looks up, or NULL */
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits

@@ -76,7 +76,7 @@ void hot_drop_spent_wait(struct planning *pl);
 enum status hot_apply_freeze(struct planning *pl, const struct hot_freeze *freeze) MUST_USE;
 
 /* hot_plan_scale.c: it needs to know what is frozen. */
-enum status hot_scale_imported(struct planning *pl, const struct session *s) MUST_USE;
+enum status hot_scale_imported(struct planning *pl, const struct hot_keys *used) MUST_USE;
 
 /* hot_plan_idle.c: warns of keys for which this checkpoint leaves nothing to do. It needs the actions of all targets. */
 void hot_note_idle_keys(struct planning *pl);
