@@ -49,9 +49,6 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
 enum status decide_steps(struct job *j, struct run_start *start, struct error *err) MUST_USE;
 enum status decide_model(struct job *j, struct run_start *start, struct error *err) MUST_USE;
 
-/* Gives the share of a decided job's training rows that the source of its hot start has learnt. The job is alone. */
-enum status decide_learnt_share(const struct job *j, double *out, struct error *err) MUST_USE;
-
 /* Collective, with the outcome of those two in a new first training. If data.holdout has left too few
  * rows or labels, it sets *is_skipped and gives ST_OK. */
 enum status decide_if_skipped(struct job *j, enum status outcome, bool *is_skipped, struct error *err) MUST_USE;
@@ -61,5 +58,8 @@ static inline struct job decide_alone(struct settings *s, size_t workers)
 {
     return (struct job){.settings = s, .leader = true, .planned_workers = workers, .crew = {.n_workers = 1}};
 }
+
+/* Gives the share of a decided job's training rows that the source of its hot start has learnt. The job is alone. */
+enum status decide_learnt_share(const struct job *j, double *out, struct error *err) MUST_USE;
 
 #endif
