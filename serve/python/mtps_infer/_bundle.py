@@ -150,7 +150,7 @@ class Bundle:
         """The inputs that each of these parts of a request lacks on some row. A required one is an Error."""
         absent = list(self._needs[kind])
         for rows in parts:
-            absent = [place for place in absent if rows.given[place] < rows.n]
+            absent = [place for place in absent if rows.given[place] < rows.n and rows.lacks(place)]
         for place in absent:
             if self._needs[kind][place] == _REQUIRED:
                 text = f"{self.inputs[place]}: the request lacks this input, whose side table or counter was left out of the bundle"

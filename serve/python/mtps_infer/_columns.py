@@ -115,11 +115,9 @@ def _of_any(values: Any) -> Column:
     elif storage in ("PeriodArray", "IntervalArray"):
         codes, distinct = values.factorize()
         column = _of_objects(list(map([*map(_foreign._plain, distinct), None].__getitem__, codes.tolist())))
-    elif len(values) >= MANY and (texts := _zoned_texts(values)):
-        column = _of_objects(texts)
     else:
         column = _of_arrow(values)
-    return column or _of_objects(_foreign._column_values(values))
+    return column or _of_objects(_cells(values))
 
 
 def _bits(flags: Any) -> bytes:
@@ -160,7 +158,7 @@ def _of_categories(values: Any) -> Column:
 def _of_arrow(values: Any) -> Optional[Column]:
     """A column of pyarrow or polars. None for any other, and for types that only Python can convert."""
     if hasattr(values, "to_pylist") and "extension<" not in str(values.type):
-        whole = values.combine_chunks() if hasattr(values, "combine_chunks") else values
+        whole = _in_one_chunk(values)
         large = len(getattr(whole, "dictionary", ())) > len(whole)
         slices = _batches.of_pyarrow(whole.dictionary_decode() if large else whole, sys.maxsize)
     elif hasattr(values, "rechunk") and hasattr(values, "__arrow_c_stream__") and str(values.dtype) != "Object":
@@ -174,6 +172,76 @@ def _of_arrow(values: Any) -> Optional[Column]:
             c.valid, c.values, c.data = bytes(c.valid), bytes(c.values), bytes(c.data)
         return column
     return None
+
+
+def _in_one_chunk(values: Any) -> Any:
+    """A column of pyarrow as an array. Dictionaries cannot be merged if they have nulls, or outgrow their index type."""
+    try:
+        return values.combine_chunks() if hasattr(values, "combine_chunks") else values
+    except ValueError:
+        return without_categories(values).combine_chunks()
+
+
+def without_categories(column: Any) -> Any:
+    """A column of pyarrow or polars with values in place of codes, also in lists and structs. Others stay as they are."""
+    if hasattr(column, "to_pylist"):
+        return column.cast(_arrow_decoded(column.type)) if "dictionary<" in str(column.type) else column
+    if hasattr(column, "rechunk") and (kind := _polars_decoded(column.dtype)) != column.dtype:
+        return column.cast(kind)
+    return column
+
+
+def _arrow_decoded(kind: Any) -> Any:
+    pa = sys.modules["pyarrow"]
+    if pa.types.is_dictionary(kind):
+        return kind.value_type
+    if pa.types.is_struct(kind):
+        return pa.struct([(member.name, _arrow_decoded(member.type)) for member in kind])
+    if pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind):
+        return pa.large_list(_arrow_decoded(kind.value_type))
+    return kind
+
+
+def _polars_decoded(kind: Any) -> Any:
+    pl, name = sys.modules["polars"], type(kind).__name__
+    if name == "Struct":
+        return pl.Struct({member.name: _polars_decoded(member.dtype) for member in kind.fields})
+    if name in ("List", "Array"):
+        inner = _polars_decoded(kind.inner)
+        return pl.List(inner) if name == "List" else pl.Array(inner, kind.size)
+    return pl.String if name in ("Enum", "Categorical") else kind
+
+
+def _cells(values: Any) -> list[Any]:
+    """A column as Python objects. Times with a zone are printed in bulk, also in the lists and structs of Arrow."""
+    if len(values) < MANY:
+        return _foreign._column_values(values)
+    if texts := _zoned_texts(values):
+        return texts
+    if hasattr(values, "to_pylist") and "tz=" in (kind := str(values.type)):
+        values = _in_one_chunk(values)
+        is_null = values.is_null().to_pylist()
+        if kind.startswith("struct<"):
+            return _as_dicts([member.name for member in values.type], values.flatten(), is_null)
+        if kind.startswith(("list<", "large_list<", "fixed_size_list<")):
+            return _as_lists(values.flatten(), values.value_lengths().to_pylist())
+    elif hasattr(values, "rechunk") and "time_zone='" in (kind := str(values.dtype)):
+        if kind.startswith("Struct"):
+            return _as_dicts(values.struct.fields, values.struct.unnest().get_columns(), values.is_null().to_list())
+        if kind.startswith("List"):
+            lengths = values.list.len()
+            return _as_lists(values.filter(lengths > 0).explode(), lengths.to_list())
+    return _foreign._column_values(values)
+
+
+def _as_dicts(names: list[str], members: list[Any], is_null: list[bool]) -> list[Any]:
+    rows = zip(*map(_cells, members))  # noqa: B905 (Python 3.9 lacks strict)
+    return [None if gap else dict(zip(names, row)) for gap, row in zip(is_null, rows)]  # noqa: B905
+
+
+def _as_lists(items: Any, lengths: list[Optional[int]]) -> list[Any]:
+    rest = iter(_cells(items))
+    return [None if n is None else [*itertools.islice(rest, n)] for n in lengths]
 
 
 def _local_and_utc(values: Any) -> Any:

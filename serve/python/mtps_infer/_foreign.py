@@ -45,6 +45,8 @@ def _column_values(column: Any) -> list[Any]:
     storage = type(column).__name__
     if storage == "ndarray":
         return list(_python(column))
+    if storage == "SparseArray":
+        return _of_sparse(column)
     if hasattr(column, "to_pylist"):
         values, kind = column.to_pylist(), column.type
     else:
@@ -59,6 +61,14 @@ def _column_values(column: Any) -> list[Any]:
     if code := _SHORT_FLOATS.get(name):
         return [_shortest_float(x, code) if isinstance(x, float) else x for x in values]
     return _of_nested(column) if re.search(r"[ (](float|halffloat|float32)\b", name) else values
+
+
+def _of_sparse(column: Any) -> list[Any]:
+    """A SparseArray of pandas, whose own to_dense() would cast a NaN between integers."""
+    values = [column.fill_value] * len(column)
+    for row, value in zip(column.sp_index.to_int_index().indices.tolist(), _python(column.sp_values)):  # noqa: B905
+        values[row] = value
+    return values
 
 
 def _of_nested(column: Any) -> list[Any]:
@@ -145,12 +155,16 @@ def _converter(kind: type) -> Callable[[Any], Any]:
         return functools.cache(str)
     if kind.__name__ in ("UUID", "Period"):
         return str
-    if kind is datetime.datetime or (kind.__name__ == "Timestamp" and issubclass(kind, datetime.datetime)):
+    if kind in (datetime.datetime, datetime.time) or (kind.__name__ == "Timestamp" and issubclass(kind, datetime.datetime)):
         return _of_time
     if kind.__name__ in ("NAType", "NaTType"):
         return lambda _: None
     quick: dict[Any, Any] = {int: _of_whole, bool: int, tuple: list, decimal.Decimal: _of_decimal}
-    by_name: dict[str, Any] = {"int64": int, "int32": int, "float64": float, "str_": str, "ndarray": _of_array}
+    by_name: dict[str, Any] = {
+        **dict.fromkeys(("bool", "bool_", "int8", "int16", "int32", "int64", "uint8", "uint16", "uint32"), int),
+        **dict.fromkeys(("float16", "float32"), lambda value: float(str(value))),
+        "uint64": lambda value: _of_whole(int(value)), "float64": float, "str_": str, "ndarray": _of_array,
+    }  # fmt: skip
     return quick.get(kind) or (kind.__module__ == "numpy" and by_name.get(kind.__name__)) or _plain
 
 
@@ -166,7 +180,7 @@ def _of_array(value: Any) -> Any:
     kind = value.dtype
     if value.ndim == 1 and kind.kind in "iuf" and kind.itemsize <= 8 and kind.isnative:
         return value
-    return value.tolist() if value.ndim and kind.kind in "OU" else _plain(_python(value))
+    return value.tolist() if value.ndim and kind.kind in "OUb" else _plain(_python(value))
 
 
 def _of_decimal(value: decimal.Decimal) -> Any:

@@ -39,6 +39,7 @@ class Rows:
     def __init__(self, layout: Layout, rows: Any, noun: str = "row", flags: int = 0) -> None:
         """rows: a list of dicts, or a dict of columns as _columns.batch() takes them"""
         self._noun, self._flags, self.given = noun, flags, layout.no_counts[:]
+        self._names, self._table = layout.names, rows if isinstance(rows, dict) else None
         if isinstance(rows, dict):
             self.n = len(next(iter(rows.values()), ()))
             self._rows: Any = (self.n <= _FEW_ROWS and _records_of(rows)) or _decoded(rows)
@@ -47,6 +48,15 @@ class Rows:
         if layout.numbered or layout.ignored:
             is_table = isinstance(self._rows, dict)
             self._rows = _renamed(self._rows, layout) if is_table else [_renamed(row, layout) for row in self._rows]
+
+    def lacks(self, place: int) -> bool:
+        """Whether an input that not all rows have named is absent. In a table, a null struct is no sign of that."""
+        if self._table is None:
+            return True
+        if self.given[place]:
+            return False
+        outer = (column for name, column in self._table.items() if self._names[place].startswith(f"{name}."))
+        return not any(all(map(_is_null, column)) for column in outer)
 
     def blocks(self) -> Iterator[Batch]:
         first, n = 0, _FIRST_ROWS
@@ -76,10 +86,18 @@ class Rows:
         return kind(data, len(data), flags, self._noun.encode(), first, self.given.buffer_info()[0])
 
 
+def _is_null(cell: Any) -> bool:
+    return not cell.is_valid if hasattr(cell, "is_valid") else _foreign._is_missing(cell)
+
+
 def _decoded(columns: dict[str, Any]) -> dict[str, Any]:
-    """polars would export all its categories with each block, so these columns become texts."""
-    is_coded = {name for name, c in columns.items() if type(getattr(c, "dtype", None)).__name__ in ("Enum", "Categorical")}
-    return {name: column.cast(str) if name in is_coded else column for name, column in columns.items()}
+    """The columns without the categories that would be exported whole with each block.
+
+    A dictionary column of pyarrow stays, because _columns.batch() decodes it block by block."""
+    return {
+        name: column if hasattr(getattr(column, "type", None), "index_type") else _columns.without_categories(column)
+        for name, column in columns.items()
+    }
 
 
 def _records_of(columns: dict[str, Any]) -> list[dict[str, Any]]:

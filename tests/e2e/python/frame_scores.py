@@ -81,15 +81,46 @@ with contextlib.suppress(ImportError):
     import polars
 
     tables["polars"] = polars.from_arrow(table)
-warnings.filterwarnings("ignore", "absent inputs are scored as missing: user")
+warnings.filterwarnings("error", "absent inputs")  # a null struct is an unknown value
+gap = int(is_gap.argmax())
 for name, rows in tables.items():
-    for first, end in (0, N), (3, 4), (5, 9), (13, 200):
+    for first, end in (0, N), (3, 4), (5, 9), (13, 200), (gap, gap + 1):
         assert_scores(pd.DataFrame(model.score(rows[first:end])), want[first:end], f"{name}[{first}:{end}]")
+with warnings.catch_warnings(record=True) as caught:
+    warnings.simplefilter("always")
+    model.score(FRAME.assign(user=objects({"age": x} for x in draw.tolist())))
+assert ["missing: user.city;" in str(warning.message) for warning in caught] == [True]
+warnings.filterwarnings("ignore", "absent inputs are scored as missing: user")
 records = [{name: FRAME[name].iloc[i] for name in FRAME} for i in range(50)]
 assert_scores(pd.DataFrame(model.score(records)), want[:50], "dicts")
 assert_scores(pd.DataFrame(model.score([row])[0] for row in records), want[:50], "single dicts")
 mixed = FRAME.assign(whole=objects([x, str(x), float(x), np.int8(x)][i % 4] for i, x in enumerate(draw.tolist())))
 assert_scores(pd.DataFrame(model.score(mixed)), want, "mixed objects")
+
+# The chunks of a column may have dictionaries that pyarrow cannot merge, as the categoricals of several days do.
+for extra in [None], range(1, 81):
+    chunks = []
+    for first in range(0, N, 500):
+        coded = table["text"][first : first + 500].combine_chunks().dictionary_encode()
+        unused = pa.array([x and f"{first} {x}" for x in extra], coded.dictionary.type)
+        chunks.append(pa.DictionaryArray.from_arrays(coded.indices.cast("int8"), pa.concat_arrays([coded.dictionary, unused])))
+    days = table.set_column(0, "text", pa.chunked_array(chunks))
+    assert_scores(pd.DataFrame(model.score(days)), want, "dictionaries in chunks")
+    assert_scores(run.predict(days), want, "dictionaries in chunks, in Run.predict")
+sparse = FRAME.astype({"narrow_id": "Sparse[float32]"})
+sparse["whole"] = pd.arrays.SparseArray(objects(draw.tolist(), np.nan), dtype=pd.SparseDtype("int64", np.nan))
+assert_scores(pd.DataFrame(model.score(sparse)), want, "sparse columns")
+
+# Times with a zone and categories are read in lists and structs as they are in dicts.
+zoned, level = table["zoned"].combine_chunks(), table["text"].combine_chunks().dictionary_encode()
+ends, gaps = pa.array(np.sort(rng.integers(N, size=N + 1)), "int32"), pa.array(is_gap)
+for city in zoned, level:
+    user = pa.StructArray.from_arrays([pa.array(draw), city], ["age", "city"], mask=gaps)
+    nested = table.drop(["user", "seen"]).append_column("user", user)
+    nested = nested.append_column("seen", pa.ListArray.from_arrays(ends, city, mask=gaps))
+    cells = FRAME.assign(user=user.to_pylist(), seen=nested["seen"].to_pylist())
+    for rows in [nested, polars.from_arrow(nested)] if "polars" in tables else [nested]:
+        assert model.features(rows[3:]) == model.features(cells[3:]), city.type
 
 # A message counts rows from the start of the table, whichever step finds the fault.
 for name, value, why in ("money", "cheap", "not a number"), ("tags", [["a"]], "a list in a list"), ("text", 1j, "complex"):
