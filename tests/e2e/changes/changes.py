@@ -143,7 +143,8 @@ hot("eviction by epoch", CARRIED, "", {"run.verbose": True},
     {"tables.default.evict.each_epoch": True, "train.epochs": 2},
     says="trained rows begin each epoch")
 hot("task added under eviction by epoch", CARRIED, "", {"tasks.share": {"label": "share"}, "run.verbose": True},
-    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch as loaded", topic="gradients learnt")
+    {"tables.default.evict.each_epoch": True, "train.epochs": 2}, says="each epoch as loaded",
+    topic="gradients learnt frozen")
 
 # ---- hot starts: counters ----
 
@@ -164,6 +165,7 @@ hot("other counter under an old rename", RESET, "counter/rate", {"data.counters.
 # ---- hot starts: files and splits ----
 
 LEARNS_ALL = TEST_FILE | MEMORY | NO_EARLY_STOP  # Validation rows would not be learnt.
+# The topic `frozen`: a task that is added on learnt rows alone freezes the loaded tables, so no epoch restores them.
 SAME_FILE = {"run.files": {"day1.csv": DAYS[1]}}
 GROWN_FILE = {"run.files": {"day1.csv": DAYS[1] + DAYS[2]}}
 hot("file grown", CARRIED, "", GROWN_FILE, COUNTERS, topic="files")
@@ -172,7 +174,7 @@ hot("file replaced", CARRIED, "", {"run.files": {"day1.csv": DAYS[2]}}, COUNTERS
 hot("sliding window", CARRIED, "", {"run.files": {"window.csv": DAYS[1][1:] + DAYS[2]}}, COUNTERS, topic="files")
 hot("same holdout again", CARRIED, "", SAME_FILE | {"run.overfits": True}, HOLDOUT | MEMORY,
     says=r"none of the \d+ training rows is new", topic="files learnt")
-hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, LEARNS_ALL, topic="files")
+hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, LEARNS_ALL, topic="files frozen")
 hot("old holdout on a grown file", CARRIED, "", GROWN_FILE,
     HOLDOUT | MEMORY | {"run.held_out": (DAYS[1][-1], DAYS[2][-1])}, oldest={"run.held_out": None}, topic="files")
 hot("test file learnt earlier", CARRIED, "", {"run.test_files": {"day1.csv": DAYS[1]}, "run.all_learnt": True},
@@ -182,7 +184,7 @@ hot("one test file learnt two runs ago", CARRIED, "",
     TEST_FILE | MEMORY, oldest=TEST_FILE, topic="files")
 hot("early stopping added", CARRIED, "", EARLY_STOP | {"train.epochs": 2}, NO_EARLY_STOP)
 hot("early stopping on learnt rows", CARRIED, "", SAME_FILE | EARLY_STOP, NO_EARLY_STOP | TEST_FILE,
-    says=r"data\.valid: .*learnt", topic="files")
+    says=r"data\.valid: .*learnt", topic="files frozen")
 hot("after a followed job", CARRIED, "", {"run.follows": False},
     {"run.follows": True, "train.epochs": 1} | COUNTERS | TEST_FILE | NO_EARLY_STOP, topic="files")
 

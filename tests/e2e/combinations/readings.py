@@ -59,7 +59,8 @@ def sent_slot(job, column, value, cell, of_file, of_request):
     texts = [items if keys["format"] == "slot" else [text] for keys in (of_file, of_request)]
     if of_file["format"] != "slot":
         texts = [[cell], [cell]]
-    missing = [[t for t in some if t in keys["missing"]] for some, keys in zip(texts, (of_file, of_request), strict=True)]
+    missing = [[t for t in some if job.spelling.is_marker(t, keys["missing"])]
+               for some, keys in zip(texts, (of_file, of_request), strict=True)]
     is_counted = any(f"({column}," in feature.get("expr", "") for feature in job.features)
     if missing[0] != missing[1] or (is_counted and texts[0] != texts[1]):
         raise Inexpressible

@@ -2,7 +2,8 @@
 
 Each seed draws a log and a configuration. The same model is trained once more on files that lack the test rows, and is
 exported. This script then asks that bundle for a list for each test row, with the user's earlier test rows as events, and
-counts the hits. It also checks that a bundle of the first run recommends no item of any row of its user."""
+counts the hits. It also checks that a bundle of the first run recommends no item of any row of its user, unless
+the log has so many repeats that only a request with drop_seen leaves them out."""
 
 import csv
 import json
@@ -107,10 +108,19 @@ def count_recall(model, config, test, k, as_replayed=False, **options):
     return sum(hits[user] / targets[user] for user in targets) / len(targets)
 
 
-def check_nothing_seen(model, rows):
+def repeats_often(config, trained):
+    """Whether a tenth of the positive training rows repeat an item of their user, so that lists keep the seen items."""
+    positive = [row for row in trained if row["click"] == "1" or "label" not in config["tasks"]["next"]]
+    events = {(row["user"], row["item"], row["time" if "time" in config["data"] else "step"]) for row in positive}
+    return 10 * len({event[:2] for event in events}) <= 9 * len(events)
+
+
+def check_nothing_seen(model, rows, keeps_seen):
     for user in sorted({row["user"] for row in rows}):
-        listed = {item["id"] for item in model.recommend(user, N_ITEMS)}
-        assert len(listed) > 100 and not listed & {row["item"] for row in rows if row["user"] == user}, user
+        seen = {row["item"] for row in rows if row["user"] == user}
+        listed = {item["id"] for item in model.recommend(user, N_ITEMS, drop_seen=keeps_seen)}
+        assert len(listed) > 100 and not listed & seen, user
+    assert keeps_seen == any(item["id"] == row["item"] for row in rows[:20] for item in model.recommend(row["user"], N_ITEMS))
 
 
 def check(seed):
@@ -150,7 +160,8 @@ def check(seed):
     assert printed["served.recall@10"] > 0 or (ignores_tastes and printed["recall@10"] > 0)
     if "seen" not in config["tasks"]["next"]["retrieve"]:
         with mtps_infer.Model("tested-bundle") as model:
-            check_nothing_seen(model, rows)
+            trained = [row for row in earlier if row["tab"] == "1" or selects == "tab >= 0"]
+            check_nothing_seen(model, rows, repeats_often(config, trained))
 
 
 if __name__ == "__main__":
