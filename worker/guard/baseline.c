@@ -63,6 +63,12 @@ struct finding baseline_check(const struct baseline *base, const struct reading 
     return t ? rule_check(&dated, &t->usual, n_tasks) : (struct finding){0};
 }
 
+bool baseline_is_broken(const struct baseline *base, const struct reading *r, size_t n_tasks)
+{
+    const struct track *t = find_track(base, r->rule, r->subject);
+    return t && (t->direction || baseline_check(base, r, n_tasks).direction);
+}
+
 const struct series *baseline_history(const struct baseline *base, const struct reading *r)
 {
     static const struct series none;

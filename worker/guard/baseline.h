@@ -54,6 +54,8 @@ struct verdict {
 void baseline_begin_period(struct baseline *base);
 /* What a reading of the next pass would break, unless it is explained. */
 struct finding baseline_check(const struct baseline *base, const struct reading *r, size_t n_tasks);
+/* Whether a reading breaks its rule, or the previous one did. */
+bool baseline_is_broken(const struct baseline *base, const struct reading *r, size_t n_tasks);
 /* The values that the reading had in the sound passes. It may have none. */
 const struct series *baseline_history(const struct baseline *base, const struct reading *r);
 /* Judges the next pass, and adds it. With patience 0, only the user accepts a change. */

@@ -129,10 +129,20 @@ static bool has_demand_moved(const struct guard *g, const struct readings *all)
            !is_flat(g, all, item_feature(g->spec.session->schema), LEFT_BY_FADING);
 }
 
+static bool is_model_worse(const struct guard *g, const struct readings *all)
+{
+    for (const struct reading *r = all->v; r < all->v + all->n; r++)
+        if (rule_needs_model(r->rule) && baseline_is_broken(&g->baseline, r, all->n_tasks)) return true;
+    return false;
+}
+
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files, uint32_t gap,
                                         struct readings *all)
 {
     for (size_t i = 0; i < all->n; i++) all->v[i].gap = gap;
+    /* A short history may prove worse scores, but not yet the new ids that cause them. */
+    const bool is_worse = is_model_worse(g, all);
+    for (struct reading *r = all->v; r < all->v + all->n; r++) r->has_effect = is_worse && r->rule == RULE_KNOWN;
     const struct unknown_ids ids = explain_new_ids(g, files, all);
     /* Explaining a reading resets the usual level of the model's measures, so that is not done if some
      * new ids are unexplained. */

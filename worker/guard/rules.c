@@ -161,7 +161,7 @@ static struct finding check_level(const struct reading *r, const struct series *
     if (most > 1) next.turn += r->gap < MOST_DRIFT ? r->gap : MOST_DRIFT;
     struct forecast f = forecast_of(r->rule, history, next);
     int direction = large_change(r, history, f.level);
-    bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE || is_of_model;
+    bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE || is_of_model || r->has_effect;
     double most_chance = of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE;
     bool may_be_noise = f.chance > most_chance;
     if (!direction || may_be_noise) return holds;

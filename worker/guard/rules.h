@@ -58,6 +58,7 @@ struct reading {
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: its index */
     double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
     enum replacement replacement; /* RULE_KNOWN */
+    bool has_effect;              /* RULE_KNOWN: the model does worse too, so it needs no more evidence than that */
     uint32_t gap;                 /* periods that are missing before the pass, in which any level drifts */
     bool is_explained;            /* by an ordinary change of the log, so it breaks no rule */
 };
