@@ -15,6 +15,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
+#include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/same_place.h"
@@ -676,14 +677,21 @@ uint64_t runs_since_source(const struct run_series *r)
     return r->number > of_source ? r->number - of_source : 0;
 }
 
+/* Removes the folder if a kill has left it before its first note was complete, and tells whether the name is free. */
+static bool vacate(const char *run)
+{
+    char path[PATH_MAX];
+    atomic_file_sweep_beside(runs_path(path, run, "train_bytes"));
+    return rmdir(run) == 0 || lstat(run, &(struct stat){0}) != 0;
+}
+
 enum status runs_begin_another(struct run_series *r, struct error *err)
 {
     r->is_new = true;
     if (would_remove_stand_in(r)) TRY(verify_source(r, err));
     TRY(remove_old(r, err));
-    /* Other folders keep their names. An empty one is what a kill has left. */
     do path_of_run(r->current, r, ++r->number);
-    while (rmdir(r->current) != 0 && lstat(r->current, &(struct stat){0}) == 0);
+    while (!vacate(r->current));
     TRY(file_mkdirs(r->current, err));
     if (r->options->hot) warn_of_source(r);
     TRY(run_note_write(r->current, "train_bytes", r->train_bytes, err));

@@ -53,6 +53,7 @@ if [ "${1-}" = all ]; then
 else
     sweep fsync /served kill 137 1
     sweep fsync /runs kill 137 7
+    sweep write /train_bytes kill 137 1
     sweep write "$work/" full '73|74' 15
 fi
 check "faults came both before and after the new version" test $((n_old && n_new)) = 1
