@@ -103,7 +103,7 @@ static enum status check_model(const struct schema *schema, const struct raw_col
     /* A hot start keeps the features that it loads. */
     if (!s->hot_start.from && !s->pretrain.settings) {
         TRY(own_label_check_columns(schema, t->tables->graph, err));
-        TRY(counter_check_sampling(schema, err));
+        TRY(counter_check_sampling(schema, NULL, err));
     }
     if (!t->model) return ST_OK;
     TRY(model_limits_check(t->model, schema, t->tables, err));

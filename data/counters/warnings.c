@@ -79,7 +79,14 @@ static bool reads_label(const struct schema *s, const struct text_cfg *text)
     return reads;
 }
 
-enum status counter_check_sampling(const struct schema *schema, struct error *err)
+static bool has_counted_sample(const struct settings *s, const char *counter)
+{
+    for (size_t i = 0; s && s->data.negatives.sampled < 1 && i < s->data.n_counters; i++)
+        if (!strcmp(s->data.counters[i].name, counter)) return true;
+    return false;
+}
+
+enum status counter_check_sampling(const struct schema *schema, const struct settings *then, struct error *err)
 {
     const struct data_cfg *data = &schema->settings->data;
     const struct raw_columns columns = schema_columns(schema);
@@ -87,6 +94,7 @@ enum status counter_check_sampling(const struct schema *schema, struct error *er
         const struct counter_cfg *c = &data->counters[i];
         if (!is_counted(schema->plan, &columns, c->name) || counter_is_untimed(c)) continue;
         if (reads_label(schema, &c->where) || reads_label(schema, &c->sum)) continue;
+        if (has_counted_sample(then, c->name)) continue;
         error_set(err, ST_USAGE,
                   "data.counters: %s would be computed from files whose negatives are sampled "
                   "(data.negatives.sampled), but serving counts all rows, so scores would be wrong",

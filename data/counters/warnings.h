@@ -10,8 +10,10 @@
 void counter_warn_labels(const struct schema *schema);
 
 /* ST_USAGE if the files hold only a sample of the negatives, and a counter would miss the others. A sum of labels
- * does not, and a `where` that reads a label is taken to choose positive rows. */
-enum status counter_check_sampling(const struct schema *schema, struct error *err) MUST_USE;
+ * does not, and a `where` that reads a label is taken to choose positive rows. `then` is NULL, or the settings of a hot
+ * start's checkpoint, whose counters of sampled files may go on. */
+enum status counter_check_sampling(const struct schema *schema, const struct settings *then,
+                                   struct error *err) MUST_USE;
 
 /* Warns if a column hides a counter or list statistic of the same name. This is not an
  * error: a log may hold the values that requests carried. */

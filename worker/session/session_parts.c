@@ -79,10 +79,10 @@ enum status load_statistics(struct run_parts *state, struct ckpt *from, struct e
 }
 
 /* Refuses features that would make a model wrong. A hot start keeps those that it loads. */
-static enum status check_new_model(const struct session *s, struct error *err)
+static enum status check_features(const struct session *s, struct error *err)
 {
-    TRY(own_label_check_columns(s->schema, s->tables->graph, err));
-    return counter_check_sampling(s->schema, err);
+    if (!s->changes) TRY(own_label_check_columns(s->schema, s->tables->graph, err));
+    return counter_check_sampling(s->schema, s->changes ? s->changes->old_settings : NULL, err);
 }
 
 enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
@@ -95,8 +95,8 @@ enum status inherit_statistics(struct run_parts *state, struct ckpt *from, struc
     TRY(assemble_settle_units(settings, s->tables->graph, s->fit, err));
     if (!team_self(s->team)) warn_labels(s->fit, settings, s->freeze.untaught);
     if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
-    if (!from) TRY(check_new_model(s, err));
     if (from) TRY(hot_changes_make(s->schema, s->fit, from, &s->changes, err));
+    TRY(check_features(s, err));
     if (!team_self(s->team)) label_decisions_record(settings, s->fit);
     return ST_OK;
 }

@@ -160,7 +160,11 @@ CHANGES = [
         "restarted feature/nth",
     ),
     change("data.negatives.keep", {"data.negatives": {"keep": 0.5}}),
-    change("data.negatives.*", {"data.negatives": {"sampled": 0.1, "tasks": ["y"]}}),
+    change(
+        "data.negatives.*",
+        {"data.negatives": {"sampled": 0.1, "tasks": ["y"]}},
+        old={"features.nth": None, "data.counters": []},  # Sampled files cannot be counted.
+    ),
     change("data.missing", {"data.missing": ["", "9999"]}, "restarted feature/size"),
     change("data.values", {"data.values": "as_written"}, "kept data"),
     change("data.hex_ids", {"data.hex_ids": True}, "kept data"),
@@ -285,7 +289,8 @@ def fault_of(number, old, new, says, checkpoints):
     today = {"data.train": "new.csv", "train.epochs": 1}
     start = {"hot_start.from": "runs/" + checkpoints[key], "hot_start.mode": "all"}
     # The three files are samples of one period, and the evaluated one is counted from zero.
-    start["hot_start.exclude"] = ["counter/*"]
+    if old.get("data.counters") != []:
+        start["hot_start.exclude"] = ["counter/*"]
     code, log, hot = train(f"hot{number}", old, new, today, start)
     if says == "refused":
         return None if code == 78 else f"exit code {code} instead of a refusal"

@@ -117,6 +117,9 @@ refused 64 'copy its label from the feature click' "a feature that is the label"
 refused 64 'data.negatives.sampled' "counters of sampled files" "${counted[@]}" data.negatives.sampled=0.5
 train "but not a count of their positive rows" positive "${counted[@]}" data.negatives.sampled=0.5 \
     'data.counters=[{name: seen, of: user, where: click > 0}, {name: rate, of: item, sum: click}]'
+refused 64 'data.negatives.sampled' "a hot start that adds a counter of all their rows" \
+    data.negatives.sampled=0.5 hot_start.from=positive hot_start.relearn=true \
+    'data.counters=[{name: shown, of: user}]' 'features=[{name: shown, kind: dense}]'
 priced='features=[{name: price, kind: dense, transform: [standardize]}]'
 train "a marker that the files spell otherwise" marked "$priced" 'data.missing=["-999"]'
 train "  and the files' own spelling" spelt "$priced" 'data.missing=["-999.0"]'
