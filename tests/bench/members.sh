@@ -33,7 +33,7 @@ train() { # MEMBERS: milliseconds a step
 
 sizes() { # MEMBERS: exports the last training
     local dir=$work/$1
-    "$bin/mtps" export --ckpt "$dir/run" -o "$dir/plain" --version 1 >/dev/null
+    "$bin/mtps" export --ckpt "$dir/run" -o "$dir/plain" --version 1 --without-joins --without-counters >/dev/null
     "$bin/mtps" export --ckpt "$dir/run" -o "$dir/joined" --version 1 --with-joins >/dev/null
     jq -nc --argjson members "$1" --argjson bundle "$(stat -c %s "$dir/plain/1/model.mtps")" \
         --argjson checkpoint "$(du -sb "$dir/run/checkpoints" | cut -f1)" \

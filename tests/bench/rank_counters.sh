@@ -23,7 +23,7 @@ measure() {
     local name=$1 log=$2
     "$mtps" train -q --run-dir "$name/run" "${@:3}" >"$name.log" 2>&1 || { cat "$name.log" >&2; exit 1; }
     "$mtps" export -q "$name/run" -o "$name/ids" --with-joins --with-counters >/dev/null
-    "$mtps" export -q "$name/run" -o "$name/sent" --with-joins >/dev/null
+    "$mtps" export -q "$name/run" -o "$name/sent" --with-joins --without-counters >/dev/null
     awk -F, -v OFS=, 'BEGIN { srand(1) } FNR == 1 { for (i = 1; i <= NF; i++) if ($i == "time_ms") t = i; if (NR == 1) print; next }
         NR == FNR { n++; if ($t > end) end = $t; next }
         rand() * n < 60000 { $t = sprintf("%.0f", end + 60000 + FNR); print }' "$log" "$log" >"$name/rows.csv"

@@ -91,7 +91,10 @@ train "hot_start.relearn" again "${hot[@]}" hot_start.relearn=true
 skips_none
 train "a new task" wider "${hot[@]}" tasks.like.label=like
 says '3000 rows are learnt again'
-train "new dense layers" dense "${hot[@]}" hot_start.mode=sparse
+expect_error 65 '3000 of the 4000 training rows would be learnt a second time' "new dense layers on mostly learnt rows" \
+    "$MTPS" train -c m.yaml --run-dir refused "${hot[@]/#/--set=}" --set hot_start.mode=sparse
+part 3001 7000 >newer.csv
+train "  and on mostly new ones" dense "${hot[@]}" hot_start.mode=sparse data.train=newer.csv
 skips_none
 train "a run that ends within its first epoch" short train.max_steps=2
 train "  and a hot start from it" rest "${hot[@]}" hot_start.from=short
