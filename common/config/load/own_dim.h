@@ -14,8 +14,9 @@ enum { OWN_DIM_ADDED = 4 };
  * if `then` is NULL, it takes 0. */
 enum status own_dim_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
-/* The same for a hot start from the stored text `config`, which follows hot_start.rename, and gives new tasks embeddings.
- * It does so even if nothing is loaded, so that all modes train the same model. */
+/* Settles each task's own_dim for a hot start from the stored text `config`: old tasks keep theirs, also through
+ * hot_start.rename, and new tasks get embeddings. This holds even if nothing is loaded, so that all modes train the
+ * same model. */
 enum status own_dim_for_hot_start(struct settings *s, const char *config, struct error *err) MUST_USE;
 
 #endif
