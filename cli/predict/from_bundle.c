@@ -35,7 +35,7 @@ struct predicting {
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
-    bool allows_early_rows; /* rows from the period of the states get their counters from those */
+    bool allows_early_rows; /* rows from the period of the states are scored, with missing counters */
     struct bad_rows bad;
     struct arena arena; /* owns the arrays */
 };
@@ -245,6 +245,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .as_requests = spec->as_requests,
                                          .refuses_early_rows =
                                              like_its_run_recounts(spec->model) && !p->allows_early_rows,
+                                         .hides_states_from_early_rows = p->allows_early_rows,
                                          .joins_files = spec->joins_files,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,

@@ -28,6 +28,8 @@ struct row_history {
     /* At these times, the row would get the same from dated tables and steady counters. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
+    /* Such an early row gets missing values for its counters, whose states may hold its own outcome. */
+    bool hides_states_from_early_rows;
     struct counter_ages ages;
     struct request_events events;
     /* Those of them that some counter has left out, because they lack a value of its `of`. */

@@ -52,6 +52,7 @@ static enum status open_shares(struct row_scoring *s, struct error *err)
             return error_set(err, ST_NOMEM, "%s", api.text);
     }
     s->reader = s->shares[0].scorer;
+    s->reader->parser.history.hides_states_from_early_rows = s->spec->hides_states_from_early_rows;
     mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
     return scorer_keep_fields(s->reader, s->keep_states, s->spec->n_keep, err);
 }

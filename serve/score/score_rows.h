@@ -23,11 +23,10 @@ struct scored_block {
     /* [n, n_tasks] as in training (row_labels.h). An absent label is NaN. Only a labelled task
      * with a `duration` has one. */
     const float *labels, *weights, *durations;
-    const uint64_t *group;        /* [n] hashes; NULL without data.group */
-    const struct text *kept;      /* [n, n_keep] s NULL: missing */
+    const uint64_t *group;           /* [n] hashes; NULL without data.group */
+    const struct text *kept;         /* [n, n_keep] s NULL: missing */
     const struct mtps_value *values; /* [n, n_values] rows of the model, when asked for */
-    size_t
-        n_values; /* they are wide if the model has states of counters, and with spec.vectors */
+    size_t n_values;                 /* they are wide if the model has states of counters, and with spec.vectors */
 };
 
 struct score_rows_spec {
@@ -43,7 +42,8 @@ struct score_rows_spec {
     /* Each row is a request, which gets its counters from the states of the model, if that has
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
     bool as_requests;
-    bool refuses_early_rows; /* ST_DATA for a row that the states may hold already */
+    bool hides_states_from_early_rows; /* a row that the states may hold already gets missing counters */
+    bool refuses_early_rows;           /* ST_DATA for a row that the states may hold already */
     /* Or NULL. The files are the current delivery of a followed log, and their counters have its values. */
     const struct followed_counts *counts;
     const char *const *keep; /* columns whose text is kept */
@@ -53,15 +53,13 @@ struct score_rows_spec {
     struct mtps_model *model;
     /* The vectors of this side in place of scores, or NULL. The files need only that side's columns. */
     const enum model_side *vectors;
-    bool
-        every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
-    bool values; /* keep the values of the rows, for scoring them once more */
-    bool unscored; /* the rows are read and checked, but the blocks have no scores */
+    bool every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
+    bool values;    /* keep the values of the rows, for scoring them once more */
+    bool unscored;  /* the rows are read and checked, but the blocks have no scores */
     enum status (*take)(void *arg, const struct scored_block *b, struct error *err);
     /* Or NULL. Chooses the rows of a sample; the others are neither scored nor counted as good or bad. `place`
      * is the row's number in its range, and labels[n_tasks] is NULL if they cannot be read. */
-    enum status (*wants)(void *arg, uint64_t place, const float *labels, bool *out,
-                         struct error *err);
+    enum status (*wants)(void *arg, uint64_t place, const float *labels, bool *out, struct error *err);
     void *arg;
     void (*warn)(void *, const char *); /* of labels that cannot be read, or NULL */
 };
@@ -88,14 +86,13 @@ struct slice_end {
 
 /* Reads the side tables, whose bad rows the ledger gets. Both arguments are borrowed. */
 struct row_scoring;
-enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger,
-                            struct row_scoring **out, struct error *err) MUST_USE;
+enum status score_rows_open(const struct score_rows_spec *spec, struct bad_rows *ledger, struct row_scoring **out,
+                            struct error *err) MUST_USE;
 void score_rows_close(struct row_scoring *s);
 /* Counters that are computed from the files can be looked up only in whole files. */
 bool score_rows_needs_whole_files(const struct row_scoring *s);
 /* Thread-safe. spec.take and spec.wants get `arg` in place of spec.arg. */
-enum status score_rows_of_slice(const struct row_scoring *opened, const char *path,
-                                const struct row_slice *slice, void *arg,
-                                struct slice_end *out, struct error *err) MUST_USE;
+enum status score_rows_of_slice(const struct row_scoring *opened, const char *path, const struct row_slice *slice,
+                                void *arg, struct slice_end *out, struct error *err) MUST_USE;
 
 #endif

@@ -61,6 +61,7 @@ expect_exit 0 "a hot start on the next file" "$MTPS" train m.yaml --from run --s
 (cat ../later.csv && log 1700002100 1 | tail -n 1) >late_row.csv
 same "one late row does not cost the other rows the earlier file's counts" "$(scores hot ../later.csv)" \
     "$("$MTPS" predict -q hot.versions late_row.csv | head -n -1 | checksum)"
+check "  and that row sees no counter" grep -q "^," <("$MTPS" predict -q hot.versions late_row.csv --keep rate | tail -n 1)
 same "and learnt rows still do not see their own labels" 0.000 \
     "$("$MTPS" predict -q hot.versions next.csv --keep rate | awk -F, 'NR == 2 { a = $1 } NR == 3 { printf "%.3f", a - $1 }')"
 
