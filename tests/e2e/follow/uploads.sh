@@ -58,7 +58,7 @@ like_export() { # VERSION
     same "  also if it keeps no item vectors" "$(answers "$url")" "$(answers "$computing")"
     kill "${children[-1]}"
 }
-parts() { head -c 4000 "out/$1/model.mtps" | grep -a '_parts"' | sed 's/.*_parts"//' | grep -aoE '[0-9a-f]{32}' | sort; }
+parts() { head -c 4000 "out/$1/model.mtps" | grep -ao '_parts".*' | grep -aoE '[0-9a-f]{32}' | sort; }
 added_bytes() { # VERSION
     { echo "out/$1"/* && parts "$1" | grep -vxF "$(parts $(($1 - 1)))" | sed 's,.*,out/parts/&.mtps,'; } | xargs stat -c %s | awk '{ n += $1 } END { print n }'
 }

@@ -10,6 +10,7 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+import mtps_infer
 from one_list import mtps
 
 START, SPLIT, N_USERS, N_ITEMS = 1700000000, 1700100000, 200, 30
@@ -129,7 +130,9 @@ def drafted():
     write_log(rows[5000:9000:20], "cut.csv")
     assert "older than the newest training row" in mtps("eval", "runs/draft", "cut.csv").stderr
     mtps("export", "runs/draft", "-o", "bare", "--without-counters")
-    Path("user.csv").write_text("history,idle\ni1,5\n")
+    with mtps_infer.Model("bare") as model:
+        cells = {name: "" for name in model.inputs if name != "item"} | {"history": "i1", "idle": "5"}
+    Path("user.csv").write_text(f"{','.join(cells)}\n{','.join(cells.values())}\n")
     assert math.isfinite(float(mtps("recommend", "bare", "-i", "user.csv").stdout.split(",")[-1]))
 
 
