@@ -1,4 +1,4 @@
-/* The inside of a data set, for the rooms of data/prepared. */
+/* The inside of a data set, for the folders of data/prepared. */
 #ifndef MTPS_DATA_PREPARED_DATASET_IMPL_H
 #define MTPS_DATA_PREPARED_DATASET_IMPL_H
 
@@ -13,10 +13,10 @@ enum { BLOCK_ROWS = 4096 };
 
 struct data_segment {
     struct source_hash name;
-    struct source_hash contents;       /* of its raw range; 0 unless it is in the cache */
+    struct source_hash contents;       /* the hash of its raw range; 0 unless it is in the cache */
     struct text memory;                /* its bytes, if it is not in the cache */
-    uint64_t n_rows, n_skipped;        /* accepted and bad ones */
-    uint64_t first_row, first_skipped; /* those of earlier segments */
+    uint64_t n_rows, n_skipped;        /* accepted rows, and bad rows */
+    uint64_t first_row, first_skipped; /* accepted and bad rows of earlier segments */
     size_t owner;                      /* the worker that selects and counts its rows */
 };
 
@@ -33,18 +33,18 @@ struct dataset {
     size_t n_blocks;
     uint64_t *before;                               /* [n_blocks + 1] selected rows in earlier blocks */
     struct row_overrides overrides;                 /* owned */
-    struct selected_rows *selected;                 /* NULL if all are (read/selected_rows.h) */
+    struct selected_rows *selected;                 /* NULL if all rows are selected (read/selected_rows.h) */
     struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
-    /* Of a pass of a followed log: its bytes, unless they are lent. */
+    /* The bytes of a followed job's pass, unless they are borrowed. */
     struct buffer sample;
-    struct text left_out; /* of such a pass: the rows that it has not selected (pass_file.h) */
+    struct text left_out; /* the rows that a followed job's pass has not selected (pass_file.h) */
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
     struct arena sampled;
     double sample_bytes;
     uint64_t first_step; /* of a pass of a followed log: where its stream begins */
-    /* Of such a pass: memory for the stream's stores. It is borrowed, or NULL. */
+    /* Memory for the stores of the stream over a followed job's pass. It is borrowed, or NULL. */
     struct store_spares *spares;
-    struct parsers *counted; /* with data.counters: of this worker's ranges (feed.h) */
+    struct parsers *counted; /* with data.counters: parsers that have counted this worker's ranges (feed.h) */
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];
     int lock;
@@ -54,7 +54,7 @@ struct dataset {
     size_t n_counted_tasks;
 };
 
-/* ST_STOPPED once the spec asks for it. */
+/* Returns ST_STOPPED once the spec's stop() asks to stop. */
 enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err) MUST_USE;
 /* Appends a segment and adds up its packed report (parse_report_add()). */
 enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct text report, uint64_t first_line,
@@ -69,7 +69,7 @@ enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* r
 /* Collective. Replaces the sample of one pass, after its overrides have changed. */
 enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;
 
-/* What the weights of its negative rows are multiplied by (data/feature/negatives.h). */
+/* The factor for the weights of the data set's negative rows (data/feature/negatives.h). */
 float dataset_negative_weight(const struct dataset *d);
 
 #endif

@@ -13,7 +13,7 @@ enum { CACHE_NAME_HEX = 32 };
 /* Writes FOLDER/NAME followed by the suffix, with the name in CACHE_NAME_HEX digits. */
 void cache_path(const char *folder, struct source_hash name, const char *suffix, char out[PATH_MAX]);
 
-/* Replaces the buffer's contents. False if the file is missing or damaged. */
+/* Reads a small file into the buffer, replacing its contents. False if the file is missing or damaged. */
 bool cache_file_read(const char *path, struct buffer *out) MUST_USE;
 void cache_file_write(const char *path, const struct buffer *contents);
 

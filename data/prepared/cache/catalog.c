@@ -81,8 +81,8 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* A whole file stays, because another job may hold its lock. It is shorter than ours if
-     * the raw files had a shorter path then. */
+    /* A complete list of segments is not rewritten, because another job may hold its lock. It is shorter than ours
+     * if the raw files had a shorter path then. */
     struct stat info;
     struct buffer stored = {0};
     if (!shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
@@ -100,7 +100,7 @@ struct cached_file {
     const char *name;
     uint64_t bytes;
     time_t modified;
-    size_t n_users; /* data sets */
+    size_t n_users; /* data sets that use the file */
 };
 
 struct catalog_files {
@@ -108,10 +108,10 @@ struct catalog_files {
     struct cached_file *v; /* sorted by name */
     size_t n;
     bool unknown_users; /* a data set is in use, but its list cannot be read */
-    bool has_hidden;    /* a file cannot be examined, and may be such a list */
+    bool has_hidden;    /* a file cannot be examined, and may be a data set's list */
 };
 
-/* The folder may hold the user's files, too. Those of mtps are named by hashes. */
+/* Whether mtps has named this file, by a hash. The cache folder may hold the user's files, too. */
 static bool is_ours(const char *name)
 {
     const char *hex = "0123456789abcdef";
@@ -289,8 +289,8 @@ static bool must_go(const struct catalog_trim *trim, time_t used)
     return trim->older_than_s > 0 && clock_unix_seconds() - (double)used > trim->older_than_s;
 }
 
-/* The hashes of raw files are tiny, and spare the remaining data sets a new parse. Text
- * that a command has produced may be open in a running job, and so may the states of counters. */
+/* Whether to keep a file that no data set lists. The hashes of raw files are tiny, and spare the remaining data sets
+ * a new parse. Text that a command has produced may be open in a running job, and so may the states of counters. */
 static bool is_still_useful(const struct cached_file *f, bool busy)
 {
     const char *suffix = strrchr(f->name, '.');
@@ -298,7 +298,7 @@ static bool is_still_useful(const struct cached_file *f, bool busy)
     return !strcmp(suffix, ".contents") || (busy && (!strcmp(suffix, ".rows") || !strcmp(suffix, ".states")));
 }
 
-/* Files that no data set uses go first, and then the data sets. */
+/* Deletes the files that no data set uses first, and then the data sets, as far as the limits ask. */
 static void trim_catalog(struct trimming *t)
 {
     struct catalog *c = t->catalog;

@@ -13,12 +13,12 @@
 /* Creates the folder, and takes the lock for preparing. Closing *lock releases it; it is -1
  * where the folder cannot be written. */
 enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST_USE;
-/* Lists a data set, or notes its use, and locks it until it is closed. */
+/* Enters a data set in the cache's catalog, or updates its time of last use, and locks it until it is closed. */
 void catalog_add(struct dataset *d);
 
 struct catalog_set {
-    const char *name;       /* of its file */
-    const char *first_file; /* the first raw one */
+    const char *name;       /* of the file that lists its segments */
+    const char *first_file; /* the data set's first raw file */
     uint64_t n_files, raw_bytes, rows;
     uint64_t bytes; /* of its segments, which other data sets may share */
     time_t used;
@@ -29,26 +29,26 @@ struct catalog {
     struct catalog_set *sets; /* [n_sets] the most recently used first */
     size_t n_sets;
     uint64_t bytes;       /* of all files that mtps has cached */
-    uint64_t other_bytes; /* of those that belong to no data set */
+    uint64_t other_bytes; /* of the cached files that belong to no data set */
     struct catalog_files *files;
     struct arena arena;
 };
 
-/* A missing folder is an empty cache. Close the catalog also after a failure. */
+/* Lists what the cache folder holds. A missing folder is an empty cache. Close the catalog also after a failure. */
 enum status catalog_read(const char *folder, struct catalog *out, struct error *err) MUST_USE;
 void catalog_close(struct catalog *c);
 
-/* With neither limit, everything that no job uses is deleted. */
+/* The limits and the outcome of trimming the cache. With neither limit, everything that no job uses is deleted. */
 struct catalog_trim {
     double older_than_s; /* deletes what has not been used for so long; 0: no such limit */
     uint64_t max_bytes;  /* deletes the least recently used down to this; 0: no limit */
     bool dry_run;
-    /* The outcome. */
+    /* The outcome, which catalog_trim() fills in. */
     size_t n_deleted, n_in_use; /* data sets */
     uint64_t freed_bytes, left_bytes;
 };
-/* Never deletes what a running job uses, or a file that mtps has not named. ST_BUSY while a
- * job is preparing data, or uses a data set whose list cannot be read. */
+/* Deletes cached files as the limits ask, but never what a running job uses, or a file that mtps has not named.
+ * ST_BUSY while a job is preparing data, or uses a data set whose list cannot be read. */
 enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct error *err) MUST_USE;
 
 /* If writing to the cache has failed for lack of permission, sets a hint that names data.cache. Gives st back. */

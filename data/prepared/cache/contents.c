@@ -16,7 +16,7 @@ struct memo {
     uint64_t bytes, sample;
     struct source_hash hash;
     uint64_t n_times;
-    int64_t times[MOST_TIMES]; /* the newest first */
+    int64_t times[MOST_TIMES]; /* modification times, the newest first */
 };
 
 static void memo_path(const struct contents_key *key, char out[PATH_MAX])
@@ -64,7 +64,7 @@ enum contents contents_recall(const struct contents_key *key, struct source_hash
     return CONTENTS_KNOWN;
 }
 
-/* The note of a parsed file has no contents: its name says all. */
+/* Gives the path of the note that a file of this size and sample was parsed. The note is empty: its name says all. */
 static bool note_path(const struct contents_key *key, char out[PATH_MAX])
 {
     struct source_guard state;
@@ -96,7 +96,7 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     int64_t modified = before->modified_ns / 1000000000;
     if (llabs((long long)clock_unix_seconds() - modified) > SETTLED_S) m.times[m.n_times++] = modified;
     memo_path(key, path);
-    /* The same contents keep their earlier times too. */
+    /* If the contents are unchanged, their earlier modification times are kept too. */
     bool same = read_memo(path, &old) && old.bytes == m.bytes;
     if (same) same = old.hash.a == hash.a && old.hash.b == hash.b;
     if (same)

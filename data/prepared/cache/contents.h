@@ -13,17 +13,18 @@ struct contents_key {
     struct source_hash part; /* says which bytes of the file are hashed, and how */
 };
 
-/* NEW: it was never read. CHANGED: it was read, and may have changed since. */
+/* What the cache knows of a file. NEW: it was never read. CHANGED: it was read, and may have changed since. */
 enum contents { CONTENTS_NEW, CONTENTS_CHANGED, CONTENTS_KNOWN };
 
-/* Sets *hash when the contents are known. */
+/* Looks up a file's remembered hash, and sets *hash when the contents are known. */
 enum contents contents_recall(const struct contents_key *key, struct source_hash *hash);
-/* before is the file's state when reading began. Nothing is remembered of a file that has
- * changed since. */
+/* Stores a file's hash in the cache. `before` is the file's state when reading began. Nothing is remembered of a
+ * file that has changed since. */
 void contents_remember(const struct contents_key *key, const struct source_guard *before, struct source_hash hash);
 
-/* The second tells whether a file of the same size and sample has been noted under any path. Such a file
- * may still differ, but it is worth hashing. Neither reads key->part. */
+/* contents_note_parsed() notes a parsed file by its size and sample. contents_may_have_moved() tells whether a file
+ * of the same size and sample has been noted under any path. Such a file may still differ, but it is worth hashing.
+ * Neither reads key->part. */
 void contents_note_parsed(const struct contents_key *key);
 bool contents_may_have_moved(const struct contents_key *key);
 

@@ -1,4 +1,4 @@
-/* Checkpoints hold these digests, so the functions must keep their results. */
+/* Computes the digests of data sets. Checkpoints hold them, so the functions must keep their results. */
 #include "data/prepared/cache/digest.h"
 
 #include <inttypes.h>
@@ -30,8 +30,8 @@ static void add_segments(const struct dataset *d, const struct former_paths *for
     }
 }
 
-/* Hashing all contents would take as long as one pass, so its digest has the names and sizes
- * of all files, and some bytes of evenly spaced ones. */
+/* Hashes the names and sizes of all files, and some bytes of evenly spaced ones. This is for data.one_pass, where
+ * hashing all contents would take as long as the pass. */
 static enum status add_samples(const struct inputs *in, const struct former_paths *former, struct source_hash *h,
                                struct error *err)
 {

@@ -7,7 +7,7 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/former_paths.h"
 
-/* Sets it, once the data set has its segments or its sample. */
+/* Sets the data set's digest, once it has its segments or its sample. */
 enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 
 /* Leader. Gives the digest that the data set would have if it were opened again, after some of its
@@ -22,14 +22,14 @@ enum status digest_released(const struct dataset *d, const struct former_paths *
                             struct error *err) MUST_USE;
 
 /* Appends the paths that enter the digests of a training, each with its 0 byte: the training files, the validation
- * files, and then those of side tables. `valid` may be NULL. Checkpoints store them in this array. */
+ * files, and then those of side tables. `valid` may be NULL. Checkpoints store them in the array DIGEST_PATHS_ARRAY. */
 #define DIGEST_PATHS_ARRAY "data_paths"
 void digest_list_paths(const struct dataset *train, const struct dataset *valid, struct buffer *out);
 
 /* Names a data set with counters in the cache. It covers the contents of all files, but not where they are. */
 void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
 
-/* For this folder: the `meaning` of struct inputs. */
+/* Hashes how the files are read, the schema and the side tables: the `meaning` of struct inputs. For cache/ only. */
 enum status digest_meaning(const struct dataset_spec *spec, const struct former_paths *former, struct source_hash *h,
                            struct error *err) MUST_USE;
 

@@ -22,7 +22,7 @@
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
-/* One pass shuffles ranges, so they are small, but not more than this many. */
+/* data.one_pass shuffles ranges, so they have this small size, unless that gives more than this many. */
 enum { ONE_PASS_RANGE_BYTES = 1 << 20, ONE_PASS_RANGES = 1 << 20 };
 
 /* ---- hashes of whole files ---- */
@@ -62,7 +62,8 @@ static enum status hash_file(const struct dataset_spec *spec, const char *path, 
     return st;
 }
 
-/* Two hashes of the same files. Checkpoints have the first, and the cache uses the second. */
+/* Two hashes of the same files, with their paths and without. Checkpoints have the first, and the cache uses the
+ * second. */
 struct file_hashes {
     struct source_hash with_paths, anywhere;
 };
@@ -93,7 +94,7 @@ static void add_file(struct file_hashes *h, const char *path, const struct raw_c
     source_hash_add(&h->anywhere, &f->hash, sizeof f->hash);
 }
 
-/* A file that is converted counts by its text. */
+/* Adds the contents of a source's files to the hashes. A file that is converted counts by its text. */
 static enum status add_files(const struct dataset_spec *spec, const struct former_paths *former,
                              const struct source_cfg *source, struct file_hashes *h, bool *parquet, struct error *err)
 {
@@ -116,7 +117,8 @@ static enum status add_files(const struct dataset_spec *spec, const struct forme
     return st;
 }
 
-/* Rows that are only scored are not joined with events, unless a counter reads those. */
+/* Whether a join's files are read. Rows that are only scored are not joined with events, unless a counter reads
+ * those. */
 static bool is_read(const struct dataset_spec *spec, const struct join_cfg *join)
 {
     const struct schema *s = spec->schema;
@@ -193,7 +195,8 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
     return ST_OK;
 }
 
-/* The source has the number 0. Its joins follow, and then the sources before it. */
+/* Packs each file's path, state, sample and role. `source_number` is 0 for the source itself. Its joins follow, and
+ * then the sources before it. */
 static void pack_files(const struct dataset_spec *spec, uint64_t source_number, const char *const *paths, size_t n,
                        struct buffer *out)
 {
@@ -213,7 +216,8 @@ static void pack_files(const struct dataset_spec *spec, uint64_t source_number, 
     }
 }
 
-/* The sources that come before this one. Of training files that are gone, only the newer ones are read. */
+/* Lists the sources whose rows come before this one's. Of training files that are gone, only the newer ones are
+ * read. */
 static size_t list_earlier(const struct data_cfg *data, const struct source_cfg *source,
                            const struct source_cfg *out[COUNTER_MOST_EARLIER])
 {
@@ -335,8 +339,8 @@ static bool hashes_early(const struct dataset_spec *spec)
            !raw_range_is_converted(spec->source);
 }
 
-/* Appends each large file's worker and path. The shares are those of prepare.c. A file that fills several
- * goes to the first of them. */
+/* Assigns the large files to workers, and appends each one's worker and path. The workers' shares of the ranges are
+ * those of prepare.c. A file that spans several shares goes to the first of them. */
 static void deal_files(const struct raw_ranges *r, size_t n_workers, struct buffer *out)
 {
     uint64_t total = 0, before = 0;
@@ -376,7 +380,8 @@ static enum status hash_own_files(const struct dataset_spec *spec, const struct 
     return st == ST_STOPPED || st == ST_NOMEM ? st : ST_OK;
 }
 
-/* Collective. The files may change meanwhile, so this list is used for nothing else. */
+/* Collective. Hashes the large files on all workers, into the cache. The files may change meanwhile, so their
+ * listing is used for nothing else. */
 static enum status hash_files_early(const struct dataset_spec *spec, struct error *err)
 {
     struct raw_ranges ranges = {0};
@@ -395,7 +400,7 @@ static enum status hash_files_early(const struct dataset_spec *spec, struct erro
 
 /* ---- every worker ---- */
 
-/* The alignment of lists goes into the names of segments, but not into the digest. So a run that an
+/* Hashes the alignment of lists. It goes into the names of segments, but not into the digest. So a run that an
  * earlier release began with unaligned lists can be resumed. */
 static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
 {
@@ -408,7 +413,7 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* What decides how a file of another spelling is read (data/raw/raw_spelling.h). The digest leaves it out. */
+/* Hashes what decides how a file of another spelling is read (data/raw/raw_spelling.h). The digest leaves it out. */
 static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 {
     const struct named_files *named = &s->named;
@@ -417,7 +422,8 @@ static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
     if (named->given || !is_open || s->encoding != ENCODING_UTF8) source_hash_add(h, rule, sizeof rule);
 }
 
-/* The digest leaves this out too, so that the runs of earlier releases resume. */
+/* Hashes the rule for `replace` of each filtered side table. The digest leaves it out, so that the runs of earlier
+ * releases resume. */
 static void hash_replace_rules(struct source_hash *h, const struct data_cfg *data)
 {
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
@@ -426,7 +432,8 @@ static void hash_replace_rules(struct source_hash *h, const struct data_cfg *dat
     }
 }
 
-/* The digest of a data set leaves this out, so that a run still resumes after an erasure. */
+/* Hashes what counters take over from earlier runs. The digest of a data set leaves this out, so that a run still
+ * resumes after an erasure. */
 static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
@@ -442,7 +449,7 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     source_hash_add(h, past, sizeof past);
 }
 
-/* Filters decide whether a kept column is unwrapped, and they are no part of the schema. */
+/* Hashes the names of the kept columns that are unwrapped. Filters decide that, and they are no part of the schema. */
 static void hash_unwrapping(struct inputs *in)
 {
     const struct source_cfg *source = in->spec->source;
@@ -452,7 +459,8 @@ static void hash_unwrapping(struct inputs *in)
             source_hash_text(&in->rules, in->layout.kept_names[i]);
 }
 
-/* Counters read a file that is listed twice once, but they read a copy of it again. */
+/* Hashes which of the listed files are the same file. Counters read a file that is listed twice once, but they read
+ * a copy of it again. */
 static enum status hash_repeated_files(struct inputs *in, struct error *err)
 {
     const struct data_cfg *data = &in->spec->schema->settings->data;
@@ -525,14 +533,15 @@ void inputs_close(struct inputs *in)
     buffer_close(&in->packed);
 }
 
-/* Times are compared in whole seconds, because not every way of copying keeps more. */
+/* Whether this host's file equals the leader's in size, time and sample. Times are compared in whole seconds,
+ * because not every way of copying keeps more. */
 static bool is_same_copy(const struct input_file *f, const struct source_guard *own)
 {
     const int64_t second = 1000000000;
     uint64_t sample = 0;
     if (own->bytes != f->guard.bytes) return false;
     if (own->modified_ns / second != f->guard.modified_ns / second) return false;
-    if (!f->sample) return true; /* the leader took none */
+    if (!f->sample) return true; /* the leader took no sample */
     return source_sample(f->path, &sample) && sample == f->sample;
 }
 
@@ -574,8 +583,8 @@ void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes)
     raw_range_expect(in->files[in->ranges[range].file].path, &in->ranges[range], bytes);
 }
 
-/* The second check is the one that counts: until the range is open, a fetch for another one may
- * show a new version, which this one would then read. */
+/* Checks an object both before and after opening its range. The second check is the one that counts: until the range
+ * is open, a fetch for another one may show a new version, which this one would then read. */
 enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_t range, struct parser **out,
                          struct error *err)
 {

@@ -9,8 +9,8 @@
 
 struct input_file {
     const char *path;
-    struct source_guard guard; /* at the leader; all 0 for standard input and the like */
-    uint64_t sample;           /* of its bytes; 0 if none was taken */
+    struct source_guard guard; /* its state at the leader; all 0 for standard input and the like */
+    uint64_t sample;           /* a hash of some of its bytes; 0 if none was taken */
     /* Says which source has the file, and as which of its files. It stays when files move. */
     uint64_t role;
 };
@@ -23,14 +23,14 @@ struct inputs {
     struct raw_range *ranges; /* [n_ranges] in the order of the rows */
     size_t n_ranges;
     uint64_t bytes;
-    struct source_hash form;     /* how the source's files are read */
-    struct source_hash meaning;  /* that, the schema and the side tables' contents */
-    struct source_hash contents; /* the same, wherever the files are */
+    struct source_hash form;     /* a hash of how the source's files are read */
+    struct source_hash meaning;  /* a hash of `form`, the schema and the side tables' contents */
+    struct source_hash contents; /* as `meaning`, but without the paths of files */
     struct source_hash rules;    /* all that a segment depends on besides its range */
     struct buffer packed;
 };
 
-/* Collective. Close the result also after a failure. */
+/* Collective. Lists the files and ranges of the spec's source. Close the result also after a failure. */
 enum status inputs_open(const struct dataset_spec *spec, struct inputs *out, struct error *err) MUST_USE;
 void inputs_close(struct inputs *in);
 
@@ -45,14 +45,14 @@ enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_
 /* Says that this worker will soon read so many bytes of a range (raw_range_expect()). */
 void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
 
-/* Adds the parts of a path that rows may depend on: the folders that give columns (raw_path.h), and
- * the ending, which may name a compression. */
+/* Adds to the hash the parts of a path that rows may depend on: the folders that give columns (raw_path.h), and the
+ * ending, which may name a compression. */
 void inputs_hash_path(struct source_hash *h, const char *path);
-/* Adds the address of an object that has no checksum, and nothing for any other file. Call it wherever
- * source_hash_object() stands for the contents in a name of the cache: that hash then has only the size
- * and the second, which other objects can share. */
+/* Adds to the hash the address of an object that has no checksum, and nothing for any other file. Call it wherever
+ * source_hash_object() stands for the contents in a name of the cache: that hash then has only the size and the
+ * second, which other objects can share. */
 void inputs_hash_address(struct source_hash *h, const char *path);
-/* Adds how a source's files are read. */
+/* Adds to the hash how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);
 
 /* Replaces the ranges of each file f with whole[f] by one. */

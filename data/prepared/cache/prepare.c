@@ -38,7 +38,7 @@ enum range_state {
     RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
 };
 
-/* A message is a row of these, each followed by its report. */
+/* What a worker reports of one range. A message is a sequence of these, each followed by the range's report. */
 struct outcome {
     uint64_t range, state, owner;
     struct source_hash name;
@@ -64,12 +64,12 @@ struct preparation {
     struct parsers *parsers;
     struct segment_files shared_files;
     struct read_warnings side_warnings; /* from reading the side tables */
-    /* Those, and all workers' warnings from counting. Every new segment stores them. */
+    /* The side tables' warnings, and all workers' warnings from counting. Every new segment stores them. */
     struct read_warnings shared_warnings;
-    _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
+    _Atomic size_t abandoned; /* the first abandoned range; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the rest */
     struct buffer message;
-    /* Those of the ranges that this worker has parsed, in case a failure keeps the segments from giving them. */
+    /* The warnings of the ranges that this worker has parsed, in case a failure keeps the segments from giving them. */
     struct read_warnings parsed_warnings;
     double done, total, told; /* bytes of this round; the time of the last progress */
     uint64_t rows;
@@ -103,7 +103,7 @@ static enum status progress(struct preparation *p, double bytes, uint64_t rows, 
 
 /* ---- one range ---- */
 
-/* A store begins to fetch the first bytes of so many ranges before a thread takes them. */
+/* An object store prefetches the first bytes of this many ranges before a thread takes them. */
 enum { RANGES_AHEAD = 8, EXPECTED_BYTES = 4 << 20 };
 
 struct range_job {
@@ -147,7 +147,8 @@ static void name_segment(const struct preparation *p, struct range_job *j, struc
     cache_path(p->data->cache, j->name, SEGMENT_SUFFIX, j->path);
 }
 
-/* A small file is hashed, and of a large one the sample is compared. */
+/* Prefetches what look_up() reads for this worker's range i: a small file is hashed, and of a large one the sample
+ * is compared. */
 static void expect_check(const struct preparation *p, size_t i)
 {
     if (i >= p->n_own) return;
@@ -158,8 +159,8 @@ static void expect_check(const struct preparation *p, size_t i)
         inputs_expect(p->in, p->own[i], SOURCE_SAMPLE);
 }
 
-/* A range of a file that is unlike all known ones counts as new, and is not hashed for nothing.
- * A damaged segment counts as missing. */
+/* Looks for the segment of this worker's range i in the cache. A range of a file that is unlike all known ones
+ * counts as new, and is not hashed for nothing. A damaged segment counts as missing. */
 static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct preparation *p = arg;
@@ -263,7 +264,7 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
 
 /* ---- rounds ---- */
 
-/* The ranges after one that was abandoned are not needed. */
+/* The number of ranges before the first abandoned one. Later ranges are not needed. */
 static size_t n_needed(const struct preparation *p)
 {
     size_t n = 0;
@@ -409,7 +410,8 @@ static void keep_missing(struct preparation *p)
     p->n_own = n;
 }
 
-/* Collective over the assignment's team. The warnings replace those of an earlier count. */
+/* Computes the counters, collectively over the assignment's team, and collects the warnings. These replace the
+ * warnings of an earlier count. */
 static enum status count_and_collect(struct preparation *p, const struct raw_assignment *assignment, struct error *err)
 {
     struct read_warnings found = {0}, *before = read_warnings_collect(&found);
@@ -426,7 +428,7 @@ static enum status count_and_collect(struct preparation *p, const struct raw_ass
     return st;
 }
 
-/* Collective over `team`, which is NULL if the leader counts alone. */
+/* Computes the counters over all ranges. Collective over `team`, which is NULL if the leader counts alone. */
 static enum status count(struct preparation *p, const struct team *team, struct error *err)
 {
     const struct inputs *in = p->in;
@@ -445,8 +447,8 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     return ST_OK;
 }
 
-/* If counting together fails for a reason that the leader alone may not have, the ranges
- * stay missing, and the leader's own round takes them. */
+/* Computes the counters, and parses the missing ranges. If counting together fails for a reason that the leader
+ * alone may not have, the ranges stay missing, and the leader's own round takes them. */
 static enum status count_and_parse_round(struct preparation *p, size_t n_workers, struct error *err)
 {
     const struct team *team = n_workers > 1 ? p->spec->team : NULL;
@@ -473,7 +475,8 @@ static const struct report_summary *summary_of(const struct range_result *r)
     return (const void *)r->report.s;
 }
 
-/* A file in which a quoted cell crosses the end of a range is read again as one range. */
+/* Makes one range of each file in which a quoted cell crosses the end of a range. Returns whether there is such a
+ * file, which must be read again. */
 static bool join_cut_files(struct preparation *p)
 {
     const struct inputs *in = p->in;
@@ -503,7 +506,7 @@ static void log_reuse(const struct preparation *p)
                  in->n_files - n_parsed, in->n_files, (double)cached_bytes / 1e6);
 }
 
-/* `report` is only used for its memory. */
+/* Adds the segments of all ranges to the data set, and sets its digest. `report` is scratch. */
 static enum status add_segments(struct preparation *p, struct stored_warnings *warnings, struct buffer *report,
                                 struct error *err)
 {

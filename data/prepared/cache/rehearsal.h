@@ -1,5 +1,5 @@
-/* Takes the memory that parsing a data set takes, although the cache had its rows. An estimate of a
- * job's memory can then measure it. */
+/* Allocates the memory that parsing a data set needs, although the cache had its rows. An estimate of a job's memory
+ * can then measure it. */
 #ifndef MTPS_DATA_PREPARED_CACHE_REHEARSAL_H
 #define MTPS_DATA_PREPARED_CACHE_REHEARSAL_H
 

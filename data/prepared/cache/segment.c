@@ -25,7 +25,7 @@ enum status segment_writer_open(const char *folder, struct segment_writer *out, 
     char path[PATH_MAX];
     *out = (struct segment_writer){0};
     if (!folder) return ST_OK;
-    /* Its name is known only when the range has been read. */
+    /* The segment's name is known only when the range has been read, so the file begins under another. */
     snprintf(path, sizeof path, "%s/new" SEGMENT_SUFFIX, folder);
     TRY(atomic_file_open(path, 0666, &out->file, err));
     out->has_file = true;

@@ -26,16 +26,16 @@ struct segment_writer {
     struct shared_vectors vectors;
 };
 
-/* With folder NULL the segment stays in memory. Close the writer also after a failure. */
+/* Begins a segment in `folder`, or in memory if that is NULL. Close the writer also after a failure. */
 enum status segment_writer_open(const char *folder, struct segment_writer *out, struct error *err) MUST_USE;
 enum status segment_writer_add(struct segment_writer *w, const struct page *p, struct error *err) MUST_USE;
-/* Ends the segment, and gives a file this path. */
+/* Ends the segment with its report. If it is a file, that is renamed to `path`. */
 enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report, const char *path,
                                   struct error *err) MUST_USE;
-/* The next three are for a segment in memory. The first two need one that is not finished. */
+/* Count and give the pages of an unfinished segment in memory. */
 size_t segment_writer_n_pages(const struct segment_writer *w);
 struct text segment_writer_page(const struct segment_writer *w, size_t i);
-/* Takes back all that was written after the first n pages. */
+/* Drops all that was written after the first n pages of a segment in memory. */
 void segment_writer_truncate(struct segment_writer *w, size_t n);
 /* Removes an unfinished file. */
 void segment_writer_close(struct segment_writer *w);
@@ -48,7 +48,7 @@ struct page_entry {
     uint64_t first_row, first_skipped; /* within the segment */
 };
 
-/* A zeroed reader is closed. Opening one again keeps its buffers. */
+/* Reads the pages of a segment. A zeroed reader is closed. Opening one again keeps its buffers. */
 struct segment_reader {
     char path[PATH_MAX];
     bool has_file;
@@ -62,9 +62,8 @@ struct segment_reader {
     struct shared_vectors vectors;
 };
 
-/* Reads the index and the report, from the file or, with path NULL, from `memory`. Both
- * functions give ST_NOINPUT for a missing or damaged file, and remove a damaged one so that
- * the next job makes it again. */
+/* Reads the index and the report, from the file or, with path NULL, from `memory`. This and segment_reader_page()
+ * give ST_NOINPUT for a missing or damaged file, and remove a damaged one so that the next job makes it again. */
 enum status segment_reader_open(struct segment_reader *r, const char *path, struct text memory,
                                 struct error *err) MUST_USE;
 /* Makes p a view of page i, valid until the next call. */

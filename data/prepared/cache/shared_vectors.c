@@ -29,7 +29,7 @@ void shared_vectors_close(struct shared_vectors *v)
 
 /* ---- writing ---- */
 
-/* Returns false when memory is short. */
+/* Appends the stored form of one feature's vectors to v->page. Returns false when memory is short. */
 static bool pack_feature(struct shared_vectors *v, const struct column *columns, size_t width, uint64_t page_offset)
 {
     const size_t n = columns->n_values, bytes = width * sizeof(float);
@@ -87,7 +87,7 @@ enum status shared_vectors_take_out(struct shared_vectors *v, const struct page 
 struct listed {
     const uint64_t *hashes, *offsets;
     size_t bytes;      /* of one vector */
-    struct text fresh; /* those that the page stores itself */
+    struct text fresh; /* the vectors that the page stores itself */
     uint64_t fresh_offset;
 };
 
@@ -119,7 +119,8 @@ static enum status read_vector(struct shared_vectors *v, const struct listed *l,
     return remember(v, l->hashes[i], to, l->bytes, err);
 }
 
-/* A system call costs more than all else that is done with a vector, so the file comes last. */
+/* Collects a page's distinct vectors in v->vectors. The recently read ones come first and the file last, since a
+ * system call costs more than all else that is done with a vector. */
 static enum status gather(struct shared_vectors *v, const struct listed *l, size_t n, int fd, struct error *err)
 {
     enum { AHEAD = 8, LINE = 64 };

@@ -11,18 +11,18 @@
 
 #include "data/prepared/rows/page.h"
 
-/* A zeroed struct is ready. It serves either one writer or one reader. */
+/* The state of one writer or one reader of pages with shared vectors. A zeroed struct is ready. */
 struct shared_vectors {
     struct key_set stored; /* the hashes of a writer's vectors, or of a reader's recent ones */
     uint64_t *offsets;     /* [stored.n] in the file, or in `recent` */
     size_t max_offsets;
     struct buffer vectors; /* the distinct ones of a page */
-    struct buffer recent;  /* those that were read lately, from any segment */
-    struct buffer page;    /* the result of either function */
+    struct buffer recent;  /* vectors that were read lately, from any segment */
+    struct buffer page;    /* the result of shared_vectors_take_out() or _put_back() */
 };
 void shared_vectors_close(struct shared_vectors *v);
 
-/* Whether files store the pages of this layout in that form. */
+/* Whether files store the pages of this layout with each vector only once. */
 bool shared_vectors_apply(const struct layout *l);
 
 /* Makes the stored form of a page that will begin at this offset of its file. */

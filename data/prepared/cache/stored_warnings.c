@@ -16,7 +16,7 @@ struct named_file {
     const char *path; /* "" if the segment has no such file */
 };
 
-/* Counters make a segment depend on all files of its source. */
+/* The first of the input files that all segments depend on. With counters, these include all files of the source. */
 static size_t first_shared_file(const struct inputs *in)
 {
     return counters_read_earlier_rows(&in->spec->schema->settings->data) ? 0 : in->n_files;
@@ -27,8 +27,9 @@ static const char *first_pattern(const struct source_cfg *source)
     return source->files.n ? source->files.v[0] : "";
 }
 
-/* Gives the i-th of the own file, the shared files, the patterns of the joins and that of the source.
- * False after the last. The roles of the own file and of patterns count down from UINT64_MAX. */
+/* Gives the i-th file that a segment's warnings may name: its own file, the shared files, the patterns of the joins
+ * and that of the source. False after the last. The roles of the own file and of patterns count down from
+ * UINT64_MAX. */
 static bool nth_file(const struct segment_files *files, size_t i, struct named_file *out)
 {
     const struct inputs *in = files->in;
@@ -159,7 +160,8 @@ static const char *unpack_present_path(const struct segment_files *files, struct
     return NULL;
 }
 
-/* Every segment repeats the shared warnings, so their counts are not added up. */
+/* Unpacks warnings into `to`, with the present paths of their files. Every segment repeats the shared warnings, so
+ * their counts are not added up. */
 static void take_warnings(const struct segment_files *files, bool is_shared, struct unpacker *u,
                           struct read_warnings *to)
 {
@@ -198,7 +200,8 @@ enum status stored_warnings_take(struct stored_warnings *all, const struct segme
     return u.bad ? error_set(err, ST_INTERNAL, WHAT " are truncated") : ST_OK;
 }
 
-/* Counters read the same rows as the ranges do, so a warning that both give is logged for the ranges. */
+/* Logs each warning once. Counters read the same rows as the ranges do, so a warning that both give is logged for
+ * the ranges. */
 void stored_warnings_log(const struct stored_warnings *all)
 {
     for (size_t i = 0; i < all->shared.n; i++)

@@ -19,11 +19,11 @@ enum status stored_warnings_unite(const struct team *team, struct read_warnings 
 /* The files that a segment depends on. */
 struct segment_files {
     const struct inputs *in;
-    const char *own; /* that of its range; NULL for what all ranges share */
+    const char *own; /* the file of its range; NULL for what all ranges share */
 };
 
-/* An empty collection, which borrows `files`. Readers also look into other files of the source, and
- * the collection leaves the warnings about those to their own segments. */
+/* Returns an empty collection of warnings, which borrows `files`. Readers also look into other files of the source,
+ * and the collection leaves the warnings about those to their own segments. */
 struct read_warnings stored_warnings_begin(const struct segment_files *files);
 
 /* Appends the warnings to the packed report of a range. */

@@ -21,7 +21,7 @@
 #define AFTER_ARRAY "counters_after"
 #define COUNTED_ARRAY "counters_files"
 
-static const uint64_t STATES_MARK = 0x3374736170;   /* "past3" */
+static const uint64_t STATES_MARK = 0x3374736170;   /* "past3", in ASCII */
 static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", which is converted */
 
 /* ---- the past ---- */
@@ -41,7 +41,8 @@ static bool skips_rows_until(const struct carried *c, double until)
     return !isnan(until) && !(c->is_followed && isinf(until));
 }
 
-/* An erasure names its column without the backquotes that a counter may have. */
+/* The fingerprint of an erased id in a column whose name may be quoted. An erasure names its column without the
+ * backquotes that a counter may have. */
 static uint64_t unquoted_fingerprint(const char *quoted, uint64_t part)
 {
     char name[4096];
@@ -224,7 +225,8 @@ static enum status open_files(struct carried *c, struct ckpt *ckpt, struct error
     return ST_OK;
 }
 
-/* The bytes after the mark. Their s is NULL if there is no such array with this mark. */
+/* Returns the bytes of a checkpoint's array after its mark. Their s is NULL if there is no such array with this
+ * mark. */
 static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t mark)
 {
     const struct named_array *a = ckpt_find_state(ckpt, name);
@@ -233,8 +235,8 @@ static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t ma
     return (struct text){(const char *)a->data + sizeof mark, a->rows - sizeof mark};
 }
 
-/* ST_DATA if they are malformed. A followed job may have changed its counters, so the checkpoint's own say what the
- * states are. */
+/* Converts the counters' states that an earlier release has stored. ST_DATA if they are malformed. A followed job
+ * may have changed its counters, so the checkpoint's own say what the states are. */
 static enum status convert_released(struct carried *c, struct ckpt *ckpt, struct carried_states *out, struct error *err)
 {
     struct settings *then;

@@ -16,53 +16,54 @@ struct carried_states {
 };
 
 struct carried {
-    struct data_cfg *data;        /* whose counter_past is `past` */
-    struct arena *arena;          /* owns all */
-    struct carried_states before; /* that a hot start has brought */
-    struct carried_states after;  /* the training files; a followed job has none */
-    struct state_files files;     /* with the blocks of both */
+    struct data_cfg *data;        /* the settings, whose counter_past is `past` */
+    struct arena *arena;          /* owns all memory of this struct */
+    struct carried_states before; /* the counters' states that a hot start has brought */
+    struct carried_states after;  /* the states after the training files; a followed job has none */
+    struct state_files files;     /* hold the blocks of `before` and `after` */
     struct erased_ids erased;
     struct text counted; /* the list of worker/counters/counted_files.h, or empty */
-    bool is_recounted;   /* by that list, the run needs no `before` */
+    bool is_recounted;   /* according to `counted`, the run needs no `before` */
     bool is_followed;
     /* Later runs will have more old rows of erased ids, so this one lists none. */
     bool awaits_old_rows;
-    struct counter_past past;      /* of `before` and `erased` */
+    struct counter_past past;      /* made of `before` and `erased` */
     struct counter_keeper keeper;  /* from carried_expect() to carried_finish() */
     struct state_watcher watcher;  /* of the file that this member writes for `after` */
     struct sha256_stream *written; /* the hash of that file, or NULL */
 };
 
-/* Makes one that has nothing. `data` must not be used for counting once the arena is closed. */
+/* Creates a struct carried without states or erased ids. `data` must not be used for counting once the arena is
+ * closed. */
 enum status carried_create(struct data_cfg *data, struct arena *arena, struct carried **out,
                            struct error *err) MUST_USE;
-/* Takes those of a checkpoint, and opens their files. States that lie in its arrays are converted into a
- * temporary file. ST_NOINPUT if they are damaged. */
+/* Reads the counters' states and the erased ids of a checkpoint, and opens the states' files. States that lie in its
+ * arrays are converted into a temporary file. ST_NOINPUT if they are damaged. */
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* These copy what they are given. `states` is c->before or c->after. */
+/* Set the snapshots, or the erased ids, to a copy of what they are given. `states` is c->before or c->after. */
 enum status carried_set_states(struct carried *c, struct carried_states *states, struct text snapshots,
                                struct error *err) MUST_USE;
 enum status carried_set_erased(struct carried *c, struct erased_ids erased, struct error *err) MUST_USE;
 
-/* This copies the list too. With `starts_at_zero`, it drops `before`. */
+/* Sets c->counted to a copy of the list of counted files. With `starts_at_zero`, it drops `before`. */
 enum status carried_set_counted(struct carried *c, struct text list, bool starts_at_zero, struct error *err) MUST_USE;
-/* The list of a checkpoint whose state has been read. */
+/* Returns the list of counted files in a checkpoint whose state has been read. */
 struct text carried_stored_counted(struct ckpt *ckpt);
 
-/* Says that a followed job uses it. Such a job skips rows only for the ids whose `until` is finite: in a log
+/* Marks the run as a followed job. Such a job skips rows only for the erased ids whose `until` is finite: in a log
  * without times, every row that it has not read yet is new. */
 void carried_follow(struct carried *c);
 /* The erased ids of the run that these settings belong to, or NULL if there are none. */
 const struct erased_ids *carried_erased(const struct data_cfg *data);
 
-/* Lets `after` stand in for the training files (data/counters/arithmetic/past.h). */
+/* Lets counters use the states in `after` in place of reading the training files (data/counters/arithmetic/past.h). */
 enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, bool are_files_gone,
                              struct error *err) MUST_USE;
-/* Opens a writer whose file has no name. Close it into c->files. */
+/* Opens a writer of counter states whose file has no name. Close it into c->files. */
 enum status carried_open_writer(const struct carried *c, struct state_writer *out, struct error *err) MUST_USE;
 /* Closes the files that neither `before` nor `after` needs. */
 void carried_trim_files(struct carried *c);
-/* The bytes that the states take in a checkpoint. */
+/* The bytes that the counters' states take in a checkpoint. */
 uint64_t carried_bytes(const struct carried *c);
 
 /* Whether mtps computes the counter, because the files have no column of its name. */
@@ -75,7 +76,7 @@ double carried_latest(const struct data_cfg *data, struct text snapshots);
 enum { CARRIED_ARRAYS = 3 + CKPT_ERASED_ARRAYS };
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS]);
 
-/* Lists the files that those refer to, in the arena. */
+/* Lists the files of states that the arrays of carried_arrays() refer to, in the arena. */
 enum status carried_attachments(struct carried *c, struct arena *arena, const struct ckpt_attachment **out, size_t *n,
                                 struct error *err) MUST_USE;
 

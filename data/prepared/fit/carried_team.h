@@ -5,28 +5,28 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Gives every member what the leader has. The members divide the files among them to verify these. */
+/* Gives every worker the leader's struct carried. The workers divide the files of states among them to verify these. */
 enum status carried_share(struct carried *c, const struct settings *s, const struct team *team,
                           struct error *err) MUST_USE;
 
-/* Of `spec`, these read only `data`, `which`, `n`, `team`, `threads`, `progress` and `arg`. The features and
- * tasks of the settings say what tells rows apart. */
+/* Of `spec`, the functions below read only `data`, `which`, `n`, `team`, `threads`, `progress` and `arg`. The
+ * features and tasks of the settings say what tells rows apart. */
 
 /* Sets c->keeper up for the states after data.train, unless there is an `after`. While c->past.keeper points to it,
  * the pass that counts those files for their values gives the states too. `which` is borrowed. */
 enum status carried_expect(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            struct error *err) MUST_USE;
-/* Sets `after` from that pass, or else from data.cache, or else from a pass of its own. `digest` names the training
- * data in the cache. From then on `after` stands in for the training files. */
+/* Sets c->after from the pass of carried_expect(), or else from data.cache, or else from a pass of its own. `digest`
+ * names the training data in the cache. From then on counters use `after` in place of the training files. */
 enum status carried_finish(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            const char *digest, struct error *err) MUST_USE;
 
-/* Sets `after` from a pass of its own, in one process and without the cache. */
+/* Sets c->after by counting the training files, in one process and without the cache. */
 enum status carried_count(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                           struct error *err) MUST_USE;
 
-/* The member that hashes and copies a file. It owns the positions in the middle of the file, so it has usually written
- * or read the file itself, and its host still has it in memory. */
+/* Returns the worker that hashes and copies a file of states. It owns the positions in the middle of the file, so it
+ * has usually written or read the file itself, and its host still has it in memory. */
 size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team);
 
 #endif

@@ -25,7 +25,7 @@ struct row_pair {
 /* A *run* is consecutive rows of one id. */
 struct pairing {
     const uint64_t *ids, *others;
-    uint32_t *run_begin; /* [n] */
+    uint32_t *run_begin; /* [n] the first row of each row's run */
     uint32_t *earlier;   /* [n] the last row of this id before the row's run, or SET_NONE */
 };
 
@@ -34,8 +34,8 @@ static bool is_same(const uint64_t *ids, size_t a, size_t b)
     return ids[a] && ids[a] == ids[b];
 }
 
-/* In a log that is sorted by the id, neighbours are also near in time, which their controls are
- * not. So the partner comes from an earlier run, or else is the first row of this one. */
+/* Finds a row's partner, or SET_NONE. In a log that is sorted by the id, neighbours are also near in time, which
+ * their controls are not. So the partner comes from an earlier run, or else is the first row of this one. */
 static uint32_t find_partner(const struct pairing *p, uint32_t row)
 {
     uint32_t partner = p->earlier[row];
@@ -57,7 +57,7 @@ static uint32_t find_control(const struct pairing *p, uint32_t row, uint32_t par
     return SET_NONE;
 }
 
-/* last_rows[n] is scratch. */
+/* Fills p->run_begin and p->earlier. last_rows[n] is scratch. */
 static enum status find_runs(struct pairing *p, size_t n, uint32_t *last_rows, struct error *err)
 {
     struct key_set seen = {0};

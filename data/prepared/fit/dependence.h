@@ -29,13 +29,13 @@ struct sampled_value {
     float number; /* NaN unless the value is an amount, which can be near another */
 };
 
-/* Counts of pairs. */
+/* Counts of pairs of rows, by how a row's value compares with its partner's and its control's. */
 struct dependence {
     size_t n;
     size_t partner_differs, control_differs;
     size_t partner_nearer, control_nearer;
 };
-/* values[] has an entry for each row of the sample. */
+/* Compares a column's values within the pairs. values[] has an entry for each row of the sample. */
 struct dependence dependence_measure(struct row_pairs pairs, const struct sampled_value *values);
 
 /* Whether partners differ at most `share` times as often as controls, and the sample is large
@@ -44,7 +44,7 @@ bool dependence_decides(const struct dependence *d, double share);
 /* Whether a column has no value that one could keep for an item. A price that changes now and then
  * has one, even in a log that is not in the order of time. */
 bool dependence_is_foreign(const struct dependence *on_item, const struct dependence *on_user);
-/* Whether it keeps its value for a user, so that it is known before the item is. */
+/* Whether a column keeps its value for a user, so that it is known before the item is. */
 bool dependence_is_of_user(const struct dependence *on_user);
 
 #endif

@@ -6,14 +6,15 @@
 
 enum {
     LEAST_VALUES = 100,
-    NARROW_GAP = 7, /* suffices for a few stray labels ... */
-    STRAY = 2000,   /* ... which are one in so many, or a single one */
-    WIDE_GAP = 13,  /* suffices for a marker ... */
-    MARKED = 4,     /* ... in up to one of so many rows */
+    NARROW_GAP = 7, /* bins; this gap suffices for a few stray labels */
+    STRAY = 2000,   /* stray labels are one in so many, or a single one */
+    WIDE_GAP = 13,  /* bins; this gap suffices for a placeholder */
+    MARKED = 4,     /* a placeholder may be in up to one of so many rows */
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };
-/* The narrow gap also suffices for a marker from here on. Among milliseconds, 2147483647 has no wide gap below it. */
+/* From this label on, the narrow gap also suffices for a placeholder. Among milliseconds, 2147483647 has no wide gap
+ * below it. */
 static const float HUGE_LABEL = 0x1p29f;
 
 void magnitudes_add(struct magnitudes *m, float x)
@@ -56,7 +57,7 @@ static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
     return bin;
 }
 
-/* The end of the first gap of this width above the bulk. */
+/* The magnitude at which the first gap of this many empty bins above most values ends. */
 static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
 {
     if (count_all(m) < LEAST_VALUES) return INFINITY;
@@ -72,8 +73,8 @@ float extremes_label_limit(const struct magnitudes *labels)
     return fminf(of_any_size, fmaxf(end_of_gap(labels, MARKED, NARROW_GAP), HUGE_LABEL));
 }
 
-/* Weights that balance a rare class also lie beyond a gap. But none of them outweighs all the
- * other rows together, so the gap grows with the rows. */
+/* The gap for weights grows with the rows. Weights that balance a rare class also lie beyond a gap, but none of them
+ * outweighs all the other rows together. */
 float extremes_weight_limit(const struct magnitudes *weights)
 {
     const uint64_t n = count_all(weights);

@@ -18,7 +18,7 @@ struct magnitudes {
 };
 void magnitudes_add(struct magnitudes *m, float x);
 void magnitudes_merge(struct magnitudes *m, const struct magnitudes *more);
-/* The number of values that reach one of the limits below. */
+/* The number of values that reach `limit`, which comes from one of the extremes_*_limit() functions. */
 uint64_t magnitudes_from(const struct magnitudes *m, float limit);
 
 /* The magnitude from which a value is extreme, also in rows that come later. It is a power of

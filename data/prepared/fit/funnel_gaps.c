@@ -4,14 +4,15 @@ enum {
     FAR_APART = 3,  /* shares of rows that differ by this factor have different causes */
     LEAST_ROWS = 20 /* fewer rows are no reason to refuse */
 };
-static const double FEW = 0.1; /* of the cells */
+static const double FEW = 0.1; /* a small share of empty cells */
 
 static double empty_share(struct funnel_cells c)
 {
     return (double)c.empty / (double)c.n;
 }
 
-/* An empty label has no row weight, so it can only borrow that of the step before. */
+/* Whether a task has a row_weight other than that of the funnel step before. An empty label has no row weight, so it
+ * can only borrow that step's. */
 static bool has_own_weights(const struct task_cfg *t, const struct task_cfg *before)
 {
     return t->row_weight.text && !(before->row_weight.text && !strcmp(t->row_weight.text, before->row_weight.text));

@@ -7,7 +7,8 @@
 
 #include "data/feature/funnel.h"
 
-/* Sets *fills for funnel_fill(). ST_DATA if the training rows have empty cells of both meanings. */
+/* Decides whether a task's empty labels are filled with 0, and sets *fills for funnel_fill(). ST_DATA if the
+ * training rows have empty cells of both meanings. */
 enum status funnel_gaps_decide(const struct settings *s, size_t task, const struct funnel_rows *rows, bool *fills,
                                struct error *err) MUST_USE;
 

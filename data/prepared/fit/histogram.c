@@ -15,15 +15,16 @@ static size_t most_bins(const struct histogram *h)
     return n > LEAST_BINS ? n : LEAST_BINS;
 }
 
-/* Of equally round values the lowest wins, so the order of the rows does not matter. */
+/* Whether a's roundest value beats b's. Of equally round values the lowest wins, so the order of the rows does not
+ * matter. */
 static bool is_rounder(const struct histogram_bin *a, const struct histogram_bin *b)
 {
     if (a->roundness != b->roundness) return a->roundness > b->roundness;
     return a->round < b->round;
 }
 
-/* A bin counts two of its values exactly: the lowest and the roundest. When another value
- * takes either place, that count starts again. */
+/* Merges `more` into its bin. A bin counts two of its values exactly: the lowest and the roundest. When another
+ * value takes either place, that count starts again. */
 static bool put(struct histogram *h, struct histogram_bin more)
 {
     uint32_t bits;
@@ -53,7 +54,8 @@ static bool put(struct histogram *h, struct histogram_bin more)
     return true;
 }
 
-/* Bins only move towards the front, so this works in place. */
+/* Merges the bins that agree once so many bits are dropped. Bins only move towards the front, so this works in
+ * place. */
 static bool drop_bits(struct histogram *h, unsigned dropped)
 {
     size_t n = h->index.n;
@@ -71,7 +73,7 @@ static bool add_bin(struct histogram *h, struct histogram_bin more)
     return ok;
 }
 
-/* 0 for a value with more than three decimals, and 1 more for each digit fewer. */
+/* How round a value is: 0 with more than three decimals, and 1 more for each digit fewer. */
 static uint32_t roundness(float value)
 {
     static const double scales[] = {1e3, 1e2, 1e1, 1, 1e-1, 1e-2, 1e-3};
@@ -86,7 +88,7 @@ bool histogram_add(struct histogram *h, float value, uint64_t count)
     return add_bin(h, (struct histogram_bin){value, value, value, roundness(value), count, count, count});
 }
 
-/* Most bins of a segment have one value, and the cache keeps them in this short form. */
+/* A bin with a single value. Most bins of a segment are such, and the cache keeps them in this short form. */
 struct single_bin {
     float value;
     uint32_t count;

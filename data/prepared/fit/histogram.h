@@ -9,7 +9,7 @@
 #include "common/base/containers/sets.h"
 #include "data/prepared/rows/packed.h"
 
-/* A frequent value needs a bucket of its own. It is nearly always the lowest of its bin or the
+/* A bin of a histogram. A frequent value needs a bucket of its own. It is nearly always the lowest of its bin or the
  * one with the fewest decimal digits, such as -1 or 9.99, so these two are counted exactly. */
 struct histogram_bin {
     float low, high, round;
@@ -17,10 +17,10 @@ struct histogram_bin {
     uint64_t count, n_low, n_round;
 };
 
-/* Set n_buckets, and zero the rest. Functions return false when memory is short. */
+/* The distribution of one number. Set n_buckets, and zero the rest. Functions return false when memory is short. */
 struct histogram {
     size_t n_buckets;
-    unsigned dropped; /* bits */
+    unsigned dropped; /* low bits of a float that bins ignore */
     struct key_set index;
     struct histogram_bin *bins; /* [index.n] */
     size_t capacity;

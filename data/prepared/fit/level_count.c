@@ -19,7 +19,8 @@ static bool put(struct level_count *c, uint64_t key, uint64_t count)
     return true;
 }
 
-/* Keys only move towards the front, so this works in place. */
+/* Ends the range of hashes at `to`, and drops the keys beyond. Keys only move towards the front, so this works in
+ * place. */
 static bool narrow(struct level_count *c, uint64_t to)
 {
     size_t n = c->keys.n;

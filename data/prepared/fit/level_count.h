@@ -7,12 +7,13 @@
 #include "common/base/containers/sets.h"
 #include "data/prepared/rows/packed.h"
 
-/* Both ends are included. The size is a power of two that divides `from`. */
+/* A range of hashes, with both ends included. The size is a power of two that divides `from`. */
 struct hash_range {
     uint64_t from, to;
 };
 
-/* Set the first two fields, and zero the rest. Functions return false when memory is short. */
+/* The counts of the keys whose hashes are in `range`. Set the first two fields, and zero the rest. Functions return
+ * false when memory is short. */
 struct level_count {
     size_t most_keys;
     struct hash_range range;

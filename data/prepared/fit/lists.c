@@ -23,7 +23,7 @@ static char *copy(struct arena *arena, const char *bytes, size_t n)
 
 /* ---- counting ---- */
 
-/* A file of the cache is the array and its checksum. b has the beginning and gets the rest. */
+/* Reads an array from its file in the cache, which ends with a checksum. b has the beginning and gets the rest. */
 static bool recall(const char *path, struct buffer *b)
 {
     char *bytes;
@@ -87,7 +87,7 @@ struct lists_source lists_of_ckpt(struct ckpt *ckpt)
     return (struct lists_source){find_in_ckpt, ckpt, ckpt_meta(ckpt)->build};
 }
 
-/* Its place in training, or SIZE_MAX. */
+/* Returns the index that a join had in training, or SIZE_MAX. */
 static size_t trained_as(const struct data_cfg *trained, const struct join_cfg *join)
 {
     const char *origin = join->source.files.at.file;

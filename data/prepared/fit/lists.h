@@ -10,8 +10,8 @@
 
 #define LISTS_PREFIX "fit/join/" /* of an array's name; the number of the join follows */
 
-/* The array of data->joins[join] from its present files, in the arena. It is counted once for the
- * same rows and settings, and found in data.cache from then on. */
+/* Gives the statistics of data->joins[join] from its present files, as an array in the arena. They are counted once
+ * for the same rows and settings, and found in data.cache from then on. */
 enum status lists_count(const struct data_cfg *data, size_t join, struct arena *arena, struct named_array *out,
                         struct error *err) MUST_USE;
 
@@ -19,13 +19,13 @@ enum status lists_count(const struct data_cfg *data, size_t join, struct arena *
 struct lists_source {
     enum status (*find)(void *arg, const char *name, struct text *out, struct error *err);
     void *arg;
-    const char *build; /* that has trained the model, or NULL */
+    const char *build; /* the build that has trained the model, or NULL */
 };
 struct lists_source lists_of_ckpt(struct ckpt *ckpt);
 
-/* Give each join of `now` a copy of the array of the same join of `trained`, which may be `now`.
- * One that training had not, or whose files --set names, is left to its files with a warning; one
- * of a model without arrays silently. The joins also get their release's rule for `replace`. */
+/* Gives each join of `now` a copy of the stored statistics of the same join of `trained`, which may be `now`. A join
+ * that training did not have, or whose files --set names, reads its files, with a warning; so does one of a model
+ * without arrays, silently. The joins also get their release's rule for `replace`. */
 enum status lists_attach(const struct settings *trained, struct lists_source from, struct settings *now,
                          struct error *err) MUST_USE;
 

@@ -7,7 +7,8 @@
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/packed.h"
 
-/* Every training file has the columns that training reads, while others may come and go. */
+/* The columns that are chosen for fingerprints. Every training file has the columns that training reads, while
+ * others may come and go. */
 struct column_choice {
     struct raw_columns all;
     bool *is_chosen; /* [all.n] */
@@ -18,7 +19,7 @@ static bool is_of_files(const struct raw_columns *all, size_t i)
     return all->owner[i] == -1 || all->owner[i] == COLUMN_OF_PATH;
 }
 
-/* Returns whether the files have the column. */
+/* Chooses a column by its name. Returns whether the files have it. */
 static bool choose_column(struct column_choice *c, const char *name)
 {
     if (!name) return false;
@@ -27,7 +28,7 @@ static bool choose_column(struct column_choice *c, const char *name)
     return false;
 }
 
-/* Whoever evaluates an expression reports its faults. */
+/* Chooses the columns that an expression reads. Whoever evaluates it reports its faults. */
 static enum status choose_inputs(struct column_choice *c, const struct text_cfg *text, struct error *err)
 {
     struct expr *e = NULL;
@@ -45,7 +46,8 @@ static bool fits_any(const struct list_cfg *patterns, const char *name)
     return false;
 }
 
-/* A copy of a file may round measurements differently, and lists take long to read. */
+/* Chooses the columns of a feature, unless it is numeric, a list or a cross. A copy of a file may round measurements
+ * differently, and lists take long to read. */
 static enum status choose_of_feature(struct column_choice *c, const struct feature_cfg *f, struct error *err)
 {
     if (f->kind == FEATURE_DENSE || f->bucketize || f->split || f->cross.n) return ST_OK;
@@ -88,7 +90,8 @@ static bool has_all(struct column_choice *c, struct text names)
     return has;
 }
 
-/* A retired column leaves the last file first. Whoever reads the files reports their faults. */
+/* Whether the last training file lacks one of these columns: a retired column leaves that file first. Whoever reads
+ * the files reports their faults. */
 static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
 {
     char pattern[2 * PATH_MAX];
@@ -108,7 +111,8 @@ static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
     return lacks;
 }
 
-/* The columns of the earlier run stay while the files have them, so that its marks stay valid. */
+/* Lists the columns for fingerprints. Those of the earlier run stay while the files have them, so that its marks
+ * stay valid. */
 static enum status list_columns(const struct settings *s, const struct finished_counts_states *spec, struct buffer *out,
                                 struct error *err)
 {

@@ -5,8 +5,8 @@
 
 #include "data/counters/finished/finished_counts.h"
 
-/* Collective. Fills `out` with their names, each with a closing 0. They are those of the earlier run if
- * the training files have them all. spec->data is that of the settings. */
+/* Collective. Fills `out` with the names of the columns that fingerprint a row, each with a closing 0. They are
+ * those of the earlier run if the training files have them all. spec->data is that of the settings. */
 enum status mark_columns_find(const struct settings *s, const struct finished_counts_states *spec, struct buffer *out,
                               struct error *err) MUST_USE;
 

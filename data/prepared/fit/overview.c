@@ -19,7 +19,7 @@ struct overview *overview_create(size_t n_tasks)
     return o;
 }
 
-/* NaN changes nothing. */
+/* Extends the period to include these times. NaN changes nothing. */
 static void widen(struct row_times *t, double first, double last)
 {
     if (first < t->first) t->first = first;

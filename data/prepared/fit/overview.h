@@ -13,7 +13,7 @@ struct overview_labels {
     struct exact_sum sum;
 };
 
-/* Plain data of overview_bytes(), which may be stored and sent. */
+/* The period and the labels of some rows: overview_bytes() of plain data, which may be stored and sent. */
 struct overview {
     struct row_times times;
     uint64_t n_tasks;
@@ -24,13 +24,13 @@ struct overview {
 size_t overview_bytes(size_t n_tasks);
 /* An overview of no rows, for mem_free(). NULL when memory is short. */
 struct overview *overview_create(size_t n_tasks);
-/* `time` is of row_expr_open_time(). */
+/* Adds rows to the overview. `time` comes from row_expr_open_time(). */
 void overview_count(struct overview *o, const struct page_slice *rows, struct row_expr *time);
-/* Of several warnings it keeps the last in alphabetical order, however the rows are divided. */
+/* Sets the warning about times. Of several it keeps the last in alphabetical order, however the rows are divided. */
 void overview_add_warning(struct overview *o, const char *line);
 void overview_merge(struct overview *to, const struct overview *more);
 
-/* That of the training rows. NULL if the statistics were loaded from a checkpoint. */
+/* Returns the overview of the training rows, or NULL if the statistics were loaded from a checkpoint. */
 const struct overview *overview_of(const struct fit *fit);
 
 #endif

@@ -13,7 +13,7 @@
 
 enum {
     SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
-    LEAST_LEVELS = 1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
+    LEAST_LEVELS = 1 << 17 /* keys that one round counts, whatever data.dictionary_limit is */
 };
 
 static const struct schema *schema_of(const struct summary *s)
@@ -80,7 +80,8 @@ void summary_close(struct summary *s)
 
 /* ---- counting ---- */
 
-/* Adding 0 turns -0 into 0, whose order would otherwise depend on that of the rows. */
+/* Adds n values in [low, high] to the count and the range. Adding 0 turns -0 into 0, whose order would otherwise
+ * depend on that of the rows. */
 static void extend(struct number_summary *t, uint64_t n, double low, double high)
 {
     if (n && (!t->n || low < t->low)) t->low = low + 0.0;
@@ -88,8 +89,8 @@ static void extend(struct number_summary *t, uint64_t n, double low, double high
     t->n += n;
 }
 
-/* Numbers below n_dense are dense inputs and are summed; the others are bucketized and go
- * into histograms. Later rounds count only the inputs that still have a stage. */
+/* Counts number q of some rows. Numbers below n_dense are dense inputs and are summed; the others are bucketized and
+ * go into histograms. Later rounds count only the inputs that still have a stage. */
 static bool count_numbers(struct summary *s, const struct page_slice *slice, size_t q)
 {
     const struct summary_request *r = s->request;

@@ -20,7 +20,7 @@
 struct summary_request {
     const struct fit *fit; /* with the statistics of the transforms before each stage */
     bool is_first;         /* only the first round counts what is not listed here */
-    bool labels;           /* are counted, within the limits of the fit */
+    bool labels;           /* whether labels are counted, within the limits of the fit */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
     size_t *stage;         /* [n_dense] the transform whose input is summed, or NO_STAGE */
     struct level_request {
@@ -29,7 +29,7 @@ struct summary_request {
     } * levels; /* [n_one_hot] */
 };
 
-/* Missing values are left out. */
+/* The count, range and sums of one numeric input. Missing values are left out. */
 struct number_summary {
     uint64_t n;
     double low, high;
@@ -44,9 +44,9 @@ struct plain_labels {
 };
 
 struct label_summary {
-    struct exact_sum weight, target; /* of row weights, and of weighted targets */
-    struct exact_sum squares;        /* of targets, weighted */
-    struct exact_sum weight_squares; /* only of an amount with weighted rows */
+    struct exact_sum weight, target; /* sums of row weights, and of weighted targets */
+    struct exact_sum squares;        /* the weighted sum of squared targets */
+    struct exact_sum weight_squares; /* only of a regression task with weighted rows */
     double low, high;                /* INFINITY and -INFINITY without a label */
     struct plain_labels plain;       /* only of a task with a row_weight */
     struct funnel_rows funnel;
@@ -61,7 +61,7 @@ struct summary {
     struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */
     struct label_summary *labels;   /* [n_tasks] */
-    uint64_t *items;                /* [M] in all lists */
+    uint64_t *items;                /* [M] the number of items in all rows' lists */
     float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
     struct overview *overview;      /* owned; later rounds leave it empty */
     struct row_expr time;           /* open while the first round counts a segment */

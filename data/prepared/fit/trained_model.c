@@ -29,7 +29,7 @@ static enum status add_feature_of(void *listing, const char *array, struct error
     return to && *to ? ST_OK : config_no_memory(err);
 }
 
-/* The checkpoints of all releases have statistics for each feature, so these give the names. */
+/* Takes the features' names from their statistics, which the checkpoints of all releases have. */
 enum status trained_model_attach_features(struct settings *s, struct ckpt *ckpt, struct error *err)
 {
     struct listing l = {.arena = s->arena};

@@ -13,8 +13,8 @@
 enum {
     RANGE_BYTES = 1 << 20,
     SLOTS_OF_THREAD = 4,
-    RANGES_AHEAD = 8,  /* which a store fetches before they are read */
-    PAGES_OF_WAVE = 64 /* for each slot, which matters for compressed files */
+    RANGES_AHEAD = 8,  /* ranges that an object store prefetches */
+    PAGES_OF_WAVE = 64 /* pages that a wave parses for a slot; matters for compressed files */
 };
 
 struct slot {
@@ -29,11 +29,11 @@ struct file_rows {
     struct file_rows_spec spec;
     struct raw_ranges ranges;
     struct source_guard guard; /* of the file when its ranges were listed */
-    uint64_t end;              /* of the rows that are wanted; UINT64_MAX: that of the file */
+    uint64_t end;              /* the byte where wanted rows end; UINT64_MAX: the file's end */
     struct slot *slots;        /* range i has slot i % n_slots */
     size_t n_slots, current;
     struct page page;
-    size_t taken; /* rows of that page */
+    size_t taken; /* rows of the current page that were given */
     struct file_position at;
     uint64_t skip_to; /* earlier rows are dropped */
 };
@@ -145,7 +145,8 @@ static enum status parse_page(struct slot *s, struct error *err)
     return packed_status(s->pages, "parsed rows", err);
 }
 
-/* A file may grow while it is read, but an object is only ever replaced. */
+/* Opens the parser of a range, and prefetches the next ranges. A file may grow while it is read, but an object is
+ * only ever replaced, so it must be unchanged. */
 static enum status open_range(const struct file_rows *r, size_t range, struct parser **out, struct error *err)
 {
     const char *path = r->ranges.files[0];
@@ -176,7 +177,7 @@ static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct e
     return ST_OK;
 }
 
-/* The next range began inside a quoted cell, so the current one takes the rest of the file. */
+/* Extends the current range to the end of the file, because the next range began inside a quoted cell. */
 static void join_ranges(struct file_rows *r)
 {
     struct raw_range *range = &r->ranges.v[r->current];

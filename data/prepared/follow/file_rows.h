@@ -15,7 +15,7 @@ struct file_rows_memory {
 };
 void file_rows_memory_close(struct file_rows_memory *m);
 
-/* Everything that this points to is borrowed. */
+/* Which rows of which file to read. Everything that this points to is borrowed. */
 struct file_rows_spec {
     struct parsers *parsers;
     const struct layout *layout;

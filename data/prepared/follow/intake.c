@@ -30,22 +30,22 @@ struct intake {
     struct background thread;
     _Atomic bool cancelled;
 
-    /* The thread's own. */
+    /* The members from here to the lock belong to the intake's thread. */
     struct joiner *joiner;
     struct pass_maker *maker;
     struct log_watch *watch;
-    struct log_file file;  /* that is being read, if it has a path */
-    struct log_file grown; /* all of it, if it has a path: only a beginning is being read */
+    struct log_file file;  /* the file that is being read, if it has a path */
+    struct log_file grown; /* the whole file while only its beginning is read; else no path */
     bool continues;        /* the delivery has more rows */
-    bool is_old;           /* it may be a backfill */
+    bool is_old;           /* the delivery may be a backfill */
     uint64_t next_pass, part;
     /* If the last pass ended inside a delivery, the rest of that delivery is the *tail*. */
-    uint64_t tail_rows;              /* how many of its rows the open pass has */
-    bool is_in_tail;                 /* the next rows to read belong to it */
-    uint64_t unselected_pass;        /* the last that has waited with a warning about `where` */
-    struct journal_record **renames; /* that wait for the open pass */
+    uint64_t tail_rows;              /* rows of the tail in the open pass */
+    bool is_in_tail;                 /* the next rows to read belong to the tail */
+    uint64_t unselected_pass;        /* the last pass that was warned that `where` selects nothing */
+    struct journal_record **renames; /* records of renamed files, which wait for the open pass */
     size_t n_renames, max_renames;
-    /* Files that have not fitted the configuration, while none has. */
+    /* The numbers of files that have not fitted the configuration, while none has. */
     size_t n_unfit, n_foreign;
     struct error why_unfit;
     bool past_postponing; /* the file that has postponed the change has been met */
@@ -56,13 +56,13 @@ struct intake {
     enum status status;
     struct error err;
     struct backlog backlog;
-    double idle_since; /* 0: at work */
+    double idle_since; /* since when the thread is idle; 0: at work */
     struct held_rows held;
 };
 
 /* ---- handing over ---- */
 
-/* The caller holds the lock. */
+/* Waits up to so long for in->changed. The caller holds the lock. */
 static void wait_for_change(struct intake *in, double seconds)
 {
     background_wait_until(&in->changed, &in->lock, clock_seconds() + seconds);
@@ -135,8 +135,9 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     return hand_over(in, INTAKE_SKIP, record, err);
 }
 
-/* The record of a renamed file says that its rows were read. They may be in the open pass, which a
- * stop discards, so the record must not reach the journal before that pass. */
+/* Hands over the queued records of renamed files, unless the open pass has rows. Such a record says that the file's
+ * rows were read. They may be in the open pass, which a stop discards, so the record must not reach the journal
+ * before that pass. */
 static enum status hand_over_renames(struct intake *in, struct error *err)
 {
     if (pass_maker_open_pass(in->maker).accepted) return ST_OK;
@@ -223,7 +224,7 @@ static bool is_for_other_configuration(struct intake *in)
 
 /* ---- new passes ---- */
 
-/* A failure that is not the file's fault ends the job. Any other only leaves the file out. */
+/* Whether a failure ends the job, because it is not the file's fault. Any other only leaves the file out. */
 static bool ends_job(const struct intake *in, enum status st)
 {
     if (st == ST_USAGE) return joiner_is_misconfigured(in->joiner);
@@ -242,8 +243,8 @@ static void note_unfit_file(struct intake *in, const struct error *why)
         in->n_unfit++;
 }
 
-/* A configuration that fits none of the files is probably wrong, unless these are no logs at
- * all. A job that is about to end must not look like a success either way. */
+/* Returns ST_USAGE if enough files were tried and none fits the configuration, which is then probably wrong, unless
+ * the files are no logs at all. A job that is about to end must not look like a success either way. */
 static enum status check_unfit_files(const struct intake *in, bool idle, struct error *err)
 {
     size_t n = in->n_unfit + (in->spec.settings->follow.stops_when_idle ? in->n_foreign : 0);
@@ -307,7 +308,8 @@ static bool has_enough_labels(struct intake *in)
     return true;
 }
 
-/* A filter that splits a finished log by time drops every new row, and the job would only seem idle. */
+/* Warns if data.train.where selects none of many rows. A filter that splits a finished log by time drops every new
+ * row, and the job would only seem idle. */
 static void warn_unselected(struct intake *in)
 {
     const char *where = in->spec.settings->data.train.where.text;
@@ -330,8 +332,8 @@ static bool is_pass_over(struct intake *in)
     return may_end_here && open.selected >= cfg->min_rows && has_enough_labels(in);
 }
 
-/* A pass that cannot be written, as on a full disk, stays open until it can. A job that is meant to
- * end fails instead, and its next start reads the same files. */
+/* Writes the open pass. If that fails, as on a full disk, the pass stays open until it can be written. A job that is
+ * meant to end fails instead, and its next start reads the same files. */
 static enum status write_pass(struct intake *in, struct intake_item *item, struct error *err)
 {
     for (;;) {
@@ -365,8 +367,8 @@ static enum status finish_pass(struct intake *in, struct error *err)
     return hand_over_renames(in, err);
 }
 
-/* The guard judges whole passes. So deliveries that may be a backfill share none with others, even
- * if that leaves a pass short of follow.min_rows. */
+/* Ends the open pass where a possible backfill begins or ends, even if that leaves it short of follow.min_rows. The
+ * guard judges whole passes, so such deliveries share none with others. */
 static enum status keep_backfills_apart(struct intake *in, struct error *err)
 {
     bool was_old = in->is_old;
@@ -432,8 +434,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
     return ST_OK;
 }
 
-/* A recorded pass whose rows are lost ends the job, unless it was set aside and builds no
- * model. */
+/* Restores the recorded passes, and then follows the folder. A recorded pass whose rows are lost ends the job,
+ * unless it was set aside and builds no model. */
 static enum status restore_and_follow(struct intake *in, struct error *err)
 {
     for (size_t i = 0; i < in->spec.n_recorded; i++) {

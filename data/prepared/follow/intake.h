@@ -18,20 +18,20 @@
  * It also waits while the old one serves a request or the model of a rollback; `why` is empty then. */
 struct postponed_change {
     bool active;
-    const struct settings *settings; /* the new ones */
-    struct text_set files;           /* that it has waited for; the last is the current one */
+    const struct settings *settings; /* the new configuration */
+    struct text_set files;           /* the files that the change has waited for; the last is the current one */
     struct error why;
-    uint64_t rollback; /* the record of the newest one that has postponed it, or 0 */
+    uint64_t rollback; /* the record of the newest rollback that has postponed it, or 0 */
 };
 
-/* The intake's thread asks this about each new file until one has given the columns. If the file
- * would change the settings, it stays unread, and the intake gives INTAKE_END. */
+/* A callback that the intake's thread asks about each new file until one has given the columns. If the file would
+ * change the settings, it stays unread, and the intake gives INTAKE_END. */
 struct first_file_check {
     bool (*changes_settings)(void *arg, const char *path); /* or NULL */
     void *arg;
 };
 
-/* Everything that this points to is borrowed, and must not change meanwhile. */
+/* What the intake restores and follows. Everything that this points to is borrowed, and must not change meanwhile. */
 struct intake_spec {
     const struct settings *settings;
     const struct raw_columns *columns; /* NULL: those of the first file */
@@ -40,14 +40,14 @@ struct intake_spec {
     size_t n_recorded;
     const char *replayed_run;        /* as in pass_maker_restore() */
     struct join_state *joins;        /* whose owner judges each pass before the next is needed */
-    const struct pass_record *later; /* all passes after that state's */
+    const struct pass_record *later; /* all passes after the last that `joins` has */
     size_t n_later;
     const struct journal_record *last_wait; /* of the journal, or NULL */
-    /* For new passes. */
-    bool has_readers; /* other workers read their files */
-    /* Those that were read, which only intake_open() looks at; NULL: no new passes are wanted. */
+    /* The members from here on are for new passes. */
+    bool has_readers; /* other workers read the files of the passes */
+    /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
     const struct file_entries *files;
-    uint64_t next_pass, next_part;   /* its number, and its index in its delivery */
+    uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */
     struct postponed_change *change; /* or NULL; the thread changes it before INTAKE_END */
     const bool *new_tasks;           /* [n_tasks] the first pass must have their labels; or NULL */
     struct first_file_check first_file;
@@ -58,16 +58,16 @@ enum status intake_open(const struct intake_spec *spec, struct intake **out, str
 void intake_close(struct intake *in);
 
 enum intake_kind {
-    INTAKE_NOTHING,  /* within the time */
+    INTAKE_NOTHING,  /* no item came in time */
     INTAKE_RESTORED, /* the file of the next recorded pass is there */
-    INTAKE_MISSING,  /* that pass was set aside, and its rows are gone */
+    INTAKE_MISSING,  /* the next recorded pass was set aside, and its rows are gone */
     INTAKE_END,      /* the next file is for another configuration */
     INTAKE_PASS,     /* a new pass has its file */
     INTAKE_SKIP      /* a record of something else: a file gives no pass, or rows wait */
 };
 struct intake_item {
     enum intake_kind kind;
-    struct journal_record *record; /* of the last two kinds (mem_free) */
+    struct journal_record *record; /* with INTAKE_PASS and INTAKE_SKIP (mem_free) */
     struct buffer bytes;           /* of a new pass's file (buffer_close) */
 };
 /* Waits up to so long for the next item; less if the intake becomes idle or busy. A failure
@@ -82,8 +82,8 @@ double intake_idle_s(struct intake *in);
 
 /* Why an idle intake does not give the rows that have arrived. Zeroed if there are none. */
 struct held_rows {
-    const struct join_cfg *join; /* they wait for its files, or else ... */
-    uint64_t rows;               /* ... so many are not enough for a pass */
+    const struct join_cfg *join; /* the join whose files the rows wait for, if any */
+    uint64_t rows;               /* otherwise, the rows that are too few for a pass */
 };
 struct held_rows intake_held_rows(struct intake *in);
 

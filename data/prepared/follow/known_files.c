@@ -12,11 +12,12 @@
 #include "data/raw/listing/listing.h"
 
 enum {
-    GONE_KEPT = 256, /* such a file may be on its way to another name */
+    GONE_KEPT = 256, /* deleted files remembered; one may be on its way to another name */
     SUBFOLDER_KEPT_S = 90 * 24 * 3600
 };
 
-/* Entries without a head, which older journals have, can be found only by name and time. */
+/* The kinds of keys that find an entry. Entries without a head, which older journals have, can be found only by name
+ * and time. */
 enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_LINES, BY_OLD_PATH, BY_OLD_TIME };
 
 static uint64_t path_hash(const char *path)
@@ -104,8 +105,8 @@ static uint64_t partitions_hash(const char *path)
     return hash;
 }
 
-/* Folders NAME=VALUE give columns, so equal texts in two partitions are different rows, unless
- * the time shows that the file was moved. */
+/* Whether two files lie in different partitions. Folders NAME=VALUE give columns, so equal texts in two partitions
+ * are different rows, unless the time shows that the file was moved. */
 static bool is_in_other_partition(const struct log_file *a, const struct log_file *b)
 {
     uint64_t of_a = partitions_hash(a->path), of_b = partitions_hash(b->path);
@@ -191,8 +192,8 @@ enum status known_files_recognise(const struct known_files *k, bool in_any_order
 
 /* ---- forgetting ---- */
 
-/* A subfolder that is away cannot be told from an old partition that was deleted, so its files
- * are remembered until they are old. */
+/* Whether a file counts as deleted. A subfolder that is away cannot be told from an old partition that was deleted,
+ * so its files are remembered until they are old. */
 static bool is_gone(const struct log_file *f, const struct list_cfg *patterns)
 {
     enum absence absence = listing_absence(patterns, f->path);

@@ -8,12 +8,12 @@
 #include "common/config/settings.h"
 #include "data/prepared/identity/log_file.h"
 
-/* A zeroed struct knows no files. Pointers into it are valid until it is changed. */
+/* The files that have been read. A zeroed struct knows none. Pointers into it are valid until it is changed. */
 struct known_files {
     struct file_entry *v; /* [n] in the order of adding */
     size_t n, capacity, n_compacted;
-    struct key_set keys; /* each has a list of entries, the newest first */
-    uint32_t *first;     /* [keys.n] link */
+    struct key_set keys; /* each key has a list of entries, the newest first */
+    uint32_t *first;     /* [keys.n] the first link of each key's list */
     struct known_link {
         uint32_t entry, next;
     } * links;
@@ -30,14 +30,15 @@ const struct file_entry *known_files_at(const struct known_files *k, const char 
 /* The file that was read first in the folder of this path, or NULL. */
 const struct file_entry *known_files_first_beside(const struct known_files *k, const char *path);
 
-/* Finds the longest known file that f continues, of which only the path, size and time are
- * needed, and sets f->head. out->path is NULL if there is none. out->id is 0 if that file has
- * since been continued in another way. It fails if f cannot be read. */
+/* Finds the longest known file that f continues, and sets f->head. Of f, only the path, size and time are needed.
+ * out->path is NULL if there is no such file. out->id is 0 if that file has since been continued in another way.
+ * Fails if f cannot be read. */
 enum status known_files_match(const struct known_files *k, struct log_file *f, struct log_file *out,
                               struct error *err) MUST_USE;
 
-/* Matches f likewise, and describes it. *is_copy says that it has no other text than *known. With
- * `in_any_order`, it is also a copy of a file that was read to its end and has the same lines. */
+/* Finds the known file that f continues, as known_files_match() does, and hashes f. *is_copy says that f has no
+ * other text than *known. With `in_any_order`, f is also a copy of a file that was read to its end and has the same
+ * lines. */
 enum status known_files_recognise(const struct known_files *k, bool in_any_order, struct log_file *f,
                                   struct log_file *known, bool *is_copy, struct error *err) MUST_USE;
 

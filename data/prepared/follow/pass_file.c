@@ -12,7 +12,7 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 
-/* Precedes the census. A file without one begins with the hash of the rules. */
+/* Precedes the census in a pass file. A file without a census begins with the hash of the rules. */
 static const uint64_t CENSUS_MARK = 0x31737573636e6563;
 /* Precedes the rows that are left out, if there are any. */
 static const uint64_t LEFT_OUT_MARK = 0x3174756f7466656c;
@@ -46,8 +46,8 @@ static uint64_t hash_rules(const struct schema *s)
 /* Memory and lengths that are multiples of this suit direct writes on any usual disk. */
 enum { DIRECT_BYTES = 4096 };
 
-/* A large segment gets huge pages, which also aligns it for write_direct(). An eighth stays free
- * for the tail. */
+/* Grows the segment in huge pages, which also aligns a large one for write_direct(). An eighth stays free for the
+ * tail. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected, struct error *err)
 {
     struct buffer *b = &segment->bytes;
@@ -196,7 +196,7 @@ void pass_file_use_spares(struct dataset *pass, struct store_spares *spares)
     pass->spares = spares;
 }
 
-/* For a file without a census, its own rows must do, which have lost their times. */
+/* Makes a census from the pass's own rows, for a file that has none stored. These rows have lost their times. */
 static enum status take_census(const struct dataset *pass, struct buffer *out, struct error *err)
 {
     struct census_taker taker;

@@ -19,14 +19,14 @@ void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX]);
 
 struct pass_contents {
     const struct layout *layout;
-    struct text kept;               /* as layout_choose_kept() packs it */
+    struct text kept;               /* the kept columns, as layout_choose_kept() packs them */
     struct segment_writer *segment; /* in memory; see pass_file_add() */
     const struct census_taker *census;
-    /* Its counts of values are those of the selected rows. The others are those of the accepted
-     * rows, and are replaced. */
+    /* The report of parsing. Its counts of values are those of the selected rows. Its other counts are those of the
+     * accepted rows, and are replaced. */
     struct parse_report *report;
     bool is_read_soon;    /* false: the file need not stay in the page cache */
-    struct text left_out; /* slices, as slice_pack() appends them */
+    struct text left_out; /* the unselected rows, as slice_pack() appends them */
 };
 /* Adds a page to the segment of a pass, which will probably have about so many bytes. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected,
@@ -38,9 +38,9 @@ enum status pass_file_write(const char *path, const struct pass_contents *c, str
 /* Tells whether the file is undamaged and was prepared with this schema. */
 bool pass_file_is_usable(const char *path, const struct schema *schema);
 
-/* Collective. Of the spec, only the schema, the team and the threads are used. A stream
- * over the data set begins at first_step, which also seeds its order. A caller that has the
- * file's bytes can lend them for the life of the data set; with bytes.s NULL they are read. */
+/* Collective. Opens the file of a pass as a data set. Of the spec, only the schema, the team and the threads are
+ * used. A stream over the data set begins at first_step, which also seeds its order. A caller that has the file's
+ * bytes can lend them for the life of the data set; with bytes.s NULL they are read. */
 enum status pass_file_open(const char *path, struct text bytes, const struct dataset_spec *spec, uint64_t first_step,
                            struct dataset **out, struct error *err) MUST_USE;
 /* Makes a stream over the pass take its memory from `spares`, and leave it there for the next. */

@@ -43,16 +43,16 @@ struct pass_maker {
     struct raw_convert_hold converted;
     uint64_t hash;
 
-    /* These are opened with the first file that is parsed. */
+    /* The state of parsing, which is set up with the first file that is parsed. */
     bool can_parse, foreign_file;
     struct buffer kept;
     struct layout layout;
     struct filter filter;    /* applies `where` */
-    struct filter negatives; /* samples them */
+    struct filter negatives; /* samples the negative rows */
     struct page_writer writer;
     struct page page;
     struct parsers *parsers;
-    uint64_t joins_version;       /* of their side tables */
+    uint64_t joins_version;       /* of the side tables that the parsers have */
     struct raw_followed unjoined; /* for the parsers of a log without a joiner */
 
     /* The open pass. */
@@ -201,8 +201,8 @@ enum status pass_maker_check_columns(const struct settings *s, const char *path,
     return st;
 }
 
-/* A label that vanishes from a followed log is a fault, and the file is left out until it is
- * repaired. Files may lack a task's column only if the log began without one. */
+/* Decides whether files must have the tasks' columns. They may lack one only if the log began without one. A label
+ * that vanishes from a followed log is a fault, and the file is left out until it is repaired. */
 static void require_labels(struct pass_maker *m)
 {
     m->source.settings = NULL;
@@ -221,7 +221,7 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     TRY(packed_status(&m->kept, "kept columns", err));
     struct unpacker kept = unpacker_of(&m->kept);
     TRY(layout_open(m->schema, &kept, &m->layout, err));
-    /* This use applies `where`, and leaves no rows to validation. */
+    /* USE_EVAL applies `where`, and leaves no rows to validation. */
     TRY(filter_open(&m->layout, &m->source, USE_EVAL, &m->filter, err));
     filter_override(&m->filter, (struct row_overrides){.erased = carried_erased(&m->spec.settings->data),
                                                        .spares_unsettled = true});
@@ -346,7 +346,8 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     return census_add(&m->census, &s, err);
 }
 
-/* The parser has counted whole pages, but a pass reports the values of its own rows. */
+/* Replaces the report's counts of values by those of the selected rows. The parser has counted whole pages, but a
+ * pass reports the values of its own rows. */
 static void replace_counts(struct parse_report *report, const struct parse_report *selected)
 {
     const struct schema *s = report->schema;

@@ -10,7 +10,7 @@
 #include "data/feature/schema.h"
 #include "data/prepared/follow/joins/joiner.h"
 
-/* Everything that this points to is borrowed. */
+/* What a pass maker works with. Everything that this points to is borrowed. */
 struct pass_maker_spec {
     const struct settings *settings;
     const struct raw_columns *columns; /* NULL: those of the first file */
@@ -23,19 +23,19 @@ struct pass_maker_spec {
 struct pass_maker;
 enum status pass_maker_create(const struct pass_maker_spec *spec, struct pass_maker **out, struct error *err) MUST_USE;
 void pass_maker_destroy(struct pass_maker *m);
-/* NULL while the columns are not known. */
+/* Returns the schema of the passes, or NULL while the columns are not known. */
 const struct schema *pass_maker_schema(const struct pass_maker *m);
 
 /* Whether the configuration has fitted some file. */
 bool pass_maker_can_parse(const struct pass_maker *m);
-/* Whether the last file, from which the columns were to come, had that of no feature. */
+/* Whether the last file, from which the columns were to come, had no feature's column. */
 bool pass_maker_met_foreign_file(const struct pass_maker *m);
 
-/* ST_USAGE if the file lacks a column that these settings read. */
+/* Returns ST_USAGE if the file lacks a column that these settings read. */
 enum status pass_maker_check_columns(const struct settings *s, const char *path, struct error *err) MUST_USE;
 
-/* Adds up to `most` accepted rows from f->next on, and moves f past them. After a failure
- * the pass and f are as before. */
+/* Adds up to `most` accepted rows from f->next on to the open pass, and moves f past them. After a failure the pass
+ * and f are as before. */
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most, struct error *err) MUST_USE;
 
 /* Says that the delivery of the last file has no more rows. */

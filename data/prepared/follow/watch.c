@@ -26,9 +26,9 @@ enum {
     RETRY_S = 60,
     FILES_READ_AHEAD = 4,
     SETTLES_OF_OPEN_LINE = 10,
-    SETTLES_TO_KEEP_ORDER = 2, /* for which later files wait for an earlier one */
+    SETTLES_TO_KEEP_ORDER = 2, /* settling times for which later files wait for an earlier one */
     LATE_S = 600,              /* a done file is late after so long without a change */
-    ABANDONED_S = 3600,        /* and after so long no writer is expected to come back */
+    ABANDONED_S = 3600,        /* after so long without a change, no writer is expected back */
 };
 
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg, struct log_watch **out,
@@ -98,8 +98,8 @@ static bool may_warn(struct log_watch *w, struct entry *e)
     return may;
 }
 
-/* A folder may show the names of its files and nothing else, as after `chmod 644`. The outage of
- * a store is reported by its listing. */
+/* Warns of a local file that is listed but cannot be read, as in a folder after `chmod 644`. The outage of an object
+ * store is reported by its listing. */
 static void warn_if_unreadable(struct log_watch *w, struct entry *e, int code)
 {
     if (presence_is_absent(code) || address_is(e->listed.path) || !may_warn(w, e)) return;
@@ -179,8 +179,8 @@ static bool is_continued(const struct log_watch *w, const struct log_file *old)
     return false;
 }
 
-/* Rows may wait for their events while the log is rotated. That is worth a warning only if no
- * file has them now. */
+/* Warns of files that were replaced before their last rows were read, unless another file has those rows now. Rows
+ * may wait for their events while the log is rotated. */
 static void check_replaced(struct log_watch *w)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
@@ -250,8 +250,8 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e)
     return f->done.exists && !f->done.in_root ? f->done.folder_length : 0;
 }
 
-/* Seconds since it was written. If its time lies ahead or may come from another place, since it was
- * seen to change. */
+/* Seconds since a file was written. If its time lies ahead or may come from another place, since it was seen to
+ * change. */
 static double age_of(const struct log_watch *w, const struct entry *e)
 {
     return fmax(storage_least_age(e->listed.path, e->state.modified_ns), w->now - e->changed_at);
@@ -273,8 +273,8 @@ static double complete_at(const struct log_watch *w, const struct entry *e)
     return at;
 }
 
-/* Some writers never leave a done file, so `auto` takes an abandoned folder without one. A job
- * that is about to stop cannot wait to see whether the file is late. */
+/* Whether the n files of a delivery still wait for a done file. Some writers never leave one, so `auto` takes an
+ * abandoned folder without it. A job that is about to stop cannot wait to see whether the file is late. */
 static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t n)
 {
     double age = INFINITY;
@@ -361,8 +361,9 @@ static double pause_after_scan(const struct log_watch *w, double cost)
     return fmax(IDLE_PER_SCAN * explained, IDLE_PER_PROMPTED_SCAN * cost);
 }
 
-/* Listing is budgeted by the time that passes, since on a network most of it is waiting. The
- * shorter of two scans counts, so that one hiccup does not cause a long pause. */
+/* Lists the files into the entries, and schedules the next scans. These are budgeted by the time that passes, since
+ * on a network most of it is waiting. The shorter of two scans counts, so that one hiccup does not cause a long
+ * pause. */
 static enum status list_files(struct log_watch *w, struct error *err)
 {
     const struct listing l = {.followed = true,
@@ -485,8 +486,9 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     return ST_OK;
 }
 
-/* At-least-once delivery repeats the end of the last file. This is for the first file of a delivery, because
- * counters have already taken the rows of the others. An object would have to be fetched a second time. */
+/* Skips the first rows of f if they repeat the end of the last file, as with at-least-once delivery. This is only
+ * for the first file of a delivery, because counters have already taken the rows of the others. It spares objects,
+ * which would have to be fetched a second time. */
 static void skip_redelivered(const struct log_watch *w, struct log_file *f)
 {
     if (!w->data || !w->data->time.text || !w->known.n || f->next.row || f->complete) return;
@@ -501,8 +503,7 @@ static void skip_redelivered(const struct log_watch *w, struct log_file *f)
                  (unsigned long long)f->next.row, last.path);
 }
 
-/* With counters, the files of the delivery at the head of the queue are settled before the first
- * is given. */
+/* Begins the delivery at the head of the queue. With counters, its files are settled before the first is given. */
 static enum status begin_delivery(struct log_watch *w, struct error *err)
 {
     const struct entry *e = w->queue[w->head].e;
@@ -599,7 +600,8 @@ struct backlog watch_backlog(const struct log_watch *w)
     return b;
 }
 
-/* A burst of changes must not keep the job scanning. */
+/* Waits for a change in the folder, but not less than the pause between scans allows: a burst of changes must not
+ * keep the job scanning. */
 void watch_sleep(struct log_watch *w, double seconds)
 {
     double now = clock_seconds(), end = fmin(now + seconds, w->next_scan);

@@ -10,7 +10,8 @@
 #include "data/prepared/identity/log_file.h"
 
 struct log_watch;
-/* The arguments are borrowed. Deliveries come in the order of their names. */
+/* Begins to watch the files of these patterns. The arguments are borrowed. Deliveries come in the order of their
+ * names. */
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg, struct log_watch **out,
                        struct error *err) MUST_USE;
 void watch_close(struct log_watch *w);
@@ -23,15 +24,15 @@ void watch_order_by_time(struct log_watch *w, const struct data_cfg *data);
 enum status watch_resume(struct log_watch *w, struct delivery_files files, struct error *err) MUST_USE;
 
 struct arrival {
-    /* The path is NULL if no file is ready, and valid until the next watch_next(). `next`
+    /* The file that has arrived. Its path is NULL if no file is ready, and valid until the next watch_next(). `next`
      * is where reading continues. */
     struct log_file file;
     /* All of the file was read before, as under another name. The caller must store the state in
      * `file`, as it does after reading a file. */
     bool is_renamed;
-    const char *copy_of; /* that other name if its file is still there, or NULL */
-    /* Unless this is ST_OK, only the file's path, size and time are known. The caller must treat
-     * it like a file that it has failed to read. */
+    const char *copy_of; /* the name under which it was read, if that file is still there; or NULL */
+    /* Whether the file could be examined. Unless this is ST_OK, only its path, size and time are known. The caller
+     * must treat it like a file that it has failed to read. */
     enum status status;
     struct error why;
 };
@@ -39,21 +40,22 @@ struct arrival {
 enum status watch_next(struct log_watch *w, struct arrival *out, struct error *err) MUST_USE;
 /* Whether the delivery of the last file has more files. */
 bool watch_delivery_continues(const struct log_watch *w);
-/* The path and `next` of the i-th of those files. The path is NULL after the last. */
+/* Returns the path and `next` of the i-th file that remains of the current delivery. The path is NULL after the
+ * last. */
 struct log_file watch_peek(const struct log_watch *w, size_t i);
 /* Whether the last file lies in a subfolder whose earlier files were deleted or replaced. */
 bool watch_is_overwritten(const struct log_watch *w);
 
 /* Records how far a file has been read, by this job or by an earlier one. */
 enum status watch_note(struct log_watch *w, const struct log_file *f, struct error *err) MUST_USE;
-/* The last file could not be read. It is given again when it changes, and with `retry`
- * also after a minute, or before any newer file. Returns whether to warn: not if it has failed
- * before in the same state, or has changed meanwhile, which the watch looks into. */
+/* Says that the last file could not be read. It is given again when it changes, and with `retry` also after a
+ * minute, or before any newer file. Returns whether to warn: not if it has failed before in the same state, or has
+ * changed meanwhile, which the watch looks into. */
 bool watch_fail(struct log_watch *w, bool retry);
 
 struct backlog {
     size_t files;  /* complete, and not given yet */
-    double oldest; /* when the first of them was written, in Unix seconds; 0: no files */
+    double oldest; /* when the first waiting file was written, in Unix seconds; 0: no files */
     bool settling; /* some other file is about to be complete */
     bool away;     /* a folder cannot be listed, or has become empty as if not mounted */
 };

@@ -11,24 +11,24 @@
 struct entry {
     struct listed_file listed; /* owns its path */
     struct source_guard state;
-    uint64_t scan;                 /* the last one that has met it */
+    uint64_t scan;                 /* the last scan that has listed the file */
     double first_seen, changed_at; /* by clock_seconds() */
-    struct log_file *replaced;     /* what it was, if that could not be read in time; or NULL */
-    bool pending;                  /* it may have rows to give */
-    bool renamed;                  /* it has been seen to arrive by a rename */
-    bool failed, warned;           /* in this state */
+    struct log_file *replaced;     /* the file's unread former state, if it was replaced; or NULL */
+    bool pending;                  /* the file may have rows to give */
+    bool renamed;                  /* the file was seen to arrive by a rename */
+    bool failed, warned;           /* in the file's present state */
     bool ever_failed, retries;
-    bool is_ranked;        /* the next three are set for this state */
-    bool continues;        /* a pass has its first rows */
-    double time;           /* of its first rows; NaN: unknown */
-    struct time_span bulk; /* of all its rows; NaN until bulk_of() has read them */
+    bool is_ranked;        /* `continues`, `time` and `bulk` are set for this state */
+    bool continues;        /* a pass has the file's first rows */
+    double time;           /* of the file's first rows; NaN: unknown */
+    struct time_span bulk; /* the period of all rows; NaN until bulk_of() has read them */
 };
 
 struct queued {
     struct entry *e;
     size_t place;    /* in the order of names, where numbers count by their value */
     size_t delivery; /* the place of its delivery's first file */
-    double at;       /* when it will be complete; then the time of its delivery's rows */
+    double at;       /* when the file will be complete; later, the time of its delivery's rows */
 };
 
 struct log_watch {
@@ -38,9 +38,9 @@ struct log_watch {
     struct storage_changes *changes;
     _Atomic bool interrupted;
     struct known_files known;
-    struct log_file given;   /* the last one */
+    struct log_file given;   /* the file that was given last */
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
-    struct text_set planned; /* of those, the ones that its delivery reads from their first row */
+    struct text_set planned; /* the resumed paths that are read from their first row */
     struct text_set paths;
     struct entry *entries; /* [paths.n], which only a scan moves */
     struct queued *queue;  /* [head, n_queued) are still to be given */
@@ -48,7 +48,7 @@ struct log_watch {
     uint64_t scan, warned_in_scan;
     bool thorough; /* this scan also checks the files that are not pending */
     bool prompted, settling, has_done_files, is_unavailable, is_away, is_late;
-    double took[2]; /* the last scan that was not thorough, and the last one that was */
+    double took[2]; /* seconds that the last ordinary scan, and the last thorough one, took */
     double now, next_scan, next_prompted_scan, next_thorough_scan, next_retry;
 };
 
@@ -62,22 +62,22 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e);
 
 /* ---- watch_order.c ---- */
 
-/* Has a store begin to fetch the first bytes of the file at place i of the queue. */
+/* Prefetches the first bytes of the file at place i of the queue from its object store. */
 void watch_expect_head(const struct log_watch *w, size_t i);
 int watch_by_name(const void *a, const void *b);
-/* Spark and Flink name a file by its task and at random. So the batches that they have added to
- * one folder come in the order of writing, and only the files of each batch in that of names. */
+/* Orders the batches that Spark or Flink have added to one folder by the time of writing, and only the files of each
+ * batch by name. These writers name a file by its task and at random. */
 void watch_order_batches(struct log_watch *w);
-/* The rest of a resumed delivery comes first. Next is what continues an earlier file, since it
- * was written before its successor. A delivery without a time stays behind the one that precedes
- * it by name. */
+/* Sorts the queued deliveries by their rows' times. The rest of a resumed delivery comes first. Next is what
+ * continues an earlier file, since it was written before its successor. A delivery without a time stays behind the
+ * one that precedes it by name. */
 void watch_order_deliveries(struct log_watch *w);
-/* Counters are exact only among the rows of one delivery, so the next one takes in those that
- * other writers have made of the same period. Files that follow each other overlap too if they
- * have late rows, but not by half of their periods. */
+/* Merges into the next delivery those that other writers have made of the same period, because counters are exact
+ * only among the rows of one delivery. Files that follow each other overlap too if they have late rows, but not by
+ * half of their periods. */
 void watch_merge_overlapping(struct log_watch *w);
-/* Counters take in all files of a delivery before the first is read. A copy of one of them must
- * therefore come after the delivery, and is then recognised like any other. */
+/* Moves copies of the next delivery's files behind that delivery, where they are recognised like any other copy.
+ * Counters take in all files of a delivery before the first is read. */
 enum status watch_postpone_copies(struct log_watch *w, struct error *err) MUST_USE;
 
 #endif

@@ -55,7 +55,7 @@ static int by_time(const void *a, const void *b)
     return x->place < y->place ? -1 : x->place > y->place;
 }
 
-/* The length of its path up to and with "/part-", if it is a delivery of its own; else 0. */
+/* The length of a file's path up to and with "/part-", if the file is a delivery of its own; else 0. */
 static size_t part_prefix(const struct log_watch *w, const struct entry *e)
 {
     const char *name = strrchr(e->listed.path, '/');

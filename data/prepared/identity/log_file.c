@@ -21,14 +21,14 @@ enum {
     FETCHED_WHOLE = 1 << 20,
     MOST_FOR_LINES = 16 << 20,
     MOST_FOR_REPEATS = 64 << 20,
-    LEAST_REPEATS = 8 /* fewer lines may be equal by chance, if the times are coarse */
+    LEAST_REPEATS = 8 /* repeated lines; fewer may be equal by chance, if times are coarse */
 };
 
-/* Reads forwards. After a failure it gives nothing, and close_reader() reports it. */
+/* Reads a file forwards. After a failure it gives nothing, and close_reader() reports it. */
 struct reader {
     const char *path;
     struct source_input input;
-    struct source_archive *archive; /* NULL: it gives the bytes as they are stored */
+    struct source_archive *archive; /* NULL: the bytes are given as they are stored */
     uint64_t at;
     enum status status;
     struct error *err;
@@ -59,7 +59,7 @@ static size_t read_block(struct reader *r, size_t n)
     return total;
 }
 
-/* With `as_text`, a compressed file is read decompressed. */
+/* Opens a file. With `as_text`, a compressed one is read decompressed. */
 static void open_reader(struct reader *r, const char *path, bool as_text, struct error *err)
 {
     *r = (struct reader){.path = path, .err = err};
@@ -94,7 +94,7 @@ static uint64_t sample_offset(uint64_t bytes, uint64_t i)
     return whole ? i * SAMPLE_BYTES : (bytes - SAMPLE_BYTES) * i / (N_SAMPLES - 1);
 }
 
-/* A small object is fetched whole, since its rows are read next. */
+/* Prefetches the samples of an object. A small one is fetched whole, since its rows are read next. */
 static void expect_samples(const char *path, uint64_t bytes)
 {
     if (bytes <= FETCHED_WHOLE && bytes) source_expect(path, 0, bytes);
@@ -110,7 +110,7 @@ static uint64_t hash_samples(struct reader *r, uint64_t bytes)
     if (r->status == ST_OK && !r->archive) expect_samples(r->path, bytes);
     for (uint64_t i = 0; i < N_SAMPLES && i * SAMPLE_BYTES < bytes; i++) {
         uint64_t at = sample_offset(bytes, i);
-        if (r->archive) hash_until(r, at); /* it cannot seek, so it reads up to there */
+        if (r->archive) hash_until(r, at); /* an archive cannot seek, so read up to there */
         r->at = at;
         size_t n = read_block(r, bytes - at < SAMPLE_BYTES ? bytes - at : SAMPLE_BYTES);
         hash = hash_bytes(r->block, n, hash);
@@ -244,7 +244,8 @@ static uint64_t count_repeated_lines(const struct log_file *f, struct text earli
     return is_same ? count_lines(at, end) : 0;
 }
 
-/* Positions count accepted rows. Any line that gave none may be among the repeats, and no new row must be lost for it. */
+/* Positions count accepted rows, but repeats are found as lines. Any line that gave no row may be among the repeats,
+ * and no new row must be lost for it. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header)
 {
     const uint64_t n = log_file_text_bytes(known);

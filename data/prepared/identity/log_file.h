@@ -17,20 +17,21 @@ struct file_position {
     uint64_t range_begin, range_first_row;
 };
 
-/* A file's *text* is its bytes after decompression. */
+/* A file of a log, with the hashes of its contents and how far it was read. Its *text* is its bytes after
+ * decompression. */
 struct log_file {
     const char *path; /* borrowed */
     uint64_t bytes;
     int64_t modified_ns;
-    /* Of the stored bytes: all of them up to 256 KiB, otherwise 16 evenly spaced samples that
-     * include both ends. */
+    /* A hash of the stored bytes: all of them up to 256 KiB, otherwise 16 evenly spaced samples that include both
+     * ends. */
     uint64_t hash;
     uint64_t id;                    /* stays when the file grows, or is renamed, copied or compressed */
     uint64_t head;                  /* the last of log_file_heads(); 0 in older journals */
-    uint64_t text_bytes, text_hash; /* 0 unless it is compressed */
+    uint64_t text_bytes, text_hash; /* 0 unless the file is compressed */
     uint64_t lines;                 /* from log_file_hash_lines(), or 0 */
     struct file_position next;      /* the first row that no pass has */
-    bool complete;                  /* there is no such row */
+    bool complete;                  /* passes have all rows of the file */
 };
 
 static inline uint64_t log_file_text_bytes(const struct log_file *f)
@@ -38,7 +39,8 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
     return f->text_bytes ? f->text_bytes : f->bytes;
 }
 
-/* The next six fail if the file cannot be read, with ST_DATA if its compression is damaged. */
+/* The six functions below that return a status fail if the file cannot be read, with ST_DATA if its compression is
+ * damaged. */
 
 /* Computes only log_file.hash, of the first `bytes` bytes. */
 enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out, struct error *err) MUST_USE;
@@ -47,7 +49,7 @@ enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
 /* Sets `lines` of a described file to a hash of its text that does not depend on the order of the
  * lines. It stays 0 above 16 MiB of text. */
 enum status log_file_hash_lines(struct log_file *f, struct error *err) MUST_USE;
-/* ST_NOINPUT unless the file still begins with the bytes that it had. */
+/* Returns ST_NOINPUT unless the file still begins with the bytes that it had. */
 enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
 /* Whether the text of f begins with all the text that `known` had. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known, bool *out,
@@ -58,12 +60,12 @@ enum status log_file_continues(const struct log_file *f, const struct log_file *
 enum { LOG_FILE_HEADS = 160 };
 enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], size_t *n, struct error *err) MUST_USE;
 
-/* A writer that restarts may begin its next file with the last lines of the one before. Gives the number of f's
- * first rows that are certainly such repeats, for formats with a row on each line. `known` was read to its end.
- * It is 0 if f has nothing else, if either file cannot be read, or above 64 MiB of known text. */
+/* Returns the number of f's first rows that certainly repeat the last lines of `known`, as when a writer restarts.
+ * This is for formats with a row on each line. `known` was read to its end. The result is 0 if f has nothing else,
+ * if either file cannot be read, or above 64 MiB of known text. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header);
 
-/* Describes the rows from first_row up to f->next. The path is borrowed, here and in reverse. */
+/* Convert a file to the journal's entry for its rows from first_row up to f->next, and back. The path is borrowed. */
 struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row);
 struct log_file log_file_of_entry(const struct file_entry *e);
 

@@ -9,21 +9,21 @@
 #include "data/prepared/retrieval/histories.h"
 
 struct collection {
-    struct catalogue *catalogue; /* either may be NULL */
+    struct catalogue *catalogue; /* this or `histories` may be NULL */
     struct histories *histories;
     uint64_t step;                /* that the items of these rows get */
-    bool times_by_step;           /* it stands for the rows' times, in a followed log that has none */
+    bool times_by_step;           /* `step` stands for the rows' times, in a followed log that has none */
     bool takes_all;               /* the rows that training leaves out go into the catalogue too */
-    bool skips_learnt;            /* it leaves out the rows that a hot start skips */
+    bool skips_learnt;            /* the rows that a hot start skips are left out */
     struct earlier_rows *earlier; /* is told of the positive rows; or NULL */
 };
 
-/* The next three functions are collective. Each worker reads a share, and all get the same result. The old rows
- * of erased ids (data.counter_past) go nowhere. */
+/* collect_log(), collect_test() and collect_pass() are collective. Each worker reads a part of the rows, and all get
+ * the same result. The old rows of erased ids (data.counter_past) go nowhere. */
 
-/* Adds the rows of a finished log; valid and eval may be NULL. The rows that training selects go into
- * the catalogue and into all histories. Any others go only into the seen items, and with times into
- * the catalogue's rests. With one_pass, this parses the whole source. */
+/* Adds the rows of a finished log to the collection; valid and eval may be NULL. The rows that training selects go
+ * into the catalogue and into all histories. Any others go only into the seen items, and with times into the
+ * catalogue's rests. With one_pass, this parses the whole source. */
 enum status collect_log(const struct dataset *train, const struct dataset *valid, const struct dataset *eval,
                         const struct collection *into, struct error *err) MUST_USE;
 /* Adds rows for evaluation that collect_log() was not given. */

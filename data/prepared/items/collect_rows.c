@@ -18,9 +18,9 @@
 
 /* What is known of data.eval while a data set is read. */
 struct eval_rows {
-    const struct source_cfg *source; /* if it has the very files of data.train; else NULL */
-    bool is_apart;                   /* none of its files is among those */
-    double first_time;               /* INFINITY if it has none */
+    const struct source_cfg *source; /* data.eval, if it has the very files of data.train; else NULL */
+    bool is_apart;                   /* data.eval shares no file with data.train */
+    double first_time;               /* of data.eval; INFINITY if it has none */
 };
 
 struct collector {
@@ -57,7 +57,7 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     return ST_OK;
 }
 
-/* A pass has no source, so its filter selects all rows. */
+/* Opens the filters that give roles to the rows. A pass has no source, so its filter selects all rows. */
 static enum status open_givers(struct collector *c, const struct eval_rows *eval, struct error *err)
 {
     const struct dataset_spec *spec = &c->d->spec;
@@ -100,7 +100,8 @@ static void give_all(struct collector *c, enum row_role role)
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
-/* A row that was never shown says nothing about its user, unless another source selects it. */
+/* Adds a slice without the rows that were never shown. Such a row says nothing about its user, unless another source
+ * selects it. */
 static enum status add_shown(struct collector *c, const struct page_slice *s, struct error *err)
 {
     bool is_shown[PAGE_ROWS] = {0};
@@ -156,7 +157,7 @@ static enum status merge_items(struct catalogue *to, struct text bytes, uint64_t
     return st;
 }
 
-/* NULL if there is none. */
+/* The catalogue that gets this part of a share, or NULL if there is none. */
 static struct catalogue *catalogue_of(const struct collector *c, size_t part)
 {
     struct catalogue *whole = c->into->catalogue;
@@ -189,7 +190,8 @@ static enum status merge_in_order(const struct collector *c, struct error *err)
     return st;
 }
 
-/* Collective. `st` is the outcome of reading this worker's shares. */
+/* Collective. Merges the shares of all workers in the order of the rows. `st` is the outcome of reading this
+ * worker's. */
 static enum status merge_shares(struct collector *c, enum status st, struct error *err)
 {
     const struct team *team = c->d->spec.team;
@@ -239,7 +241,8 @@ static enum status read_parts(struct collector *c, const struct pass *pass, stru
     return ST_OK;
 }
 
-/* The rows have the numbers that they will have in training, so the same ones are held out. */
+/* Collects the rows of data.one_pass by parsing its source. They have the numbers that they will have in training,
+ * so the same ones are held out. */
 static enum status collect_one_pass(struct collector *c, struct error *err)
 {
     const struct settings *s = c->d->spec.schema->settings;
@@ -266,17 +269,18 @@ static enum status read_all(struct collector *c, struct error *err)
     return merge_shares(c, read_prepared(c, err), err);
 }
 
-/* Without times, equal entries of two runs are the same rows only if the runs share a file. */
+/* Whether the rows are known to be new to the collection. Without times, equal entries of two runs are the same rows
+ * only if the runs share a file. */
 static bool are_rows_new(const struct collector *c)
 {
     const struct earlier_rows *earlier = c->into->earlier;
-    if (!c->d->spec.source) return true; /* a pass */
+    if (!c->d->spec.source) return true; /* a followed job's pass has no source */
     if (!earlier || c->maker.time.expr) return false;
     return !earlier->learnt && !earlier->seen && !earlier->repeats_all;
 }
 
-/* A hot start or another source may have brought some of these rows already. So the latest rows so
- * far are set aside, and are united with the new ones. */
+/* Reads the rows, some of which a hot start or another source may have brought already. So the catalogues' latest
+ * rows so far are set aside, and are united with the new ones. */
 static enum status read_once(struct collector *c, struct error *err)
 {
     struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};
@@ -311,7 +315,7 @@ enum status collect_pass(const struct dataset *pass, const struct collection *in
 
 /* ---- a finished log ---- */
 
-/* Only the leader lists files. */
+/* Collective. Finds whether the training and test data have no file in common. Only the leader lists files. */
 static enum status find_apart(const struct dataset *train, const struct dataset *eval, bool *out, struct error *err)
 {
     const struct team *team = train->spec.team;

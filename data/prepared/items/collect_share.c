@@ -119,15 +119,15 @@ struct item_slice {
     const struct page *page;
     uint64_t first_row; /* of the page */
     struct catalogue *to;
-    size_t part;         /* of the share, that `to` is */
+    size_t part;         /* which part of the share `to` is */
     const double *times; /* [PAGE_ROWS] as the rows have them, or NaN */
-    /* By the code of an id in the page: */
+    /* These arrays are indexed by the code of an item's id in the page. */
     bool is_met[MOST_CODES];
-    uint32_t places[MOST_CODES];      /* SET_NONE: it is no item */
-    uint32_t latest_rows[MOST_CODES]; /* whose cells the item gets; or SET_NONE */
+    uint32_t places[MOST_CODES];      /* in the catalogue; SET_NONE: the id is no item */
+    uint32_t latest_rows[MOST_CODES]; /* the row whose cells the item gets; or SET_NONE */
 };
 
-/* With `catalogue: table`, the table has named all items before. */
+/* Finds or adds the item of a code in the catalogue. With `catalogue: table`, the table has named all items before. */
 static enum status meet_item(struct item_slice *s, uint32_t code, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -200,7 +200,8 @@ static enum status count_row(struct item_slice *s, uint32_t row, double time, st
     return count_positive(s, row, (struct latest_entry){time, place, 1}, err);
 }
 
-/* Two spellings of one id have two codes, so the rows are taken in their order. */
+/* Gives an item the cells of this row, if it is the item's latest. Two spellings of one id have two codes, so the
+ * rows are taken in their order. */
 static enum status take_cells(const struct item_slice *s, uint32_t row, double time, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -220,7 +221,7 @@ static enum status take_cells(const struct item_slice *s, uint32_t row, double t
 struct timed_slice {
     const struct page_slice *slice;
     const enum row_role *roles;
-    double times[PAGE_ROWS]; /* NaN: it has none */
+    double times[PAGE_ROWS]; /* NaN: the row has no time */
 };
 
 static double item_time(const struct share_maker *m, double time)

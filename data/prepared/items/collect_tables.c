@@ -15,7 +15,7 @@ struct item_table {
     size_t n;
     const char **names;
     const struct list_cfg **missing;
-    size_t *cells; /* of the catalogue */
+    size_t *cells; /* the catalogue's columns that it fills */
     struct text *texts;
     struct raw_field *fields;
     struct arena arena;
@@ -62,7 +62,7 @@ static enum status take_items(struct item_table *t, struct catalogue *c, struct 
     return catalogue_relist(c, false, err);
 }
 
-/* key_columns[t->cfg->keys.n] are of the catalogue. */
+/* Finds an item's row in the side table. key_columns[t->cfg->keys.n] are the catalogue's columns with the key. */
 static uint32_t find_row(const struct item_table *t, const struct catalogue *c, size_t place, const size_t *key_columns)
 {
     struct text key[JOIN_MAX_KEYS];

@@ -8,19 +8,19 @@
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/histories.h"
 
-/* Set the first four members, and zero the rest. */
+/* Counts the rows that repeat those of an earlier run. Set the first four members, and zero the rest. */
 struct earlier_rows {
-    struct catalogue *catalogue; /* the earlier run's; borrowed, like the next */
-    /* These tell about rows without times. With the earlier run's seen items, a row is repeated if its
-     * user and item have been learnt. */
+    struct catalogue *catalogue; /* the earlier run's; borrowed, like `seen` */
+    /* The earlier run's seen items. This and the next two members judge rows without times: with seen items, a row
+     * is repeated if its user and item have been learnt. */
     const struct counter_histories *seen;
     uint64_t *learnt; /* owned: the record's bits for the training rows, or NULL */
-    bool repeats_all; /* a guess, where the record cannot tell */
+    bool repeats_all; /* a guess that all rows are repeated, where the record cannot tell */
     struct repeated_rows {
         uint64_t in[N_RESTS + 1]; /* by `part` */
     } * repeated;                 /* for each item of `catalogue`, among the rows of this worker */
 };
-/* Close it also after a failure. */
+/* Gets `e` ready for counting. Close it also after a failure. */
 enum status earlier_rows_open(struct earlier_rows *e, struct error *err) MUST_USE;
 void earlier_rows_close(struct earlier_rows *e);
 

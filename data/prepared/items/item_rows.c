@@ -20,7 +20,7 @@ struct conversion {
     const struct catalogue *catalogue;
     const struct schema *schema;
     struct item_rows *to;
-    size_t *cells;            /* [n_columns] of the catalogue, or SIZE_MAX */
+    size_t *cells;            /* [n_columns] the catalogue's column for each, or SIZE_MAX */
     struct text *texts;       /* [n_columns] */
     struct raw_field *fields; /* [n_columns] */
     struct raw_field *none;   /* [n_columns] all missing */
@@ -95,7 +95,8 @@ static enum status set_feature(struct conversion *v, size_t place, size_t f, str
     return parser_set_feature(&v->writer, f, v->none, v->scratch, &v->list, err);
 }
 
-/* Two ids may have one key, such as 7 and 07 with `key: uint64`. The first stands for both. */
+/* Notes which item an id's key stands for. Two ids may have one key, such as 7 and 07 with `key: uint64`. The first
+ * stands for both. */
 static enum status note_key(struct conversion *v, size_t place, struct error *err)
 {
     struct pool_source *pool = &v->to->pool;
@@ -205,8 +206,8 @@ static void find_weights(const struct item_rows *r, size_t m, const double *weig
     for (size_t j = 0; j < m; j++) items[j] = r->drawable[items[j]];
 }
 
-/* The j-th of M negatives comes from the j-th M-th of the weights. Each item is expected as often
- * as with independent draws, but fewer are repeated. */
+/* Draws a stratified sample: the j-th of M negatives comes from the j-th M-th of the weights. Each item is expected
+ * as often as with independent draws, but fewer are repeated. */
 void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step, uint32_t *drawn)
 {
     const struct rng rng = rng_make(seed, RNG_POOL, step);

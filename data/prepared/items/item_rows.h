@@ -18,15 +18,14 @@ struct item_rows {
      * item's side reads only the id, such an item's vector is noise, and all can be negatives. */
     uint32_t *drawable;
     size_t n_drawable;
-    double *cumulative; /* [n_drawable] the weights of those up to each */
-    /* A cell that its feature cannot parse counts as missing. These are their number, and what is
-     * wrong with the first. */
+    double *cumulative; /* [n_drawable] the running sum of the drawable items' weights */
+    /* The number of cells that their feature cannot parse, which count as missing, and what is wrong with the first. */
     size_t n_bad_cells;
     struct error first_bad;
     struct arena arena;
 };
 
-/* The schema, the fit and item_side[n_features] are borrowed. */
+/* Makes the rows of a catalogue's items. The schema, the fit and item_side[n_features] are borrowed. */
 enum status item_rows_create(const struct catalogue *c, const struct schema *s, const struct fit *fit,
                              const bool *item_side, struct item_rows **out, struct error *err) MUST_USE;
 void item_rows_destroy(struct item_rows *r);

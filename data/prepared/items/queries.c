@@ -22,9 +22,9 @@ struct finder {
     const struct layout *layout;
     struct queries *out;
     const struct counter_histories *seen; /* or NULL */
-    bool drops_seen;                      /* otherwise they only tell the queries apart */
+    bool drops_seen;                      /* otherwise seen items only tell the queries apart */
     struct kept_counter seen_reader;
-    size_t user_column;   /* of a page, or SIZE_MAX */
+    size_t user_column;   /* the index of data.user in a page, or SIZE_MAX */
     size_t list;          /* the feature that reads the timed list of seen items, or SIZE_MAX */
     struct row_expr time; /* given only if the earlier rows count as seen */
     struct filter filter;
@@ -76,7 +76,7 @@ static uint64_t hash_user_side(const struct finder *f, const struct page *p, siz
     return h;
 }
 
-/* 0 if the row has no data.user. */
+/* The hash of the row's data.user, or 0 if it has none. */
 static uint64_t hash_user(const struct finder *f, const struct page *p, size_t row)
 {
     char room[VALUES_ID];
@@ -249,7 +249,8 @@ static enum status sight_slice(void *finder, const struct page_slice *s, struct 
     return ST_OK;
 }
 
-/* A sample of one pass holds only selected rows. */
+/* Goes through all rows to note the items that their users have seen. A sample of data.one_pass holds only selected
+ * rows. */
 static enum status sight_rows(struct finder *f, struct error *err)
 {
     const struct dataset *d = f->spec->data;
@@ -276,7 +277,7 @@ static enum status find_seen(struct finder *f, struct error *err)
 
 /* ---- the whole ---- */
 
-/* Of the features that read the list, the one that keeps most of it. */
+/* Finds the feature that keeps most of the timed list of seen items, or SIZE_MAX. */
 static size_t find_list(const struct schema *s, const struct counter_cfg *seen)
 {
     size_t best = SIZE_MAX, longest = 0;

@@ -17,7 +17,7 @@ struct row_choice {
     void *arg;
 };
 
-/* All is borrowed. */
+/* What queries are made from. Everything that this points to is borrowed. */
 struct queries_spec {
     const struct dataset *data;
     size_t task; /* whose positive rows count, among all tasks */
@@ -28,32 +28,32 @@ struct queries_spec {
     const bool *user_side; /* [n_features] */
     /* The users are divided by their hash into n_parts, and only one part is read. */
     uint64_t part, n_parts;
-    const struct row_choice *choice; /* NULL: all rows are */
+    const struct row_choice *choice; /* NULL: all rows are measured */
 };
 
 struct query {
     uint32_t user;           /* numbered from 0 */
     uint32_t n_targets;      /* also those that the catalogue lacks */
-    size_t first, n_known;   /* the places of the others in `places`, ascending */
+    size_t first, n_known;   /* the targets that the catalogue has: a range of `places`, ascending */
     size_t listed, n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
     uint64_t group;          /* of retrieve.seen */
-    double moment;           /* as in histories.h */
+    double moment;           /* which of the group's items it has seen (histories.h) */
     uint64_t row;            /* the number of its first row */
 };
 
 struct queries {
     struct query *v; /* [n] in the order of their first rows */
     size_t n;
-    struct key_set users; /* their hashes */
-    uint64_t n_rows;      /* positive ones */
+    struct key_set users; /* the hashes of the queries' users */
+    uint64_t n_rows;      /* positive rows */
     struct record record;
     struct store *store; /* row i is the first row of query i */
     uint32_t *places, *listed;
     struct seen_places seen;
-    size_t most_seen; /* of queries_seen() */
+    size_t most_seen; /* the largest result of queries_seen() */
 };
 
-/* Not collective. Close the result also after a failure. */
+/* Reads the rows into queries. Not collective. Close the result also after a failure. */
 enum status queries_open(const struct queries_spec *spec, struct queries *out, struct error *err) MUST_USE;
 void queries_close(struct queries *q);
 

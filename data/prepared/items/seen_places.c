@@ -50,7 +50,7 @@ static int compare_by_place(const void *a, const void *b)
     return compare_sightings(a, b);
 }
 
-/* Only a group's first sighting of an item is kept, or a bot would cost the square of its rows. */
+/* Keeps only a group's first sighting of an item, or a bot would cost the square of its rows. */
 void seen_places_sort(struct seen_places *s)
 {
     size_t n = 1;
@@ -86,7 +86,8 @@ size_t seen_places_most(const struct seen_places *s, uint64_t group, double mome
     return histories_find(s->histories, group)->n + n_earlier;
 }
 
-/* A row that training had left out may be the very row that is evaluated now. */
+/* Whether this group and item are those of an evaluated row. A row that training had left out may be the very row
+ * that is evaluated now. */
 static bool is_evaluated(const struct seen_places *s, uint64_t group, uint32_t place)
 {
     return key_set_find(&s->evaluated, hash_pair(group, place)) != SET_NONE;

@@ -13,7 +13,7 @@ struct sighting {
     uint32_t place;
 };
 
-/* A zeroed struct has seen nothing. */
+/* The seen items of all groups, as places in the catalogue. A zeroed struct has none. */
 struct seen_places {
     const struct counter_histories *histories;
     uint32_t *by_code;        /* the place of each id of the histories, or SET_NONE */
@@ -22,7 +22,8 @@ struct seen_places {
     struct key_set evaluated; /* pairs of a group and a place */
 };
 
-/* The histories are borrowed. Close the result also after a failure. */
+/* Finds the catalogue's place for each id of the histories, which are borrowed. Close the result also after a
+ * failure. */
 enum status seen_places_open(const struct counter_histories *h, const struct catalogue *c, struct seen_places *out,
                              struct error *err) MUST_USE;
 void seen_places_close(struct seen_places *s);
@@ -31,10 +32,10 @@ void seen_places_close(struct seen_places *s);
 enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected, struct error *err) MUST_USE;
 void seen_places_sort(struct seen_places *s);
 
-/* Writes the places that a row of this group and this moment (histories.h) has seen, in any order and
- * perhaps repeated, and returns their number. Both functions are thread-safe. */
+/* Writes the places that a row of this group and this moment (histories.h) has seen, in any order and perhaps
+ * repeated, and returns their number. This and seen_places_most() are thread-safe. */
 size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment, uint32_t *out);
-/* At least that number. */
+/* Returns an upper bound on the result of seen_places_of(). */
 size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment);
 
 #endif

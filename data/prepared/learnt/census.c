@@ -1,4 +1,5 @@
-/* Checkpoints hold checksums, so the way in which they are computed must not change. */
+/* Takes and packs the census of a pass. Checkpoints hold its checksums, so the way in which they are computed must
+ * not change. */
 #include "data/prepared/learnt/census.h"
 
 #include <math.h>
@@ -8,7 +9,7 @@
 
 struct row_hashes {
     uint64_t by[N_IDENTITIES];
-    uint64_t labelled; /* its part of the checksum */
+    uint64_t labelled; /* the row's part of the checksum */
 };
 
 unsigned census_column_origin(const struct data_cfg *data, const struct raw_columns *all, const char *name)
@@ -41,7 +42,7 @@ unsigned census_feature_origins(const struct schema *s, size_t feature)
 
 /* ---- hashing rows ---- */
 
-/* A time that cannot be read leaves *out as it is; the joins report that. */
+/* Reads a row's data.time. A time that cannot be read leaves *out as it is; the joins report that. */
 static enum status read_time(struct census_taker *t, const struct page *page, size_t row, double *out,
                              struct error *err)
 {

@@ -24,12 +24,12 @@ struct census {
     uint64_t rows;
     uint64_t checksum; /* of the features and labels of all rows */
     float rate;        /* of the sample, as in fingerprint_is_sampled() */
-    /* One for each sampled row. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
+    /* The fingerprints of the sampled rows. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
     const uint64_t *hashes[N_IDENTITIES];
     size_t n[N_IDENTITIES];
 };
 
-/* The bytes stay borrowed. Damaged ones set u->bad. */
+/* Returns a view of a packed census, whose bytes stay borrowed. Damaged ones set u->bad. */
 struct census census_unpack(struct unpacker *u);
 
 enum { MAIN_IDS = 2 };
@@ -40,14 +40,14 @@ struct census_taker {
     struct moment_scratch scratch;
     struct raw_field *fields; /* of the time's columns in one row, and their texts */
     struct text *texts;
-    struct row_hashes *rows; /* lowering n forgets the last ones */
+    struct row_hashes *rows; /* [n] the rows so far; lowering n forgets the last ones */
     size_t n, capacity;
 };
 /* Sets only the features and ids of a zeroed taker. */
 void census_choose_features(struct census_taker *t, const struct schema *s);
-/* with_time: the pages will keep the columns of t->time. Close it also after a failure. */
+/* Begins a census. with_time: the pages will keep the columns of t->time. Close the taker also after a failure. */
 enum status census_open(const struct schema *s, bool with_time, struct census_taker *t, struct error *err) MUST_USE;
-/* The arguments are those of take_slice. */
+/* Adds the rows of a slice to the census. The arguments are those of take_slice. */
 enum status census_add(void *taker, const struct page_slice *s, struct error *err) MUST_USE;
 void census_pack(const struct census_taker *t, struct buffer *out);
 void census_close(struct census_taker *t);

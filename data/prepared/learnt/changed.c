@@ -1,4 +1,4 @@
-/* Both checks read only samples of the files. */
+/* Checks whether side tables and training files have changed, from samples of their bytes. */
 #include "data/prepared/learnt/changed.h"
 
 #include <string.h>
@@ -21,7 +21,8 @@ static bool reads_join(const struct schema *s, const char *text, size_t join)
     return reads;
 }
 
-/* Preparing reports a file that cannot be read. Here it only gives another hash. */
+/* Adds samples of a source's files to the hash. A file that cannot be read only gives another hash; preparing
+ * reports it. */
 static uint64_t hash_files(const struct source_cfg *source, uint64_t hash)
 {
     const char **files;
@@ -49,7 +50,8 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
     return hash;
 }
 
-/* Each name is expanded alone, because one that is gone must not hide the others. */
+/* Lists the paths of a source's files. Each name is expanded alone, because one that is gone must not hide the
+ * others. */
 static enum status list_paths(const struct source_cfg *source, struct arena *arena, struct buffer *paths,
                               struct error *err)
 {
@@ -81,7 +83,7 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         const struct file_match m = c.files[i].match;
         /* Only the first of two copies is the run's own. */
         const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN && c.fates[m.entry].n_files;
-        /* A night may leave out the files of earlier runs, which its states have all the same. */
+        /* A retraining may leave out the files of earlier runs, which its states have all the same. */
         if (!c.files[i].state.bytes || (m.entry < l->n_earlier && m.relation == FILE_SAME)) continue;
         log_file_pattern(paths[i], pattern);
         const char *name = arena_strdup(arena, pattern);

@@ -11,7 +11,7 @@ uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *sp
 /* What has become of the files of a checkpoint's own run. */
 struct own_files {
     size_t n, n_lost; /* n is 0 if the checkpoint lists none */
-    bool is_list_cut; /* it lists only some, and n is 0 too */
+    bool is_list_cut; /* the checkpoint lists only some files, and n is 0 too */
     /* Patterns for the files that are unchanged, or have only grown. */
     struct list_cfg intact;
     /* Patterns for all files of the source but the unchanged ones. */
@@ -19,7 +19,7 @@ struct own_files {
     const char *other; /* a file of the source that is not intact, or NULL */
     bool has_deleted;  /* not all lost files can have been rewritten */
 };
-/* Looks for them among the files that the source has now. The arena gets the names. */
+/* Looks for the files of the checkpoint's own run among those that the source has now. The arena gets the names. */
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source, struct arena *arena,
                                   struct own_files *out, struct error *err) MUST_USE;
 

@@ -7,8 +7,8 @@
 struct alignment {
     const struct row_selection *judge;
     size_t n_slots;
-    struct key_set anchors; /* of the slots */
-    bool *is_taken;         /* by slot: it stands for one chunk only */
+    struct key_set anchors; /* the hashes at which the recorded chunks begin */
+    bool *is_taken;         /* by slot: a chunk has it already, and no other may */
     size_t next;            /* the slot after the one that was taken last */
 };
 
@@ -23,7 +23,7 @@ static void take(struct alignment *a, size_t i, struct group *g)
     g->slot = slot_at(a, i);
 }
 
-/* Gives the index of the slot, or n_slots. */
+/* Returns the index of the chunk's recorded slot, or n_slots. */
 static size_t find_slot(struct alignment *a, struct group *g)
 {
     if (key_set_find(&a->anchors, hash_mix((uint64_t)g->first)) == SET_NONE) return a->n_slots;
@@ -37,8 +37,8 @@ static size_t find_slot(struct alignment *a, struct group *g)
     return a->n_slots;
 }
 
-/* Only what lies between unchanged chunks belongs to a recorded period. The rest of the file is new,
- * at whichever end the export grows. */
+/* Gives a file's chunks their periods. Only what lies between unchanged chunks belongs to a recorded period. The
+ * rest of the file is new, at whichever end the export grows. */
 static void set_periods(const struct row_selection *j, struct group *first, struct group *end)
 {
     while (first < end && selection_has_other_rows(j, first)) first++;
@@ -49,7 +49,8 @@ static void set_periods(const struct row_selection *j, struct group *first, stru
     }
 }
 
-/* A file's first chunk has no hash, so it gets the slot before that of the second. */
+/* Finds the recorded slots of one file's chunks. The first chunk has no hash, so it gets the slot before that of the
+ * second. */
 static void align_file(struct alignment *a, struct group *first, struct group *end)
 {
     for (struct group *g = first; g < end; g++) {
@@ -68,7 +69,7 @@ static void align_files(struct alignment *a, bool are_known)
     }
 }
 
-/* Known files come first, so that another file with the same rows counts as new while they remain. */
+/* Aligns known files first, so that another file with the same rows counts as new while they remain. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err)
 {
     struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};

@@ -14,7 +14,8 @@ static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
 static const double LEAST_IF_PARTIAL = 0.002, LEAST_IF_AMBIGUOUS = 0.9;
 enum { LEAST_MATCHES = 8 };
 
-/* A row's *position* is its time if the fingerprints have that, and otherwise its number. */
+/* The stretch of a file that has learnt rows. A row's *position* is its time if the fingerprints have that, and
+ * otherwise its number. */
 struct copied_stretch {
     double first, last; /* the positions of learnt probes */
     uint64_t n_learnt;
@@ -26,7 +27,7 @@ static bool is_timed(const struct learnt_copies *c)
     return c->head->kind.way == FINGERPRINT_TIMED;
 }
 
-/* The same users may have got the same items again. */
+/* Whether equal fingerprints may be different examples, as when the same users get the same items again. */
 static bool is_ambiguous(const struct learnt_copies *c)
 {
     return c->head->kind.way == FINGERPRINT_ALONE || (is_timed(c) && c->head->chance > LEARNT_MOST_CHANCE);
@@ -63,7 +64,7 @@ static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
     to->n_after += s.n_after;
 }
 
-/* The rows of a later day are no probes, so the index is made only when it is needed. */
+/* Makes the hash set of the sample, on first need. The rows of a later day are no probes, and need none. */
 static enum status need_index(struct learnt_copies *c, struct error *err)
 {
     if (c->sampled.n) return ST_OK;
@@ -133,7 +134,7 @@ static enum status read_rows(struct learnt_copies *c, const struct dataset *d, b
 
 static enum status make_stretches(struct learnt_copies *c, struct error *err)
 {
-    /* The second half is that of struct reading. */
+    /* The second half of the array becomes `own` of struct reading. */
     c->files = mem_zeroed(2 * c->n_files, sizeof *c->files);
     return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
 }
@@ -156,8 +157,8 @@ void learnt_copies_close(struct learnt_copies *c)
     mem_free(c->files);
 }
 
-/* A stretch goes on where no probe speaks against it. But logs grow at their end, so it does that
- * there only up to the learnt time. */
+/* A stretch of copies goes on where no probe speaks against it. But logs grow at their end, so it does that there
+ * only up to the learnt time. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i)
 {

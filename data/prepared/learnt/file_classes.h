@@ -11,8 +11,8 @@
 /* How a file relates to an entry of the list. A later value is a closer relation. */
 enum file_relation {
     FILE_UNKNOWN,
-    FILE_EDITED, /* it has only the entry's beginning, or its name */
-    FILE_GROWN,  /* it begins with the entry's whole text, perhaps compressed */
+    FILE_EDITED, /* the file has only the entry's beginning, or its name */
+    FILE_GROWN,  /* the file begins with the entry's whole text, perhaps compressed */
     FILE_SAME
 };
 
@@ -22,16 +22,16 @@ struct file_match {
     bool is_proven; /* a write between the samples would have been noticed */
 };
 
-/* Set the first three members, which are borrowed, and zero the rest. */
+/* An index of a stored list of files. Set the first three members, which are borrowed, and zero the rest. */
 struct file_index {
     const struct learnt_file *entries;
     size_t n;
     /* NULL, or [n] hashes of the paths. A list with names has no heads, so it cannot tell that a file has grown. */
     const uint64_t *names;
 
-    struct file_match *matches; /* [n_matches] of the last file */
+    struct file_match *matches; /* [n_matches] of the file that was looked up last */
     size_t n_matches;
-    uint64_t hash; /* of that file, if the list has names */
+    uint64_t hash; /* of the file that was looked up last, if the list has names */
     struct key_set keys;
     uint32_t *first, *next;
 };
@@ -43,15 +43,17 @@ struct file_classes {
     struct classified_file {
         struct source_guard state; /* zeros if the file is gone */
         uint64_t hash;
-        /* The entry of its name. Without names, it is the closest entry, and of equal ones the newest that no other file has. */
+        /* The list's entry with the file's name. Without names, it is the closest entry, and of equal ones the
+         * newest that no other file has. */
         struct file_match match;
     } * files;
     struct entry_fate {
-        enum file_relation closest; /* of any file */
-        size_t n_files;             /* that match it, and hold its rows */
+        enum file_relation closest; /* the closest relation that any file has to the entry */
+        size_t n_files;             /* that match the entry, and hold its rows */
     } * fates;
 };
-/* The arena gets the result. A file that cannot be read is unknown, and its error is returned at the end. */
+/* Matches today's files with a stored list. The arena gets the result. A file that cannot be read is unknown, and
+ * its error is returned at the end. */
 enum status file_classes_make(struct file_index index, const char *const *paths, size_t n, struct arena *arena,
                               struct file_classes *out, struct error *err) MUST_USE;
 

@@ -1,4 +1,4 @@
-/* The values come from the prepared rows. The hash of a context rolls from row to row. */
+/* Computes fingerprints from the values of prepared rows. The hash of a context rolls from row to row. */
 #include "data/prepared/learnt/fingerprint.h"
 
 #include <assert.h>
@@ -33,7 +33,8 @@ uint64_t fingerprint_feature_name(const struct schema *s, size_t feature)
     return text ? hash_bytes(text, strlen(text), p->store) : 0;
 }
 
-/* Joined and counted values may differ when a row comes again. */
+/* Whether a feature is a single value from a column of the log itself. Joined and counted values may differ when a
+ * row comes again. */
 static bool is_plain(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
@@ -46,7 +47,8 @@ static uint64_t label_name(const struct schema *s, size_t task)
     return text && s->plan->tasks[task].label.expr ? hash_id(text, strlen(text)) : 0;
 }
 
-/* Ids come before numbers, which another format may round. */
+/* Returns the name of the plain feature with the most distinct values in the page. Ids come before numbers, which
+ * another format may round. */
 static uint64_t most_varied(const struct page *page, uint64_t other_than)
 {
     const struct layout *l = page->layout;
@@ -137,7 +139,7 @@ ALWAYS_INLINE void hash_cells(const struct page_slice *s, struct column c, bool 
     }
 }
 
-/* The usual widths of codes get loops of their own. */
+/* Adds a column's values to the rows' hashes. The usual widths of codes get loops of their own. */
 ALWAYS_INLINE void hash_column(const struct page_slice *s, const struct column *c, bool has_keys, uint64_t *hashes)
 {
     if (c->code_bytes == 1)
@@ -148,7 +150,7 @@ ALWAYS_INLINE void hash_column(const struct page_slice *s, const struct column *
         hash_cells(s, *c, has_keys, c->code_bytes, hashes);
 }
 
-/* A list is represented by its length and its first and last items. */
+/* Adds a feature to the rows' hashes. A list is represented by its length and its first and last items. */
 static void hash_feature(const struct page_slice *s, size_t feature, uint64_t *hashes)
 {
     const struct layout *layout = s->page->layout;
@@ -219,7 +221,7 @@ static void roll_through(struct fingerprinter *f, const struct cursor *c)
     }
 }
 
-/* A context begins anew with each file, since files come and go. */
+/* Brings the rolling context up to the cursor's page. A context begins anew with each file, since files come and go. */
 static enum status roll_page(struct fingerprinter *f, const struct cursor *c, struct error *err)
 {
     size_t first = c->segment;
@@ -268,7 +270,7 @@ enum status fingerprinter_run(struct fingerprinter *f, const struct cursor *c, c
 
 /* ---- all rows ---- */
 
-/* Each segment gets a copy, with the last two members. */
+/* The state of fingerprints_visit(). Each segment gets a copy, in which the last two members are set. */
 struct visit {
     struct fingerprint_kind kind;
     fingerprint_visitor *visitor;

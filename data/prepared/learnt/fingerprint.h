@@ -6,18 +6,20 @@
 
 #include "data/prepared/read/cursor.h"
 
-/* A list that is shown twice must not look like a copy, so the context is longer than usual lists. */
+/* The most features in a fingerprint, and the number of earlier rows in its context. A list that is shown twice must
+ * not look like a copy, so the context is longer than usual lists. */
 enum { FINGERPRINT_FEATURES = 16, FINGERPRINT_CONTEXT = 128 };
 enum fingerprint_way { FINGERPRINT_ALONE, FINGERPRINT_TIMED, FINGERPRINT_IN_CONTEXT };
 
-/* The columns are hashes of what they read, so other configurations find them too. 0: there is none. */
+/* What a fingerprint covers. Features and the label are named by hashes of what they read, so other configurations
+ * find them too. 0: there is none. */
 struct fingerprint_kind {
     uint64_t features[FINGERPRINT_FEATURES], label;
     uint32_t way;
-    uint32_t is_short; /* by fingerprint_shorten() */
+    uint32_t is_short; /* fingerprint_shorten() is applied */
 };
-/* For finished data. Takes the two features that vary most in the first rows, the first label, and
- * the time if the rows have one. */
+/* Chooses what the fingerprints of a finished log cover: the two features that vary most in the first rows, the
+ * first label, and the time if the rows have one. */
 enum status fingerprint_choose(const struct dataset *d, struct fingerprint_kind *out, struct error *err) MUST_USE;
 
 /* Whether a sample of this share of all rows has the row. It then is in all larger samples. */
@@ -26,7 +28,7 @@ static inline bool fingerprint_is_sampled(uint64_t fingerprint, float rate)
     return (double)(fingerprint >> 11) < (double)rate * 0x1p53;
 }
 
-/* Keeps 30 significant bits. Whoever tries all items and times for an erased user then finds mostly
+/* Keeps 30 significant bits of a fingerprint. Whoever tries all items and times for an erased user then finds mostly
  * false rows. */
 static inline uint64_t fingerprint_shorten(uint64_t fingerprint)
 {
@@ -37,34 +39,34 @@ static inline uint64_t fingerprint_shorten(uint64_t fingerprint)
 /* ---- the steps ---- */
 
 uint64_t fingerprint_feature_name(const struct schema *s, size_t feature);
-/* These add to hashes[s->n], which begin as 0. */
+/* Add the rows' features, or a task's label, to hashes[s->n], which begin as 0. */
 void fingerprint_add_features(const struct page_slice *s, const size_t *features, size_t n, uint64_t *hashes);
 void fingerprint_add_label(const struct page_slice *s, size_t task, uint64_t *hashes);
-/* Gives the fingerprint. The time may be NaN. */
+/* Returns the fingerprint of a row with this hash and time. The time may be NaN. */
 uint64_t fingerprint_finish(uint64_t hash, double time);
 
 /* ---- the rows of a data set ---- */
 
-/* Those of a slice. */
+/* The fingerprints of the rows of a slice. */
 struct fingerprints {
     size_t file; /* of the data set; with one_pass, its segment */
-    /* 0: the row lacks a column, its time, or enough rows before it. */
+    /* The fingerprint of each row. 0: the row lacks a column, its time, or enough rows before it. */
     uint64_t v[PAGE_ROWS];
     double times[PAGE_ROWS]; /* or NaN */
 };
 
-/* It is used by one thread, and is fastest in the order of the rows. */
+/* Computes the fingerprints of a data set's rows. It is used by one thread, and is fastest in the order of the rows. */
 struct fingerprinter;
-/* Destroy the result also after a failure. */
+/* Creates a fingerprinter for one kind of fingerprint. Destroy the result also after a failure. */
 enum status fingerprinter_create(const struct dataset *d, struct fingerprint_kind kind, struct fingerprinter **out,
                                  struct error *err) MUST_USE;
 void fingerprinter_destroy(struct fingerprinter *f);
-/* The slice is of the cursor's page. The result is valid until the next call. */
+/* Computes the fingerprints of a slice of the cursor's page. The result is valid until the next call. */
 enum status fingerprinter_run(struct fingerprinter *f, const struct cursor *c, const struct page_slice *s,
                               const struct fingerprints **out, struct error *err) MUST_USE;
 
-/* Collective. Visits this worker's share of the selected rows, with the negative ones that training
- * drops. Threads call `visit` one at a time, in any order. */
+/* fingerprints_visit() is collective, and calls this for the worker's share of the selected rows, with the negative
+ * ones that training drops. Threads call it one at a time, in any order. */
 typedef enum status fingerprint_visitor(void *arg, const struct page_slice *s, const struct fingerprints *f,
                                         struct error *err);
 enum status fingerprints_visit(const struct dataset *d, struct fingerprint_kind kind, fingerprint_visitor *visit,

@@ -38,7 +38,8 @@ static uint64_t day_of_time(double time)
     return hash_bytes(&day, sizeof day, 0);
 }
 
-/* The ranges must stay the same while the log grows, so each doubling of the row number has four. */
+/* Returns a hash of the range of row numbers that has this row. The ranges must stay the same while the log grows,
+ * so each doubling of the row number has four. */
 static uint64_t range_of_row(uint64_t row)
 {
     uint64_t shift = 0;
@@ -51,7 +52,8 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* A sum without a count proves at least one label, as for a frozen task, or in a record of the first rules. */
+/* Adds a slot's rows and labels to a task's count. A sum without a count proves at least one label, as for a frozen
+ * task, or in a record of the first rules. */
 static void add_slot(const struct learnt_slot *s, size_t width, size_t task, bool with_expired, struct label_count *to)
 {
     const uint64_t *offered = s->sums + width + 1 + task;
@@ -136,8 +138,9 @@ static double rate_of_task(const struct buffer *counts, uint64_t task)
     return positive / fmax(labelled, 1);
 }
 
-/* An export that joins expired likes writes 0 for them. A repair may also take back most positive labels of a day, but
- * it leaves the usual rate. Removing duplicates lowers the counts along with the rows. */
+/* The share of a day's labels that is lost, which is 1 if its positive ones have collapsed: an export that joins
+ * expired likes writes 0 for them. A repair may also take back most positive labels of a day, but it leaves the
+ * usual rate. Removing duplicates lowers the counts along with the rows. */
 static double lost_share(const struct label_count *then, const struct label_count *now, double usual_rate)
 {
     const double kept_rows = fmin((double)now->rows / (double)then->rows, 1);
@@ -148,7 +151,7 @@ static double lost_share(const struct label_count *then, const struct label_coun
     return fmax(1 - (double)now->labelled / (kept_rows * (double)then->labelled), 0);
 }
 
-/* Days weigh by their rows, because the numbers of their labels may be lower bounds. */
+/* Averages the days' lost shares. Days weigh by their rows, because the numbers of their labels may be lower bounds. */
 double label_counts_lost(const struct buffer *learnt, const struct buffer *present, const struct task_cfg *task)
 {
     const struct label_count *then = (const void *)learnt->text;

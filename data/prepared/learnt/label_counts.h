@@ -9,8 +9,8 @@
 #include "data/prepared/learnt/slots.h"
 
 struct label_count {
-    uint64_t task; /* a hash of its name, its label and its `present` */
-    uint64_t day;  /* a hash too */
+    uint64_t task; /* a hash of the task's name, its label and its `present` */
+    uint64_t day;  /* a hash of the day, or of a range of row numbers */
     uint64_t rows, labelled, positive;
 };
 _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");

@@ -5,7 +5,7 @@
 #include "common/math/divergence.h"
 #include "data/prepared/learnt/row_selection.h"
 
-/* Chance gives such a difference less often than e^-14. */
+/* A difference counts if chance gives it less often than e^-14. */
 static const double LEAST_EVIDENCE = 14;
 /* A slot that differs in less than this share of its rows may be spared. Repeating such slots may add
  * the same share to a run's new rows. */
@@ -44,7 +44,7 @@ static bool differ_beyond_chance(struct labels part, struct labels other)
     return fmin(part.n, other.n) * share_divergence(share_of(part), share_of(other)) >= LEAST_EVIDENCE;
 }
 
-/* Those of the training rows that remain if this kind is skipped. */
+/* Counts the labels for index k in the training rows that remain if this kind of rows is skipped. */
 static struct labels labels_left(const struct row_selection *j, const struct group *g, uint8_t skipped, size_t k)
 {
     if (skipped == TALLY_OFFERED) return (struct labels){0};
@@ -167,8 +167,9 @@ static double count_corrected(const struct row_selection *j, const struct group 
                 fmax(fabs(now.n - then.n), fabs(now.positive - then.positive)));
 }
 
-/* Corrections are few if they are a small share of the period's labels, and also of its positive ones. For a rare
- * label, they may be as many as the standard deviation of that count. */
+/* Marks the tasks whose corrected labels are too few to repeat a period for. They are few if they are a small share
+ * of the period's labels, and also of its positive ones. For a rare label, they may be as many as the standard
+ * deviation of that count. */
 static void find_few_corrections(const struct row_selection *j, struct group *first, const struct group *end)
 {
     for (size_t k = 1; k < j->width && k < 64; k++) {
@@ -188,8 +189,8 @@ static void find_few_corrections(const struct row_selection *j, struct group *fi
     }
 }
 
-/* No sum can prove the labels of spared slots. They count as changed if far more labels than rows differ,
- * or if the rows that came and went do not explain the number of positive ones. */
+/* Whether the labels of spared slots count as changed, which no sum can prove. They do if far more labels than rows
+ * differ, or if the rows that came and went do not explain the number of positive ones. */
 static bool hides_labels(const struct row_selection *j, const struct group *first, const struct group *end, size_t k)
 {
     static const double LEAST_FACTOR = 3;
@@ -219,8 +220,8 @@ static bool has_changed(const struct row_selection *j, const struct group *first
     return false;
 }
 
-/* When a day's views leave an export, its late likes may stay for another night. The period's shortened slots
- * then have no more positive labels than before, but a far higher share of them. */
+/* Marks a period's shortened slots as remnants if they have no more positive labels than before, but a far higher
+ * share of them. When a day's views leave an export, its late likes may stay for another night. */
 static void find_remnants(const struct row_selection *j, struct group *first, const struct group *end)
 {
     bool is_biased = false;
@@ -250,8 +251,9 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 
 /* ---- all periods ---- */
 
-/* Slots are repeated for the sake of their late rows if that adds little to the run. They are also repeated
- * if those rows are much of the news, as when the times are dates and the day goes on. */
+/* Marks the slots that differ little as spared, so that they are not repeated for their late rows. They are repeated
+ * after all if that adds little to the run, or if those rows are much of the news, as when the times are dates and
+ * the day goes on. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
@@ -267,8 +269,8 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
     for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
 }
 
-/* Late positive rows are harmless if they only make up for those that the new rows still lack. They bias
- * a task if they move its odds in this run away from those of the new rows, and of their whole periods. */
+/* Whether the late rows would bias task k: they move its odds in this run away from those of the new rows, and of
+ * their whole periods. Late positive rows are harmless if they only make up for those that the new rows still lack. */
 static bool is_biased(const struct row_selection *j, struct group *groups, size_t n, size_t k)
 {
     static const double MOST_FACTOR = 1.1;
@@ -314,8 +316,8 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     }
 }
 
-/* Without times, late conversions look like new traffic. They show in the odds of a positive label, which
- * then differ from those of the file's learnt rows by a large factor, and by more than chance. */
+/* Repeats a known file if its added rows look like late conversions. Without times, these show only in the odds of a
+ * positive label, which then differ from those of the file's learnt rows by a large factor, and by more than chance. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;

@@ -16,7 +16,7 @@ struct matching {
     struct file_index index;
     bool *has_other_sides; /* by split: a side table that it reads has changed */
     struct arena arena;
-    /* It gets each entry that the file relates to. */
+    /* Is called with each entry of the record that the file relates to. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
     uint64_t best_rank; /* among the current file's entries */
@@ -52,7 +52,8 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e, 
     return !validates_by_number(then) || (e->number == place.split_number && e->end_row == place.n_rows);
 }
 
-/* Only the training's conditions can show that it has none of the rows. */
+/* Adds a span that guesses at all rows of the file. Only the training's conditions can show that it has none of
+ * them. */
 static void add_guess(struct matching *m, const struct learnt_file *e, struct file_place place)
 {
     const struct learnt_span span = {
@@ -110,7 +111,7 @@ static enum status match_file(struct matching *m, size_t file, struct error *err
     return ST_OK;
 }
 
-/* The caller frees m->places. */
+/* Compares each file of the data set with the record's entries. The caller frees m->places. */
 static enum status match_files(struct matching *m, struct error *err)
 {
     const struct dataset *d = m->data;
@@ -156,7 +157,8 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
 
 /* ---- the validation split ---- */
 
-/* The newest entry decides. But a resume must find the file's own entry, also among equal files. */
+/* Gives a file the row numbers by which a training has split it. The newest entry decides. But a resume must find
+ * the file's own entry, also among equal files. */
 static void find_number(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation)
 {
     struct file_place *place = &m->places[file];

@@ -15,7 +15,7 @@ struct learnt_span {
     uint16_t is_earlier; /* the training is that of an earlier run */
 };
 
-/* Leader. Appends the spans to `out`, in the order of the files. A sample of one pass has no
+/* Leader. Appends the data set's learnt spans to `out`, in the order of the files. A sample of one pass has no
  * spans, and *is_uncertain is set if it has a learnt file. `is_strict` leaves out void entries. */
 enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict, struct buffer *out,
                          bool *is_uncertain, struct error *err) MUST_USE;
@@ -25,9 +25,9 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d, bool i
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, struct buffer *out,
                                struct error *err) MUST_USE;
 
-/* Collective, and only the leader needs the record. data.valid.fraction splits rows by their numbers,
- * which move when a file before them comes, goes or grows. This gives each learnt file its old split.
- * The data set is one of data.train, and has no open scan. */
+/* Gives each learnt file its old validation split. data.valid.fraction splits rows by their numbers, which move when
+ * a file before them comes, goes or grows. Collective, and only the leader needs the record. The data set is one of
+ * data.train, and has no open scan. */
 enum status learnt_keep_split(const struct learnt *l, struct dataset *d, struct error *err) MUST_USE;
 /* Collective. Makes the training data select its validation rows too, and any learnt ones that were left out. */
 enum status learnt_drop_split(struct dataset *train, struct error *err) MUST_USE;

@@ -61,11 +61,11 @@ struct hashing {
     const size_t *features;
     size_t n_features;
     enum { ALL_ROWS, POSITIVE_ROWS, LABELLED_ROWS } rows; /* with ALL_ROWS, the label is not hashed */
-    const struct min_hashes *among;                       /* NULL, or it has the features of all rows that count */
+    const struct min_hashes *among;                       /* if set, only rows whose features it has count */
     struct min_hashes *out;
 };
 
-/* Only a label of 0 or less gets the bits 0. */
+/* The bits of a hash that stand for a label. Only a label of 0 or less gets the bits 0. */
 static uint64_t bits_of_label(float label)
 {
     return label > 0 ? 1 + hash_bytes(&label, sizeof label, 0) % LABEL_MASK : 0;
@@ -145,7 +145,7 @@ enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *
 
 /* ---- estimates ---- */
 
-/* The set has no other hashes up to this one. */
+/* The hash up to which the sketch has all hashes of its rows. */
 static uint64_t limit_of(const struct min_hashes *m)
 {
     return m->n == MIN_HASHES ? m->v[MIN_HASHES - 1].hash : UINT64_C(1) << HASH_BITS;

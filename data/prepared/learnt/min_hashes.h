@@ -20,10 +20,11 @@ struct min_hashes {
     size_t n;
 };
 
-/* These two are collective, and read the selected rows. The first hashes the value of one feature. */
+/* Collective. Gives the smallest hashes of one feature's values in the selected rows. */
 enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struct min_hashes *out,
                                   struct error *err) MUST_USE;
-/* Hashes the log's own features and the first label, in the rows where that is above 0. */
+/* Collective. Gives the smallest hashes of the selected rows whose first label is above 0. They cover that label and
+ * the log's own features. */
 enum status min_hashes_of_positives(const struct dataset *d, struct min_hashes *out, struct error *err) MUST_USE;
 
 /* Estimates the number of distinct values. */

@@ -28,7 +28,7 @@ struct search {
     uint64_t new_tasks;
     bool by_files, by_samples; /* either searches all accepted rows */
     uint64_t **bits;           /* of overlap_list() */
-    struct dataset *wider;     /* the same with more kept columns, if the splits need them */
+    struct dataset *wider;     /* the data set with more kept columns, if the splits need them */
     struct buffer message;     /* from the leader */
     struct learnt *splits;     /* a record without files */
     const struct learnt_span *spans;
@@ -48,7 +48,7 @@ struct marker {
     struct range rows;
     size_t next_span;
     struct filter **filters; /* by split; NULL until a span needs it */
-    /* One for each sample whose copies are found. */
+    /* A fingerprinter for each sample whose copies are found. */
     struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES];
     struct cursor *cursor;
     struct buffer marks;
@@ -93,7 +93,8 @@ static struct text_cfg expression(const struct search *s, const char *text)
     return (struct text_cfg){*text ? text : NULL, {WHAT, 1, 1}, &s->data->spec.schema->settings->data.values};
 }
 
-/* An expression that does not fit these files is noticed when its filter is opened. */
+/* Lists the columns that a split's expression reads and the data set does not keep. An expression that does not fit
+ * these files is noticed when its filter is opened. */
 static enum status list_columns(struct search *s, const char *text, struct error *err)
 {
     const struct raw_columns known = schema_columns(s->data->spec.schema);
@@ -124,7 +125,8 @@ static enum status plan_filters(struct search *s, struct error *err)
     return arena_status(&s->arena, WHAT, err);
 }
 
-/* A requested column is kept as text and makes no row bad, so the rows keep their numbers. */
+/* Opens the data set again with the columns that the splits need. A requested column is kept as text and makes no
+ * row bad, so the rows keep their numbers. */
 static enum status open_wider(struct search *s, struct error *err)
 {
     struct dataset_spec spec = s->data->spec;
@@ -149,7 +151,7 @@ static const struct dataset *searched_rows(const struct search *s)
     return s->wider ? s->wider : s->data;
 }
 
-/* Close the filter also after a failure. */
+/* Opens the filter that selects the training rows of split k. Close it also after a failure. */
 static enum status open_filter(const struct search *s, size_t k, struct filter *f, struct error *err)
 {
     const struct learnt_split *split = &s->splits->splits[k];
@@ -217,7 +219,8 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     return ST_OK;
 }
 
-/* Metrics can spare a row that is probably learnt, but training must not lose a new one. */
+/* Marks the rows that sample k shows to be learnt. Metrics can spare a row that is probably learnt, but training
+ * must not lose a new one. */
 static enum status apply_sample(struct marker *m, size_t k, const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
                                 struct error *err)
 {
@@ -251,7 +254,7 @@ static bool has_new_label(const struct search *s, const struct page *p, size_t r
     return false;
 }
 
-/* A page has rows of one file only, and the pages come in order. */
+/* Marks the learnt rows of a slice. A page has rows of one file only, and the pages come in order. */
 static enum status mark_slice(void *marker, const struct page_slice *rows, struct error *err)
 {
     struct marker *m = marker;

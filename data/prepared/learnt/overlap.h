@@ -10,28 +10,29 @@ enum { OVERLAP_LEAST_ROWS = 100 };
 
 struct learnt_overlap {
     uint64_t rows;     /* that the data set had selected */
-    uint64_t learnt;   /* of those */
+    uint64_t learnt;   /* selected rows that the model has learnt */
     uint64_t doubtful; /* further training rows, most of which are learnt */
     bool is_left_out;  /* the data set no longer selects the learnt ones */
-    bool is_uncertain; /* the model may have learnt others too */
+    bool is_uncertain; /* the model may have learnt other rows too */
 };
 
-/* Collective, and only the leader needs the record. With `leaves_out`, the data set stops selecting
- * the learnt rows, unless too few would remain, or the model's own run has learnt any and the test is not
- * simply the whole log: the user asks for that. The data set may then have no open scan. */
+/* Finds the learnt rows of a data set. Collective, and only the leader needs the record. With `leaves_out`, the data
+ * set stops selecting the learnt rows, unless too few would remain, or the model's own run has learnt any and the
+ * test is not simply the whole log: the user asks for that. The data set may then have no open scan. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* The same without leaving rows out. *bits (mem_free) gets one for each accepted row, which is set if
- * the row is learnt or was left out before. It is NULL if there is no such row. */
+/* Lists the learnt rows that overlap_find() finds, and leaves none out. *bits (mem_free) gets one for each accepted
+ * row, which is set if the row is learnt or was left out before. It is NULL if there is no such row. */
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* The same for all accepted rows, selected or not, and only by the files of finished runs. */
+/* Lists learnt rows as overlap_list() does, but among all accepted rows, selected or not, and only by the files of
+ * finished runs. */
 enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                   struct error *err) MUST_USE;
 
-/* The same by the samples alone. */
+/* Lists the learnt rows among all accepted rows as overlap_list_by_files() does, but by the samples alone. */
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 

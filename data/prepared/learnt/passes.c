@@ -106,8 +106,8 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
     return is_nearly_complete && compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
-/* With times, rows look alike only while the time stays the same, as within a date. Their share
- * then grows gradually, and what exceeds this has been delivered again. */
+/* The largest share of known rows that chance explains. With times, rows look alike only while the time stays the
+ * same, as within a date. Their share then grows gradually, and what exceeds this has been delivered again. */
 static double most_by_chance(const struct pass_rows *s)
 {
     return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
@@ -140,14 +140,15 @@ static struct pass_overlap weigh_matches(struct pass_rows *s, float rate, bool i
     return o;
 }
 
-/* With a handful of possible rows, two passes may be equal by chance. */
+/* Whether a pass has enough distinct rows for its checksum to count. With a handful of possible rows, two passes may
+ * be equal by chance. */
 static bool is_distinctive(const struct pass_search *p, const struct census *c)
 {
     size_t n = p->rows[BY_FEATURES].own.n;
     return n >= 32 || (n >= 4 && 2 * n > c->rows);
 }
 
-/* A minor overlap counts only while there is no large one. */
+/* Whether an overlap beats the best so far. A minor overlap counts only while there is no large one. */
 static bool is_larger(struct pass_overlap o, struct pass_overlap best)
 {
     return o.share > best.share || (best.share == 0 && o.minor > best.minor);

@@ -12,24 +12,24 @@
 
 struct pass_overlap {
     bool same;    /* one earlier pass had exactly these rows and labels */
-    double share; /* of the distinct rows; 0 unless chance cannot explain it */
-    /* The rows are the same examples. Without times, a partial overlap may instead mean that
-     * the same users get the same items again. */
+    double share; /* the known share of the distinct rows; 0 unless chance cannot explain it */
+    /* The known rows are surely the same examples. Without times, a partial overlap may instead mean that the same
+     * users get the same items again. */
     bool is_certain;
     double minor;         /* with times: a share that is too small for `share`, but no chance */
-    uint64_t first, last; /* the passes that had them */
+    uint64_t first, last; /* the earlier passes that had these rows */
 };
 
-/* The pass that was looked for last. It begins zeroed. */
+/* The state of the search for the pass that was looked for last. It begins zeroed. */
 struct pass_search {
     bool continues; /* set by the owner: the pass is of the same delivery as the last */
     struct pass_rows {
         struct learnt_sample *learnt;
-        struct key_set own; /* its distinct sampled fingerprints */
+        struct key_set own; /* the pass's distinct sampled fingerprints */
         struct own_row *own_rows;
         size_t own_capacity;
-        double copied; /* the share of them that it has more than once */
-        double found;  /* the share of them that is known, less if few matches say so */
+        double copied; /* the share of `own` that the pass has more than once */
+        double found;  /* the share of `own` that is known, less if few matches say so */
     } rows[N_IDENTITIES];
     struct pass_overlap overlap;
 };
@@ -39,12 +39,13 @@ void pass_search_close(struct pass_search *p);
  * configuration changes, although some fingerprints may then match no row. */
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES],
                                 struct error *err) MUST_USE;
-/* Sets p->overlap. */
+/* Finds how much of the pass with this census has been learnt, and sets p->overlap. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p,
                              struct error *err) MUST_USE;
 /* Whether earlier runs have learnt all rows of a pass from these very files, and those rows still count as learnt. */
 bool learnt_has_files(const struct learnt *l, const struct settings *s, struct file_entries files);
-/* Adds the rows of that pass, whose first and last time may be NaN. */
+/* Adds to the record the rows of the pass that learnt_find_pass() has looked for. Its first and last time may be
+ * NaN. */
 enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct census *c, const double times[2],
                              const struct pass_search *p, struct error *err) MUST_USE;
 

@@ -382,7 +382,8 @@ struct sampling {
     size_t n;
 };
 
-/* A large compressed file is not read through for the hash of its text, and an object costs one request. */
+/* Hashes the head and samples of file i. A large compressed file is not read through for the hash of its text, and
+ * an object costs one request. */
 static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, struct error *err)
 {
     const struct sampling *s = sampling;
@@ -456,7 +457,8 @@ enum status learnt_add_sample(struct learnt *l, const struct dataset *train, str
 
 /* ---- a followed log ---- */
 
-/* The pass's rows are not at hand, so an earlier run with another `where` does not count. */
+/* Whether an earlier run has learnt some of these rows of the file. The pass's rows are not at hand, so an earlier
+ * run with another `where` does not count. */
 static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = 0; i < l->n_earlier; i++) {
@@ -471,7 +473,8 @@ static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file
     return false;
 }
 
-/* A file that is read in many passes has one entry. */
+/* Finds the run's entry for the rows just before these in the same file, or NULL. A file that is read in many passes
+ * has one entry. */
 static struct learnt_file *find_rows_before(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = l->n_files; f->first_row && i-- > l->n_earlier;) {
@@ -481,7 +484,8 @@ static struct learnt_file *find_rows_before(const struct learnt *l, const struct
     return NULL;
 }
 
-/* The journal has all that an object's stamp needs, which saves a request. */
+/* The stamp of a large file that is still as the pass has read it, or else 0. The journal has all that an object's
+ * stamp needs, which saves a request. */
 static uint64_t stamp_of_entry(const struct file_entry *e)
 {
     struct source_guard now = {.bytes = e->bytes, .modified_ns = e->modified_ns};

@@ -22,7 +22,7 @@ struct source_guard;
 
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of learnt_pack(). */
 #define LEARNT_ARRAY "learnt"
-/* The same for learnt_pack_periods(). */
+/* The array of a checkpoint that has the bytes of learnt_pack_periods(). */
 #define LEARNT_PERIODS_ARRAY "learnt_periods"
 /* The array with the entries of learnt.positives. */
 #define LEARNT_POSITIVES_ARRAY "learnt_positives"
@@ -34,7 +34,7 @@ double learnt_last_time(const struct named_array *state, size_t n);
 /* Beyond these numbers, the oldest files, samples and checksums are forgotten. A run whose data has an end
  * also lists all of its own files, and has room for those that its source still has. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
-/* The end of the rows of a file that data.one_pass has read, which does not count them. */
+/* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
 /* The `where` of a file that has tested rows (tested_rows.h). Only the sample knows which of its rows are learnt. */
@@ -44,13 +44,14 @@ enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 
 struct learnt_split {
     const char *where, *valid_where, *valid_by;
     double valid_fraction;
-    uint64_t seed;    /* of that fraction, or 0 */
+    uint64_t seed;    /* of valid_fraction, or 0 */
     uint64_t command; /* a hash of the command that converts the files */
     uint64_t sides;   /* from learnt_hash_sides(); 0 in a followed job */
 };
 
 struct learnt_file {
-    /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
+    /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object of which only the head was
+     * fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
     uint64_t is_void; /* its run was cut short, or the periods were forgotten since */
     uint64_t stamp;   /* learnt_stamp() while its run read it; 0 if unknown or not needed */
@@ -65,10 +66,10 @@ struct learnt_file {
 
 /* What a hot start does with the rows of earlier runs. A resume must do the same. */
 struct learnt_plan {
-    uint64_t skips;      /* its tasks skip those that they have learnt */
+    uint64_t skips;      /* the tasks skip the rows that they have learnt */
     uint64_t new_tasks;  /* that the checkpoint lacks; see learnt_task_bit() */
     uint64_t continues;  /* an unchanged model gets only new rows */
-    uint64_t is_idle;    /* there are none, and no step is taken */
+    uint64_t is_idle;    /* there are no new rows, and no step is taken */
     uint64_t is_unsplit; /* no training rows go to validation */
 };
 static inline uint64_t learnt_task_bit(size_t task)
@@ -78,7 +79,7 @@ static inline uint64_t learnt_task_bit(size_t task)
 
 struct learnt_passes {
     uint64_t n;
-    uint64_t was_repeat; /* the pass that was looked for last */
+    uint64_t was_repeat; /* the pass that was looked for last was a repeat */
     struct learnt_pass {
         uint64_t pass, checksum;
     } v[LEARNT_MOST_PASSES]; /* the newest replaces the oldest */
@@ -96,24 +97,25 @@ struct learnt {
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
-    /* Earlier runs have one for each kind of fingerprint. The run's own come last. */
+    /* The samples of learnt rows. Earlier runs have one for each kind of fingerprint. The run's own come last. */
     struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
-    /* What earlier runs have learnt, and what holds once this run has had all its rows. One without
-     * tasks was not taken. */
+    /* The slots that earlier runs have learnt, and those that hold once this run has had all its rows. A record of
+     * slots without tasks was not taken. */
     struct learnt_slots before, after;
     uint64_t frozen_tasks;      /* at the run's first step */
     struct buffer label_counts; /* of earlier runs (label_counts.h) */
-    /* Of the rows that a run without times has last trained on. They recognise a log that is sorted anew. */
+    /* A sketch of the positive rows that a run without times has last trained on. It recognises a log that is sorted
+     * anew. */
     struct min_hashes positives;
-    /* The rest is not stored. These are the tasks whose periods must be recovered from the files of the
-     * run before, and the tasks that were frozen in it. */
+    /* The tasks whose periods must be recovered from the files of the run before, and the tasks that were frozen in
+     * it. From here on, no member is stored. */
     uint64_t tasks_of_files, frozen_in_files;
-    bool was_cut_short; /* that run has taken steps, but did not finish an epoch */
+    bool was_cut_short; /* the run before has taken steps, but did not finish an epoch */
     /* The change of the model through which the periods are kept. */
     enum model_change change;
     struct twin_files twins; /* from learnt_add_files() */
-    /* learnt_read_own_files() sets this. A stored record may have no stamps. */
+    /* Large files match only by their stamps. learnt_read_own_files() sets this. A stored record may have no stamps. */
     bool needs_stamps;
     struct arena texts;
 };
@@ -122,25 +124,25 @@ enum status learnt_create(struct learnt **out, struct error *err) MUST_USE;
 void learnt_destroy(struct learnt *l); /* NULL is fine */
 
 void learnt_pack(const struct learnt *l, struct buffer *out);
-/* Fills an empty record with copies. ST_NOINPUT if the bytes are damaged. */
+/* Fills an empty record from the bytes of learnt_pack(), which it copies. ST_NOINPUT if they are damaged. */
 enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
 
-/* The same with that array of a checkpoint. If there is none, the record is incomplete. */
+/* Fills an empty record from the named array of a checkpoint. If there is none, the record is incomplete. */
 enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array, struct error *err) MUST_USE;
 
-/* The same with only the files of the checkpoint's own run. A file that is too large to be hashed
- * whole then matches only if nothing has touched it since. */
+/* Fills an empty record with only the files of the checkpoint's own run. A file that is too large to be hashed whole
+ * then matches only if nothing has touched it since. */
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
-/* ST_NOINPUT if the bytes are damaged. */
+/* Reads the bytes of learnt_pack_periods() into the record. ST_NOINPUT if they are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
-/* Leaves in `before` what a hot start can rely on. This must precede learnt_hand_on_files(). */
+/* Leaves in l->before the periods that a hot start can rely on. This must precede learnt_hand_on_files(). */
 void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);
-/* A view without the run's own rows. It is empty for NULL. */
+/* Returns a view of the record without the run's own rows. It is empty for NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
 /* Whether some of the run's own files may not be listed. Some records, such as a followed job's, list
@@ -149,14 +151,14 @@ bool learnt_lacks_own_files(const struct learnt *l);
 
 /* Counts the files of the data set's source, including those that the run leaves unread. */
 size_t learnt_count_present(const struct dataset *train);
-/* Makes the files those of earlier runs, without repeated entries. It keeps the
- * n_present + LEARNT_MOST_FILES that were read last. */
+/* Marks all listed files as those of earlier runs, and drops repeated entries. It keeps the n_present +
+ * LEARNT_MOST_FILES that were read last. */
 enum status learnt_hand_on_files(struct learnt *l, size_t n_present, struct error *err) MUST_USE;
-/* Makes the samples those of earlier runs. */
+/* Marks all samples as those of earlier runs. */
 enum status learnt_hand_on_samples(struct learnt *l, struct error *err) MUST_USE;
 /* Leader. Adds the files of the training data, and reads a sample of each. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train, struct error *err) MUST_USE;
-/* Collective, and only the leader needs the record. Adds the run's own sample. */
+/* Adds the run's own sample of the training rows. Collective, and only the leader needs the record. */
 enum status learnt_add_sample(struct learnt *l, const struct dataset *train, struct error *err) MUST_USE;
 /* Adds the files of a pass of a followed log. */
 enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct file_entries files,
@@ -167,20 +169,20 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
 /* Files of this size with the same head have many rows in common. */
 enum { LEARNT_HEAD_BYTES = 64 << 10 };
 
-/* Changes with every write to the file, also if its time of modification is set back. Never 0. */
+/* Returns a stamp that changes with every write to the file, also if its time of modification is set back. Never 0. */
 uint64_t learnt_stamp(const char *path, const struct source_guard *state);
 
-/* The texts are borrowed from the settings. */
+/* Returns how these settings select the rows of a source. The texts are borrowed from the settings. */
 struct learnt_split learnt_split_of(const struct settings *s, const struct source_cfg *source);
 bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_split *b);
 
 /* Where a file's rows are in a data set. */
 struct file_place {
     uint64_t number;       /* of its first row */
-    uint64_t split_number; /* that the validation split gives to that row */
+    uint64_t split_number; /* the number that the validation split gives to its first row */
     uint64_t n_rows;       /* or LEARNT_UNCOUNTED */
 };
-/* Gives one for each file of the source (mem_free). */
+/* Gives the place of each file of the data set's source (mem_free). */
 enum status learnt_place_files(const struct dataset *d, struct file_place **out, struct error *err) MUST_USE;
 
 #endif

@@ -10,30 +10,30 @@ enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 /* Today's rows of one slot. */
 struct group {
     size_t place;
-    double first, last;                     /* as in a slot */
-    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* the first are the lists of slots.h */
+    double first, last;                     /* as in struct learnt_slot */
+    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* by row_set; `sums` are the lists of slots.h */
     uint64_t n_offered;                     /* with the negative rows that training drops */
     const struct learnt_slot *slot;         /* in the record, or NULL */
     double period;                          /* in the record, or NaN */
-    struct group *file;                     /* of a chunk */
-    bool is_fresh;                          /* its rows begin a new period */
-    bool is_spared;                         /* it is not repeated for the few rows in which it differs */
-    bool is_remnant;                        /* it has only lost rows, and the rest would be a biased sample */
-    uint64_t corrected_tasks;               /* whose few changed labels are no reason to repeat it */
-    uint64_t n_corrected;                   /* labels of those */
+    struct group *file;                     /* of a chunk: the group of its file */
+    bool is_fresh;                          /* the group's rows begin a new period */
+    bool is_spared;                         /* the slot is not repeated for the few rows in which it differs */
+    bool is_remnant;                        /* the slot has only lost rows, and the rest would be a biased sample */
+    uint64_t corrected_tasks;               /* tasks whose few changed labels are no reason to repeat the slot */
+    uint64_t n_corrected;                   /* changed labels of corrected_tasks */
     uint8_t skipped;                        /* the kind of rows that are learnt, or 0 */
 };
 
 struct row_selection {
     const struct tally *tally;
     const struct learnt_slots *record;
-    size_t width, n_slots; /* of time */
-    uint8_t training;      /* the kind of those rows */
-    double fraction;       /* as in a slot */
+    size_t width, n_slots; /* slots_width(), and the number of recorded slots of time */
+    uint8_t training;      /* the kind (tally.h) of the training rows */
+    double fraction;       /* held out by data.valid.fraction */
     uint64_t tasks, frozen_tasks;
-    size_t seam; /* see find_seam() */
+    size_t seam; /* the first place of the new period (find_seam()) */
     struct group *groups;
-    size_t n_groups, n_timed; /* those of files come last */
+    size_t n_groups, n_timed; /* the groups of files follow the timed ones */
     struct group *chunks;
     size_t n_chunks;
     bool *is_replaced; /* by slot of a file */
@@ -72,7 +72,7 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
 
 /* Sets `skipped` for the slots of time, or for chunks. Those of one period are neighbours. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);
-/* Sets it for a file that has a slot. `has_new_rows` is said of the whole run. */
+/* Sets `skipped` for a file that has a recorded slot. `has_new_rows` is said of the whole run. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows);
 
 /* ---- chunks.c ---- */

@@ -1,5 +1,5 @@
-/* A sample is a set, and its other numbers are counts and extremes. So it does not depend on which
- * thread or worker has read a row. */
+/* Takes, merges and stores samples of learnt rows. A sample is a set, and its other numbers are counts and extremes.
+ * So it does not depend on which thread or worker has read a row. */
 #include "data/prepared/learnt/sample.h"
 
 #include <assert.h>
@@ -43,7 +43,7 @@ enum status learnt_sample_append(struct learnt_sample *s, const uint64_t *v, con
     return ST_OK;
 }
 
-/* Sampled fingerprints are small numbers, and the sort needs even keys. */
+/* The sort key of a fingerprint. Sampled fingerprints are small numbers, and the sort needs evenly spread keys. */
 static uint64_t key_of(const uint64_t *fingerprint)
 {
     return hash_mix(*fingerprint);
@@ -184,7 +184,8 @@ static enum status exchange(struct sampling *s, const struct team *team, struct 
     return st == ST_PEER ? st : team_agree(team, st, err);
 }
 
-/* A new row looks like a learnt one about as often as a learnt row looks like another. */
+/* Makes the sample from the sampled rows, and estimates `chance`: a new row looks like a learnt one about as often
+ * as a learnt row looks like another. */
 static enum status sum_up(const struct sampling *s, struct learnt_sample *out, struct error *err)
 {
     struct counter_timeline timeline = {0};
@@ -235,7 +236,7 @@ static enum status take_from_rows(const struct dataset *d, struct fingerprint_ki
 
 /* ---- the cache, which saves later runs a pass over all rows ---- */
 
-/* The file lies beside the last segment, and is deleted with it. */
+/* Gives the path of the cached sample. The file lies beside the last segment, and is deleted with it. */
 static enum status find_path(const struct dataset *d, struct fingerprint_kind kind, char out[PATH_MAX],
                              struct error *err)
 {

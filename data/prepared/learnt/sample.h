@@ -11,25 +11,25 @@ struct learnt_sample {
     struct learnt_sample_head {
         struct fingerprint_kind kind;
         float rate;            /* the lowest at which any rows are sampled */
-        uint32_t is_partial;   /* it is of only some learnt rows, as with data.one_pass */
+        uint32_t is_partial;   /* only some learnt rows were sampled from, as with data.one_pass */
         double first, last;    /* the times of all rows, or NaN */
-        double usual_last;     /* without a few rows that lie far ahead */
+        double usual_last;     /* the last time, without a few rows that lie far ahead */
         double chance;         /* the share of the rows that look like another one */
-        double rows_of_passes; /* the sum of their distinct rows; 0 without `origins` */
+        double rows_of_passes; /* the sum of the passes' distinct rows; 0 without `origins` */
     } head;
-    uint64_t *v; /* [n] distinct, unless they have origins */
+    uint64_t *v; /* [n] fingerprints; distinct, unless they have origins */
     struct row_origin {
-        float rate; /* at which the rows of that pass are sampled by now */
+        float rate; /* at which the rows of `pass` are sampled by now */
         uint32_t pass;
     } * origins; /* [n] while a followed job adds to the sample (passes.h) */
     size_t n, capacity, origins_capacity;
 };
-/* If more rows than this look alike, the fingerprints do not tell rows apart. */
+/* If a larger share of the rows look alike, the fingerprints do not tell rows apart. */
 #define LEARNT_MOST_CHANCE 0.2
 
 struct learnt_sample learnt_sample_empty(struct fingerprint_kind kind);
 void learnt_sample_close(struct learnt_sample *s);
-/* `origins` is NULL if the sample has none. */
+/* Appends n fingerprints to a sample. `origins` is NULL if the sample has none. */
 enum status learnt_sample_append(struct learnt_sample *s, const uint64_t *v, const struct row_origin *origins, size_t n,
                                  struct error *err) MUST_USE;
 /* Reduces a followed job's sample to what later runs need. */
@@ -41,7 +41,7 @@ enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *ou
 enum status learnt_sample_merge(struct learnt_sample *to, const struct learnt_sample *from, struct error *err) MUST_USE;
 
 void learnt_sample_pack(const struct learnt_sample *s, struct buffer *out);
-/* Makes a copy. Damaged bytes set u->bad. */
+/* Unpacks a sample into a copy of its own. Damaged bytes set u->bad. */
 enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out, struct error *err) MUST_USE;
 
 #endif

@@ -21,7 +21,7 @@ enum status slots_status(const struct learnt_slots *p, struct error *err)
     return mem_error(err, "the record of learnt periods", p->timed.n + p->files.n);
 }
 
-/* Exports are usually cut at round times, so these are the borders of the cells. */
+/* The borders of the cells are round times, at which exports are usually cut. */
 double slots_cell(double time, unsigned level)
 {
     static const double SECONDS[SLOTS_LEVEL_OF_DAYS] = {1, 10, 60, 300, 900, 3600, 14400};
@@ -43,7 +43,7 @@ double sketch_distance(uint64_t a, uint64_t b)
 
 /* ---- tasks ---- */
 
-/* What sums of `from` have for sum k of `to`. */
+/* Returns the entry of `sums`, which has the tasks of `from`, for index k of `to`; 0 if `from` lacks that task. */
 static uint64_t sum_for(const struct learnt_slots *to, size_t k, const struct learnt_slots *from, const uint64_t *sums)
 {
     const uint64_t *wanted = (void *)to->tasks.text, *known = (void *)from->tasks.text;
@@ -80,7 +80,8 @@ uint64_t slots_hash_feature(const char *name)
     return hash_of(name) | 1;
 }
 
-/* The sums may cover the feature of a retrieval task's biases, whose name changes with that of the task. */
+/* Renames the features of retrieval tasks' biases in the record. The sums may cover such a feature, whose name
+ * changes with that of its task. */
 static void rename_biases(struct learnt_slots *p, const struct settings *now, const struct settings *then)
 {
     for (uint64_t *f = p->features; f < p->features + SLOTS_FEATURES; f++)
@@ -127,8 +128,8 @@ static void add_slot(const struct learnt_slots *p, const struct learnt_slot *s, 
     for (size_t k = 0; k < (1 + SLOT_LISTS) * slots_width(p); k++) to->sums[k] += s->sums[k];
 }
 
-/* The oldest slots are joined first, and the newest, which still get late rows, never. Two periods become
- * one only if whole days are too many. */
+/* Joins neighbouring slots within a cell of this level while there are too many. The oldest are joined first, and
+ * the newest, which still get late rows, never. Two periods become one only if whole days are too many. */
 static void join_slots(struct learnt_slots *p, unsigned level)
 {
     const size_t n = slots_count(p, &p->timed);
@@ -179,7 +180,7 @@ void slots_pack(const struct learnt_slots *p, struct buffer *out)
     if (p->rules == SLOT_RULES_CURRENT) pack(out, p->features, sizeof p->features);
 }
 
-/* Each item is filled up with so many words of 0. */
+/* Unpacks a list, and fills each item up with n_lacking words of 0. */
 static void unpack_list(struct unpacker *u, size_t item_bytes, size_t n_lacking, struct buffer *out)
 {
     const struct text t = unpack_text(u);

@@ -25,7 +25,7 @@ enum { SLOTS_OVERLAP_S = 3 * 3600 };
 enum slot_list {
     SLOT_SUMS,
     SLOT_LABELLED, /* the number of rows */
-    SLOT_POSITIVE, /* of those with a label above 0 */
+    SLOT_POSITIVE, /* the number of rows with a label above 0 */
     SLOT_SKETCH,   /* see sketch_of() */
     SLOT_LISTS
 };
@@ -40,10 +40,10 @@ static inline uint64_t sketch_of(uint64_t hash)
 double sketch_distance(uint64_t a, uint64_t b);
 
 struct learnt_slot {
-    /* The times of its rows. A file has 0, and a chunk the hash at which it begins, or 0. */
+    /* The first and last time of the slot's rows. A file has 0, and a chunk the hash at which it begins, or 0. */
     double first, last;
     double period;   /* the first time of its period; for a chunk, a serial number */
-    double fraction; /* of its rows that data.valid.fraction has held out */
+    double fraction; /* the share of its rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
      * selected, with the validation rows. A record of the first rules has only the first list. */
@@ -55,9 +55,9 @@ enum slot_rules { SLOT_RULES_SECOND, SLOT_RULES_FIRST, SLOT_RULES_CURRENT };
 
 enum { SLOTS_FEATURES = 16 };
 
-/* A zeroed struct is an empty record. */
+/* The recorded slots, with the tasks and features that their sums cover. A zeroed struct is an empty record. */
 struct learnt_slots {
-    struct buffer tasks;  /* the hashes of their names and label expressions */
+    struct buffer tasks;  /* the hashes of the tasks' names and label expressions */
     struct buffer timed;  /* slots, ascending and disjoint */
     struct buffer files;  /* slots, the oldest first */
     struct buffer chunks; /* slots: those of the last run, in its order */
@@ -78,7 +78,7 @@ static inline size_t slots_stride(const struct learnt_slots *p)
     return sizeof(struct learnt_slot) + (1 + SLOT_LISTS) * slots_width(p) * sizeof(uint64_t);
 }
 
-/* `list` is p->timed, p->files or p->chunks. */
+/* The number of slots in `list`, which is p->timed, p->files or p->chunks. */
 static inline size_t slots_count(const struct learnt_slots *p, const struct buffer *list)
 {
     return list->n / slots_stride(p);
@@ -98,8 +98,8 @@ uint64_t slots_hash_feature(const char *name);
 
 /* Gives the record the tasks of the settings. A task that it lacks has learnt nothing. */
 enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s, struct error *err) MUST_USE;
-/* The same for a record of the checkpoint whose settings are `then`. A renamed task gets the sums of its old name.
- * With a NULL `then`, no task counts as renamed. */
+/* Gives the tasks of the settings to a record of the checkpoint whose settings are `then`, as slots_set_tasks()
+ * does. A renamed task gets the sums of its old name. With a NULL `then`, no task counts as renamed. */
 enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s, const struct settings *then,
                                 struct error *err) MUST_USE;
 /* Joins slots of time until they are few enough. The sums stay exact. */
@@ -114,7 +114,7 @@ void slots_raise_chunk_level(struct learnt_slots *p, uint64_t level);
 
 enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_USE;
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
-/* Fills an empty record with a copy. Damaged bytes set u->bad. */
+/* Fills an empty record from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
 /* Unpacks the slots of the first rules, which have one list each. */
 enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;

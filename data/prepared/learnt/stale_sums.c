@@ -100,7 +100,7 @@ static bool add_both(struct key_set *sums, uint64_t a, uint64_t b)
     return key_set_add(sums, a) != SET_NONE && key_set_add(sums, b) != SET_NONE;
 }
 
-/* False if memory is short. */
+/* Collects the sums of the recorded files, and of today's, in two sets. False if memory is short. */
 static bool index_files(struct search *s)
 {
     for (size_t i = 0; i < slots_count(s->record, &s->record->files); i++) {

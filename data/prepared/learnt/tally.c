@@ -17,7 +17,7 @@
 
 #define WHAT "the checksums of the training rows"
 
-/* One day then has slots of a minute, and a week of five minutes. */
+/* The most entries in a tally. One day then has slots of a minute, and a week of five minutes. */
 enum { MOST_NEW_CELLS = 2048 };
 /* A chunk has at least 32 rows on average, and the hash at which it begins covers four. */
 enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };
@@ -36,7 +36,7 @@ static uint64_t name_of_feature(const struct schema *s, size_t feature)
     return slots_hash_feature(s->features[feature].name);
 }
 
-/* Returns s->n_features if there is none. */
+/* Finds the feature whose name has this hash. Returns s->n_features if there is none. */
 static size_t find_feature(const struct schema *s, uint64_t name)
 {
     size_t f = 0;
@@ -59,7 +59,8 @@ void tally_choose_features(const struct schema *s, struct learnt_slots *record)
         record->features[i] = name_of_feature(s, chosen.features[i]);
 }
 
-/* One pass can skip only whole ranges. The level never falls, since recorded chunks cannot be divided. */
+/* Data with times has no chunks, nor has data.one_pass, which can skip only whole ranges. The level never falls,
+ * since recorded chunks cannot be divided. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
 {
     if (d->spec.one_pass || seen_clock(&d->spec.schema->settings->data)) return 0;
@@ -125,7 +126,7 @@ static size_t place_of(const struct tally *t, double time, size_t file)
     return 2 * low;
 }
 
-/* A row mostly lies in the slot of the row before it, whose place is *last. */
+/* Returns the place of a row. It mostly lies in the slot of the row before it, whose place is *last. */
 static size_t next_place(const struct tally *t, double time, size_t file, size_t *last)
 {
     const struct learnt_slots *p = t->record;
@@ -229,15 +230,15 @@ struct reader {
     struct filter filter, dropper;
     struct row_expr time;
     uint64_t context;             /* the hash of the last rows */
-    uint64_t chunk_start, anchor; /* the first counts from the segment's first row */
+    uint64_t chunk_start, anchor; /* chunk_start counts from the segment's first row */
     uint64_t n_anchors_left;
-    /* By the rows of a page. */
+    /* These arrays are indexed by the rows of a page. */
     uint8_t kinds[PAGE_ROWS];
     uint32_t entries[PAGE_ROWS];
     uint64_t hashes[PAGE_ROWS];
 };
 
-/* Dropped negative rows count as learnt, since the kept ones stand for them. */
+/* Opens a reader that tallies one range. Dropped negative rows count as learnt, since the kept ones stand for them. */
 static enum status reader_open(struct reader *r, const struct dataset *d, const struct tally *t, size_t range,
                                struct error *err)
 {
@@ -285,7 +286,8 @@ static uint64_t bits_at(const struct column *c, size_t row)
     return c->words[column_code(c, row)];
 }
 
-/* A label is hashed together with its row, so the sum changes if two rows swap their labels. */
+/* Adds a page's labels of one task to the sums. A label is hashed together with its row, so the sum changes if two
+ * rows swap their labels. */
 static void add_labels(struct reader *r, const struct page *p, size_t task)
 {
     const struct layout *l = p->layout;
@@ -306,7 +308,8 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
     }
 }
 
-/* Rows that repeat in a short cycle might all begin chunks, so a segment has a limit. */
+/* Rolls a row into the context, and begins a chunk there if the hash says so. Rows that repeat in a short cycle
+ * might all begin chunks, so a segment has a limit. */
 static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
 {
     r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
@@ -364,9 +367,9 @@ struct reading {
     const struct dataset *data;
     const struct tally *spec;
     struct table total;
-    struct source_hash key;  /* of the results that no record has a part in */
+    struct source_hash key;  /* names the cached results that depend on no record */
     struct parsers *parsers; /* of one pass */
-    pthread_mutex_t lock;    /* of its `total` and `n_pages` */
+    pthread_mutex_t lock;    /* guards `total` and `n_pages` */
     uint64_t n_pages;
 };
 
@@ -410,7 +413,8 @@ static bool place_listed(const struct tally *t, const struct buffer *plain, stru
     return fits;
 }
 
-/* A learnt file comes again every night, so its sums are kept in the cache. */
+/* Tallies a learnt segment without the record's times. A learnt file comes again every night, so these sums are kept
+ * in the cache. */
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment, struct buffer *plain,
                                struct error *err)
 {
@@ -428,7 +432,8 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
     return ST_OK;
 }
 
-/* A filter may change from night to night, and its sums would then only fill the cache. */
+/* Tallies one segment, through the cache if all its rows are learnt and none is filtered. A filter may change from
+ * night to night, and its sums would then only fill the cache. */
 static enum status read_segment(void *reading, struct cursor *c, size_t segment, struct buffer *out, struct error *err)
 {
     const struct reading *r = reading;
@@ -456,7 +461,8 @@ static void note_places(const struct tally *own, uint64_t n_rows, struct buffer 
     if (n_offered < n_rows || out->failed) buffer_close(out);
 }
 
-/* A cached result may be from a time when its file had another index, and its rows other numbers. */
+/* Adds a segment's entries to the tally, and places them anew: a cached result may be from a time when its file had
+ * another index, and its rows other numbers. */
 static enum status take_segment(void *reading, size_t segment, struct unpacker *u, struct error *err)
 {
     struct reading *r = reading;
@@ -478,7 +484,7 @@ static enum status take_segment(void *reading, size_t segment, struct unpacker *
     return st;
 }
 
-/* Results that depend on an earlier run would never be used again, so they are not cached. */
+/* Tallies all segments. Results that depend on an earlier run would never be used again, so they are not cached. */
 static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
@@ -558,7 +564,7 @@ static int compare_entries(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* A chunk goes on in the next segment of its file. */
+/* Lists the first row of each chunk. A chunk goes on in the next segment of its file. */
 static void list_chunks(struct tally *t)
 {
     for (size_t i = 0; t->chunk_level && i < tally_count(t); i++) {
@@ -606,7 +612,7 @@ struct marking {
     const struct tally *tally;
     const uint8_t *skipped;
     struct buffer *words; /* of each segment: the index of its first word, and its words */
-    /* In a segment's own copy. */
+    /* Reads the rows' times. It is open only in a segment's own copy of this struct. */
     struct row_expr time;
     size_t file, n_files, last_place;
     uint64_t *bits, first_word;
@@ -696,7 +702,8 @@ enum status tally_mark(const struct dataset *d, const struct tally *t, const uin
     return st;
 }
 
-/* One pass has no numbers for its rows yet, so its filter gets the times and the ranges. */
+/* Makes data.one_pass leave out the skipped places. It has no numbers for its rows yet, so its filter gets the times
+ * and the ranges. */
 static enum status exclude_places(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err)
 {
     const struct learnt_slots *p = t->record;

@@ -12,9 +12,9 @@
 
 /* The kind of a row, as flags. */
 enum {
-    TALLY_OFFERED = 1,  /* `where` selects it */
-    TALLY_SELECTED = 2, /* and it is no validation row */
-    TALLY_LISTED = 4,   /* the list of learnt files says that a run has trained on it */
+    TALLY_OFFERED = 1,  /* `where` selects the row */
+    TALLY_SELECTED = 2, /* the row is offered, and is no validation row */
+    TALLY_LISTED = 4,   /* by the list of learnt files, a run has trained on the row */
     TALLY_BY_CHUNK = 8  /* only in `skipped`: the place of the row's chunk has the answer */
 };
 
@@ -27,25 +27,26 @@ struct tally_entry {
     uint64_t sums[]; /* the lists of slots.h */
 };
 
-/* The caller sets the first members, which are borrowed, and zeroes the others. */
+/* The sums of the training data's rows, by place. The caller sets the first members, which are borrowed, and zeroes
+ * the others. */
 struct tally {
     const struct learnt_slots *record; /* with the data set's tasks */
-    const uint64_t *listed;            /* NULL, or a bit for each accepted row */
-    /* If this is set, the rows of other files are selected exactly if they are listed. */
+    const uint64_t *listed;            /* NULL, or a bit for each accepted row: whether it is TALLY_LISTED */
+    /* NULL, or a flag for each file. The rows of files without the flag are selected exactly if they are listed. */
     const bool *whole_files;
     uint64_t ignored_tasks; /* count as unlabelled; see learnt_task_bit() */
     /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
-    bool lacks_learnt_files; /* they are unchanged, and stay unread */
+    bool lacks_learnt_files; /* some learnt files are unchanged, and stay unread */
 
     uint64_t chunk_level; /* from tally_chunk_level() */
 
     struct buffer entries; /* by place, and then by time */
-    unsigned level;        /* of the grid */
+    unsigned level;        /* of the grid of time (slots_cell()) */
     /* NULL, or by segment: the places of its rows, if this worker has read it and all are offered. */
     struct buffer *places;
     size_t n_segments;
-    struct buffer chunks; /* the numbers of their first rows, ascending */
+    struct buffer chunks; /* the numbers of the chunks' first rows, ascending */
 };
 void tally_release(struct tally *t);
 
@@ -58,11 +59,13 @@ bool tally_lacks_feature(const struct schema *s, const struct learnt_slots *reco
 /* The level at which the data set's rows are cut into chunks, or 0 if they are not. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);
 
-/* Collective. The data set leaves out no learnt rows yet. Close the tally also after a failure. */
+/* Collective. Reads all rows, and fills in the tally. The data set leaves out no learnt rows yet. Close the tally
+ * also after a failure. */
 enum status tally_take(const struct dataset *d, struct tally *t, struct error *err) MUST_USE;
 size_t tally_count(const struct tally *t);
 struct tally_entry *tally_at(const struct tally *t, size_t i);
-/* The entries of one slot have the same place and the same cell. */
+/* Returns the cell of the grid of time that has an entry. The entries of one slot have the same place and the same
+ * cell. */
 double tally_cell(const struct tally *t, const struct tally_entry *e);
 
 static inline size_t tally_place_of_file(const struct tally *t, size_t file)
@@ -75,8 +78,8 @@ size_t tally_chunk_of(const struct tally *t, uint64_t row);
 
 /* Collective. Makes the data set leave out the rows that have a flag of skipped[their place]. */
 enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err) MUST_USE;
-/* Collective, and not with one_pass. Gives a bit for each accepted row (mem_free, also after a failure),
- * which is set for such rows if they are selected. */
+/* Gives a bit for each accepted row (mem_free, also after a failure), which is set for the selected rows that have a
+ * flag of skipped[their place]. Collective, and not with one_pass. */
 enum status tally_mark(const struct dataset *d, const struct tally *t, const uint8_t *skipped, uint64_t **bits,
                        struct error *err) MUST_USE;
 

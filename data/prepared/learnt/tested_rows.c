@@ -32,7 +32,8 @@ void tested_rows_pack(const struct dataset *train, struct buffer *out)
 
 /* ---- leaving rows out ---- */
 
-/* Marks beyond the rows are from other files, which a resume refuses later. */
+/* Adds the marks to the data set's tested rows. Marks beyond its rows are from other files, which a resume refuses
+ * later. */
 static enum status set_bits(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     struct row_overrides *o = &d->overrides;
@@ -48,7 +49,7 @@ static enum status set_bits(struct dataset *d, const struct buffer *marks, struc
     return ST_OK;
 }
 
-/* Collective. */
+/* Collective. Makes one data set leave out the marked rows. */
 static enum status leave_out_of(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     TRY(team_agree(d->spec.team, set_bits(d, marks, err), err));
@@ -62,7 +63,8 @@ static struct dataset *fraction_of(struct training_sets sets)
     return sets.valid && sets.valid->spec.source == &data->train && !data->valid.where.text ? sets.valid : NULL;
 }
 
-/* Collective. */
+/* Collective. Leaves the marked rows out of training, and out of validation rows that are a fraction of the training
+ * files. */
 static enum status leave_out(struct training_sets sets, const struct buffer *marks, struct error *err)
 {
     if (!marks->n && !marks->failed) return ST_OK;
@@ -106,7 +108,7 @@ static enum status mark_rows(const struct learnt *record, struct dataset *d, str
     return st;
 }
 
-/* Collective. */
+/* Collective. Leaves the rows of one tested data set out of training, if enough others remain. */
 static enum status spare_rows_of(struct training_sets sets, const struct dataset *tested, struct error *err)
 {
     struct learnt *record = NULL;
@@ -125,7 +127,8 @@ static enum status spare_rows_of(struct training_sets sets, const struct dataset
     return st;
 }
 
-/* Collective. The tested rows are usually few and new, so they are searched first. */
+/* Collective. Leaves the rows of data.eval and of validation files out of training. They are usually few and new, so
+ * they are searched first. */
 static enum status spare_rows(struct training_sets sets, struct error *err)
 {
     const bool has_valid_files = sets.valid && sets.valid->spec.source != sets.train->spec.source;
@@ -141,7 +144,8 @@ static enum status spare_rows(struct training_sets sets, struct error *err)
     return st;
 }
 
-/* Conditions may keep the rows of shared files apart. Sources that are the same in all respects are meant so. */
+/* Returns ST_USAGE if data.one_pass would train on tested files. Conditions may keep the rows of shared files apart.
+ * Sources that are the same in all respects are meant so. */
 static enum status check_one_pass(const struct data_cfg *data, const struct source_cfg *tested, const char *key,
                                   struct error *err)
 {

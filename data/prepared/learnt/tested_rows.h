@@ -22,7 +22,7 @@ enum status tested_rows_leave_out(struct training_sets sets, struct error *err) 
 /* Collective, and only the leader needs the checkpoint. Leaves out the rows that its run has left out, whatever is
  * tested now. */
 enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Appends nothing if no row is left out. */
+/* Packs which training rows are left out as tested, for a checkpoint. Appends nothing if there are none. */
 void tested_rows_pack(const struct dataset *train, struct buffer *out);
 
 #endif

@@ -34,8 +34,9 @@ static const char *extension_of(const char *path)
     return dot && !strchr(dot, '/') ? dot : "";
 }
 
-/* The texts of both files begin alike, and have as many rows. Only a small compressed file has the length of its
- * text. Unpacking a large one would hold up all ranks, so its name must do. */
+/* Whether one file seems to be a compressed copy of another, given that their texts begin alike and have as many
+ * rows. Only a small compressed file has the length of its text. Unpacking a large one would hold up all ranks, so
+ * its name must do. */
 static bool seems_to_unpack_to(const struct search *s, size_t packed, size_t other)
 {
     const struct learnt_file *a = &s->files[packed], *b = &s->files[other];
@@ -44,7 +45,7 @@ static bool seems_to_unpack_to(const struct search *s, size_t packed, size_t oth
            strcmp(extension_of(s->inputs[packed].path), extension_of(s->inputs[other].path)) != 0;
 }
 
-/* Gives the file itself if it repeats no earlier one. */
+/* Finds the earlier file that a file repeats, or else gives the file itself. */
 static enum status find_original(struct search *s, size_t file, size_t *out, struct error *err)
 {
     const struct learnt_file *f = &s->files[file];

@@ -12,14 +12,15 @@ struct learnt_file;
 
 struct twin_files {
     size_t n; /* files that repeat an earlier one */
-    /* The paths of the first such file and of the one that it repeats, borrowed from the inputs. */
+    /* The paths of the first file that is a copy and of the one that it repeats, borrowed from the inputs. */
     const char *copy, *original;
 };
 
-/* Both arrays describe the same n files. One of two copies may be compressed. */
+/* Finds the files that seem to be copies. Both arrays describe the same n files. One of two copies may be
+ * compressed. */
 enum status twin_files_find(const struct input_file *inputs, const struct learnt_file *files, size_t n,
                             struct twin_files *out, struct error *err) MUST_USE;
-/* Warns if there are any. */
+/* Warns if any training files seem to be copies. */
 void twin_files_warn(struct twin_files twins);
 
 #endif

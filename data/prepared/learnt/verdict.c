@@ -37,7 +37,7 @@ static enum status open_group(struct row_selection *j, struct group *g, struct e
     return ST_OK;
 }
 
-/* The entries are those of one file. */
+/* Makes a group of each chunk in the entries [i, end), which are those of one file. */
 static enum status make_chunks(struct row_selection *j, size_t i, size_t end, size_t n_files, struct group *file,
                                struct error *err)
 {
@@ -54,7 +54,7 @@ static enum status make_chunks(struct row_selection *j, size_t i, size_t end, si
     return ST_OK;
 }
 
-/* Only slots with offered rows get a group. */
+/* Adds up the tally's entries into groups. Only slots with offered rows get one. */
 static enum status make_groups(struct row_selection *j, size_t n_files, struct error *err)
 {
     const struct tally *t = j->tally;
@@ -80,7 +80,7 @@ static enum status make_groups(struct row_selection *j, size_t n_files, struct e
 
 /* ---- one slot ---- */
 
-/* A task without labels in these rows has nothing to learn from them. */
+/* Whether the recorded sum k covers today's. A task without labels in these rows has nothing to learn from them. */
 static bool covers(const struct row_selection *j, size_t k, uint64_t then, uint64_t now)
 {
     if (!now || now == then) return true;
@@ -110,7 +110,7 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
 
-/* Entry i of the lists, for the group's training rows that are not skipped. */
+/* Returns entry i of the lists (slots.h), for the group's training rows that are not skipped. */
 static uint64_t unskipped(const struct group *g, size_t i)
 {
     if (g->skipped == TALLY_LISTED) return g->sums[LISTED_OR_TRAINING][i] - g->sums[LISTED][i];
@@ -158,8 +158,9 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Deliveries often overlap a little in time. If later rows follow, those that join the record's last
- * hours are the start of the new period, and no late rows of the old one. This finds their first place. */
+/* Finds the first place of the new period among the recorded slots. Deliveries often overlap a little in time. If
+ * later rows follow, those that join the record's last hours are the start of the new period, and no late rows of
+ * the old one. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
@@ -173,8 +174,9 @@ static size_t find_seam(const struct row_selection *j)
     return g->place;
 }
 
-/* The unread files have just the slot's recorded rows. Without them, the rows that join it would seem to replace it.
- * The sums of a frozen task are not stored as they are, so it learns the slot again when it catches up. */
+/* Adds a slot's recorded rows to its group, in place of the unread files, which have just those. Without them, the
+ * rows that join the slot would seem to replace it. The sums of a frozen task are not stored as they are, so it
+ * learns the slot again when it catches up. */
 static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
@@ -199,8 +201,8 @@ static void judge_times(struct row_selection *j)
 
 /* ---- files ---- */
 
-/* A file is found by the sum of its rows. Slot i has the links 2i + 1 and 2i + 2, for its learnt and its
- * offered rows, and 0 ends the list of a sum. */
+/* An index of the recorded files by the sums of their rows. Slot i has the links 2i + 1 and 2i + 2, for its learnt
+ * and its offered rows, and 0 ends the list of a sum. */
 struct slots_by_sum {
     struct key_set sums;
     uint32_t *first, *next;
@@ -247,7 +249,7 @@ static enum status judge_files(struct row_selection *j, struct error *err)
     return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
 }
 
-/* Chunks decide about the files that have no slot. Those of the others must not count as late or new. */
+/* Decides chunk by chunk about the files that have no slot. The chunks of other files must not count as late or new. */
 static enum status judge_chunks(struct row_selection *j, struct error *err)
 {
     struct group *unknown;
@@ -281,7 +283,7 @@ static uint64_t factor_of(const struct row_selection *j, const struct group *g, 
     return was_frozen || selection_is_of_tasks(k, j->tally->frozen_throughout) ? FROZEN_FACTOR : 1;
 }
 
-/* A sum that covers today's training rows stays, since it may cover more. */
+/* Appends a group's slot to the next record. A sum that covers today's training rows stays, since it may cover more. */
 static void write_slot(const struct row_selection *j, const struct group *g, double period, struct buffer *out)
 {
     const struct learnt_slot *old = g->slot;
@@ -320,7 +322,7 @@ static void write_times(const struct row_selection *j, struct learnt_slots *afte
     }
 }
 
-/* The oldest files are forgotten, but none of today's. */
+/* Writes the slots of files into the next record. The oldest files are forgotten, but none of today's. */
 static void write_files(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;
@@ -332,7 +334,7 @@ static void write_files(const struct row_selection *j, struct learnt_slots *afte
     for (size_t i = j->n_timed; i < j->n_groups; i++) write_slot(j, &j->groups[i], 0, &after->files);
 }
 
-/* Each file's new chunks are a period. */
+/* Writes today's chunks into the next record. Each file's new chunks are a period. */
 static void write_chunks(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;

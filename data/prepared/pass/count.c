@@ -56,7 +56,8 @@ static enum status set_up(struct counting *c, struct error *err)
     return parsers_open(&in->layout, d->spec.source, &d->limit, &d->counted, err);
 }
 
-/* A file in which a quoted cell crosses the end of a range is counted again as one range. */
+/* Computes the counters over all ranges. A file in which a quoted cell crosses the end of a range is counted again
+ * as one range. */
 static enum status count(struct counting *c, struct error *err)
 {
     struct inputs *in = &c->d->inputs;

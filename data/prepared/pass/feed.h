@@ -13,8 +13,8 @@
 /* Consecutive rows of a pass. */
 struct pass_part {
     uint64_t position;     /* of its first row in the pass */
-    struct buffer slices;  /* as slice_pack() appends them */
-    struct buffer records; /* with feed.store, their addresses instead */
+    struct buffer slices;  /* the rows, as slice_pack() appends them */
+    struct buffer records; /* with feed.store, the addresses of the rows' records instead */
 };
 
 /* Appends a slice with a copy of its page. With a writer, which must be empty, a slice of at
@@ -27,7 +27,7 @@ struct pass {
     struct pass_position start;
     uint64_t n_rows, n_steps;
     bool is_last;
-    /* Those that this worker has read. The caller may swap their buffers for others. */
+    /* The parts of the pass that this worker has read. The caller may swap their buffers for others. */
     struct pass_part *parts;
     size_t n_parts;
 };
@@ -40,34 +40,34 @@ struct feed {
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;
-    /* Rows that need not travel need no pages. If this is set, the feed of one pass makes the
-     * records of its next read there (store_make_records()), with one_pass_threads() writers. */
+    /* If this store is set, the feed of data.one_pass makes the records of its next read there
+     * (store_make_records()), with one_pass_threads() writers. Rows that need not travel need no pages. */
     struct store *store;
 };
 
 struct feed_spec {
     const struct dataset *d;
     uint64_t seed;
-    struct step_shapes shapes; /* a pass is planned in that of its first step */
+    struct step_shapes shapes; /* a pass is planned in the shape of its first step */
     bool is_quiet;             /* another feed of these rows reports the bad ones */
-    bool has_all;              /* of one pass: it also gives the rows that are not selected */
+    bool has_all;              /* with data.one_pass: also give the rows that are not selected */
 };
 
-/* The shapes of a run that has only ever had one. */
+/* Returns the batch settings of a run that has only ever had this batch size and these lanes. */
 struct step_shapes feed_shapes(const struct dataset *d, size_t batch_size, size_t n_lanes);
 
-/* The prepared rows in the order of the files, epoch after epoch. A pass is
- * data.shuffle_window rows, in whole batches. The first begins with this step. */
+/* Opens a feed of the prepared rows in the order of the files, epoch after epoch. A pass is data.shuffle_window
+ * rows, in whole batches. The first begins with this step. */
 enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct feed **out, struct error *err) MUST_USE;
 
-/* The source of a data set with one_pass, parsed once, from a position on. */
+/* Opens a feed that parses the source of a data set with one_pass once, from a position on. */
 enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from, struct feed **out,
                           struct error *err) MUST_USE;
 
 size_t one_pass_threads(const struct dataset *d);
 
-/* Counters depend on the order of time, whereas one pass shuffles the ranges. So the workers
- * first count all rows, into d->counted. Collective. */
+/* Collective. Computes the counters of all rows into d->counted, before any is parsed. Counters depend on the order
+ * of time, whereas data.one_pass shuffles the ranges. */
 enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
 /* The worker that parses a range: the one that has its counters, or else each in its turn. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);

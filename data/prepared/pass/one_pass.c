@@ -20,8 +20,8 @@
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
-    TURNS_AHEAD = 32,          /* of one worker, which a store fetches before they are read */
-    EXPECTED_BYTES = 2 << 20,  /* of each */
+    TURNS_AHEAD = 32,          /* ranges of one worker that an object store prefetches */
+    EXPECTED_BYTES = 2 << 20,  /* bytes that are prefetched of each range */
     WAITING_THREADS = 8,       /* for Parquet objects, whose columns cannot be fetched ahead */
     MOST_PER_SELECTED = 8,     /* accepted rows that are read for each row that a pass wants */
     LEAST_OPEN = 16            /* large ranges that a shuffled pass mixes, if there are so many */
@@ -47,16 +47,16 @@ struct one_pass {
     bool shuffle;
     uint32_t *order;           /* [n_ranges] the range of each turn */
     struct pass_position next; /* of the pass that is read next */
-    struct share *shares;      /* [n_shares] of that pass, the open ranges first */
+    struct share *shares;      /* [n_shares] of the next pass, the open ranges first */
     struct pass_part *parts;   /* [n_shares]; empty where another worker reads */
     size_t n_shares, max_shares, max_parts;
     struct parsers *parsers;
     struct parse_report total;
-    size_t n_logged; /* bad rows */
+    size_t n_logged; /* bad rows that have been logged */
     struct buffer message;
     pthread_mutex_t lock; /* guards the next two */
     uint64_t n_parsed;
-    uint64_t expected; /* the first turn that no store has been told of */
+    uint64_t expected; /* the first turn whose range has not been prefetched */
 };
 
 static const struct raw_range *range_of(const struct one_pass *f, const struct share *s)
@@ -71,8 +71,9 @@ static const struct step_shape *shape_of_next(const struct one_pass *f)
     return step_shapes_at(&f->spec.shapes, f->next.first_step);
 }
 
-/* With the shortened windows of many lanes, a pass has only a few batches. If it ended just after one, its
- * last step would be nearly empty, and the run would take many more steps than its schedule expects. */
+/* Whether passes must be sized to whole batches. With the shortened windows of many lanes, a pass has only a few
+ * batches. If it ended just after one, its last step would be nearly empty, and the run would take many more steps
+ * than its schedule expects. */
 static bool ends_with_batch(const struct one_pass *f)
 {
     return shape_of_next(f)->window_rows < f->spec.d->spec.schema->settings->data.shuffle_window;
@@ -160,7 +161,7 @@ static bool is_own(const struct one_pass *f, const struct share *s)
     return one_pass_worker(f->spec.d, f->order[s->turn], s->turn) == team_self(f->team);
 }
 
-/* Keeps a store fetching this worker's ranges from that turn on, also those of later passes. */
+/* Prefetches this worker's ranges from that turn on, also those of later passes. */
 static void expect_turns(struct one_pass *f, uint64_t turn)
 {
     uint64_t end = turn + TURNS_AHEAD * team_size(f->team);
@@ -177,8 +178,8 @@ static void expect_turns(struct one_pass *f, uint64_t turn)
 struct selecting {
     struct filter filter;
     struct pass_part *part;
-    struct store_writer *store; /* NULL: they are packed as slices ... */
-    struct page_writer writer;  /* ... with this */
+    struct store_writer *store; /* NULL: the rows are packed as slices */
+    struct page_writer writer;  /* for packing slices, without a store */
 };
 
 static enum status add_rows(struct selecting *to, const struct page_slice *s, struct error *err)

@@ -28,7 +28,8 @@ static void folder_of(const char *run_dir, const char *hash, char out[PATH_MAX])
     snprintf(out, PATH_MAX, "%s/" RUN_JOINS "/%s", run_dir, hash);
 }
 
-/* The copy of file i keeps its name, and the folders such as date=20240501 that give columns. */
+/* Gives the path of the copy of file i. It keeps the file's name, and the folders such as date=20240501 that give
+ * columns. */
 static void path_of(const char *run_dir, const char *hash, size_t i, const char *original, char out[PATH_MAX])
 {
     size_t at = (size_t)snprintf(out, PATH_MAX, "%s/" RUN_JOINS "/%s/%zu", run_dir, hash, i);
@@ -59,7 +60,7 @@ static enum status copy_file(const char *from, char *to, struct source_hash *has
     return file_fsync(to, err);
 }
 
-/* Reads the originals or, with a replayed run, its copy of them. */
+/* Writes a copy from the originals or, with a replayed run, from that run's copy of them. */
 static enum status write_copy(const char *run_dir, struct copy copy, const char *replayed_run,
                               char hash_text[COPY_HASH_TEXT], struct error *err)
 {
@@ -221,7 +222,7 @@ void copies_name_originals(const char *run_dir, struct copy copy, struct error *
     }
 }
 
-/* A copy is renamed first, so that one which is half deleted is never taken for whole. */
+/* Renames each copy before deleting it, so that one which is half deleted is never taken for whole. */
 void copies_prune(const char *run_dir, const struct text_set *wanted)
 {
     char folder[PATH_MAX], temporary[PATH_MAX];

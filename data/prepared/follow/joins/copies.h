@@ -13,16 +13,16 @@
 struct copy {
     const char *hash;        /* of the files' names and contents; NULL: there is no copy */
     struct text_list files;  /* the originals */
-    struct file_copies each; /* none: `hash` names the one folder of all files */
+    struct file_copies each; /* a copy for each file; if none, `hash` names one folder of all */
     const char *lender;      /* a directory that may have the folders instead, or NULL */
 };
 #define COPY_OF_EVENTS(b) ((struct copy){.hash = (b)->hash, .files = (b)->files})
 #define COPY_OF(v) ((struct copy){(v)->hash, (v)->files, (v)->copies, NULL})
 
-/* The folders of a copy, each as a copy of its own. */
+/* Count and give the folders of a copy, each as a copy of its own. */
 size_t copies_n_folders(struct copy copy);
 struct copy copies_folder(struct copy copy, size_t i);
-/* Adds their hashes. False when memory is short. */
+/* Adds the hashes of a copy's folders to the set. False when memory is short. */
 bool copies_add_hashes(struct copy copy, struct text_set *out) MUST_USE;
 /* The end of a path from copies_list(), which tells the file's contents in any directory. */
 const char *copies_name(const char *path);

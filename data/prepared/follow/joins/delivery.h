@@ -6,17 +6,17 @@
 #include "data/prepared/follow/joins/scan.h"
 #include "data/raw/join/stretches.h"
 
-/* A zeroed struct has no files. */
+/* The scanned times and counter rows of a delivery. A zeroed struct has no files. */
 struct delivery {
     size_t n_files, n_lists; /* a list for each counter, then one for data.time */
     struct buffer *lists;    /* [n_lists] as in row_scan_file(), of all files end to end */
     size_t *ends;            /* [n_files, n_lists] where each file's bytes end */
-    bool *taken;             /* [n_files] a pass has rows of it; set by the caller */
+    bool *taken;             /* [n_files] a pass has rows of the file; set by the caller */
     double arrival;          /* Unix time at which its last file appeared */
-    /* Of data.time. */
+    /* The rows' times, by data.time. */
     struct time_span span; /* without outliers */
-    struct time_span bulk; /* and without late rows */
-    double most_until;     /* its end, or somewhat later if many rows lie there */
+    struct time_span bulk; /* the span without outliers and late rows */
+    double most_until;     /* the end of `bulk`, or somewhat later if many rows lie there */
     struct time_stretches stretches;
     uint64_t n_far; /* rows whose times are taken to be wrong */
     struct arena arena;
@@ -30,9 +30,9 @@ enum status delivery_scan(struct delivery *d, struct delivery_files files, size_
 /* Scans the same files for the counters, if the first scan has left those out. */
 enum status delivery_scan_counters(struct delivery *d, struct delivery_files files, struct row_scan *scan,
                                    struct error *err) MUST_USE;
-/* Drops the rows of the files that were not taken. */
+/* Drops the scanned rows of the files that no pass has taken. */
 void delivery_keep_taken(struct delivery *d);
-/* The data.time of its rows, which the delivery owns. */
+/* Returns the data.time of the delivery's rows. The delivery owns the list. */
 struct time_list delivery_times(const struct delivery *d);
 
 #endif

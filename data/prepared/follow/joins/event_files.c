@@ -67,8 +67,8 @@ enum status event_files_push(struct event_log *l, const struct event_batch *batc
     return ST_OK;
 }
 
-/* Events far ahead are taken to be wrong once the log has gone on without them. They stay, but no
- * longer show how far the log has come. */
+/* Marks the times of pending events as wrong if they are far ahead and the log has gone on without them. The events
+ * stay, but no longer show how far the log has come. */
 static void doubt_times_ahead(struct event_log *l)
 {
     double limit = l->clock.highest + log_clock_reach(&l->clock);

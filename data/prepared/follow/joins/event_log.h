@@ -16,7 +16,7 @@
 #include "data/raw/join/events.h"
 
 struct event_log;
-/* The settings and the ledger are borrowed. */
+/* Opens the event log of data.joins[join]. The settings and the ledger are borrowed. */
 enum status event_log_open(const struct settings *settings, size_t join, const struct ledger *ledger,
                            struct event_log **out, struct error *err) MUST_USE;
 void event_log_close(struct event_log *l);
@@ -24,40 +24,40 @@ void event_log_close(struct event_log *l);
 /* Reads the files that have become complete. */
 enum status event_log_poll(struct event_log *l, struct error *err) MUST_USE;
 const struct join_cfg *event_log_cfg(const struct event_log *l);
-/* For sleeping until there may be a new file. */
+/* Returns the watch of the log's folder, for sleeping until there may be a new file. */
 struct log_watch *event_log_watch(const struct event_log *l);
 /* Gives a file that has the log's columns, or NULL; valid until the next call on the log. ST_USAGE
  * if the only files so far lack a column that the configuration names. */
 enum status event_log_sample(const struct event_log *l, const char **path, struct error *err) MUST_USE;
 
-/* The *watermark*: all events before it have arrived, as far as they matter to these rows. */
+/* Returns the *watermark*: the time before which all events have arrived, as far as they matter to these rows. */
 double event_log_watermark(const struct event_log *l, struct time_span rows);
 
 struct event_progress {
-    double advanced_at; /* when it last came further, by clock_seconds() */
+    double advanced_at; /* when the log's time last advanced, by clock_seconds() */
     double pace;        /* seconds from one file to the next; infinite until that is known */
     bool settling;      /* a file is about to be complete */
     bool unreadable;    /* reading a file has failed, and will be tried again */
-    bool away;          /* it has had files, and its folder is not there */
+    bool away;          /* the log has had files, but its folder is not there */
 };
 struct event_progress event_log_progress(const struct event_log *l);
 
 struct event_request {
-    struct time_stretches rows; /* of the delivery, in order */
-    double clock;               /* of the log of the rows; NaN if it is not known */
-    double began;               /* the earliest time of that log, as far as it is known; or NaN */
-    bool gives_up;              /* on files that cannot be read, whose rows get no labels */
+    struct time_stretches rows; /* the times of the delivery's rows, in order */
+    double clock;               /* the present time of the rows' log; NaN if it is not known */
+    double began;               /* the earliest known time of the rows' log, or NaN */
+    bool gives_up;              /* skip unreadable files; their rows get no labels */
 };
 /* Gives the change to the ledger after which it has the events of these rows, in the arena. After
  * ST_NOINPUT, ST_IO or ST_CANTCREATE nothing is lost, and it may be called again. */
 enum status event_log_plan(struct event_log *l, const struct event_request *request, struct arena *arena,
                            struct events_change *out, struct error *err) MUST_USE;
 
-/* Creates the table, with the columns that the layout and the counters read. It must precede
- * planning. The names of the columns are borrowed. */
+/* Creates the table of events, with the columns that the layout and the counters read. It must precede planning. The
+ * names of the columns are borrowed. */
 enum status event_log_bind(struct event_log *l, const struct layout *layout, const struct counter_reader *counters,
                            struct events **table, struct error *err) MUST_USE;
-/* Makes the table hold the batches of the ledger. `replayed_run` is as in copies_restore(). */
+/* Loads the ledger's batches into the table of events. `replayed_run` is as in copies_restore(). */
 enum status event_log_load(struct event_log *l, const char *replayed_run, struct error *err) MUST_USE;
 
 /* What has happened to events and rows in the open pass. The caller may add to it. */

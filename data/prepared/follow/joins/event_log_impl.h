@@ -16,9 +16,9 @@
 struct pending_file {
     struct event_batch batch; /* it has a hash once it is copied and in the table */
     bool broken;
-    bool unreadable;    /* it is broken by an error of reading, which may pass */
+    bool unreadable;    /* broken by a read error, which may pass */
     bool counted;       /* it has only been renamed since the ledger took it */
-    bool taken;         /* by the plan that is being made */
+    bool taken;         /* the plan that is being made takes the file */
     uint64_t n_delayed; /* its events that rows have needed before it came */
     struct arena arena;
 };
@@ -41,11 +41,12 @@ struct event_log {
     struct arena arena;
 };
 
-/* What the ledger has of this log; an empty state before the first delivery. */
+/* Returns what the ledger has of this log; an empty state before the first delivery. */
 struct ledger_log event_log_state(const struct event_log *l);
-/* The files of the ledger, which are `read`, and then the pending ones; NULL after the last. */
+/* Returns file i of the log: first those of the ledger, which are `read`, and then the pending ones; NULL after the
+ * last. */
 const struct event_batch *event_log_file_at(const struct event_log *l, const struct event_batches *read, size_t i);
-/* The table knows a batch by the first 64 bits of the hash of its copy. */
+/* Returns the id by which the table of events knows a batch: the first 64 bits of the hash of its copy. */
 uint64_t event_log_batch_id(const char *hash);
 
 /* Adds the events of a file, or of its copy, to a table, and notes in `p` what they were. */

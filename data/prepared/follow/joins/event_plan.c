@@ -38,7 +38,8 @@ static bool is_pending(const struct event_log *l, const struct file_entry *file)
     return false;
 }
 
-/* The watch may not have noticed yet that the folder is away, in which case no file is left. */
+/* Whether a file of events was deleted. The watch may not have noticed yet that the folder is away, so some other
+ * file must still exist. */
 static bool is_deleted(const struct event_log *l, const char *path)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -93,8 +94,8 @@ static enum status hold_file(struct event_log *l, struct pending_file *p, struct
     return ST_OK;
 }
 
-/* A file is given up at once only if it has been deleted from a folder that is there, or if another
- * has taken its name. A copy that cannot be written is never given up. */
+/* Loads a file's events, or gives the file up. It is given up at once only if it has been deleted from a folder that
+ * is there, or if another has taken its name. A copy that cannot be written is never given up. */
 static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, const struct event_request *r,
                                    struct error *err)
 {
@@ -153,7 +154,7 @@ static bool is_missing(const struct event_log *l, size_t i, struct time_span per
     return !is_superseded;
 }
 
-/* Rows get no label if they lie in a gap of the log, or if they need a file that is not held.
+/* Finds the periods whose rows get no label, because they lie in a gap of the log or need a file that is not held.
  * `doubtful` gets the result of stretches_doubtful(). */
 static struct time_spans find_unknown(const struct event_log *l, struct time_span period, struct time_span keep,
                                       double began, struct time_spans *doubtful, struct arena *arena)
@@ -184,7 +185,7 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
     return unknown;
 }
 
-/* Events are counted once, even if their file grows or is renamed. */
+/* Adds a file's new events to the tally. Events are counted once, even if their file grows or is renamed. */
 static void count_batch(struct event_log *l, struct pending_file *p)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -224,7 +225,7 @@ enum status event_log_plan(struct event_log *l, const struct event_request *r, s
 {
     const struct events_cfg *cfg = &l->cfg->events;
     struct time_span rows = {NAN, NAN};
-    double most_from = NAN; /* without the few rows that are late */
+    double most_from = NAN; /* where the rows begin, without the few late ones */
     for (const struct time_stretch *s = r->rows.v; s < r->rows.v + r->rows.n; s++) {
         rows = (struct time_span){fmin(rows.first, s->first), s->last};
         if (!isnan(s->reached)) most_from = fmin(most_from, s->first);

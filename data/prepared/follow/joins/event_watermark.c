@@ -10,7 +10,7 @@
 #include "data/prepared/follow/joins/patience.h"
 
 enum {
-    EVENTS_IN_HOLE = 10, /* by chance, once in 2,000 silences between files */
+    EVENTS_IN_HOLE = 10, /* usual distances; by chance, once in 2,000 silences between files */
     WRITTEN_TOGETHER_S = 3600,
     WELL_WITHIN_S = 1800
 };
@@ -43,7 +43,7 @@ static double reached(const struct event_log *l, double needed)
     const struct event_batch *b;
     double near = needed + log_clock_reach(&l->clock), future = clock_unix_seconds() + FUTURE_S;
     double time = log_clock_is_confirmed(&l->clock) ? log_clock_now(&l->clock) : LEDGER_NEVER;
-    double unproven = NAN; /* the latest time far beyond, in the files so far */
+    double unproven = NAN; /* the latest time far beyond `needed`, in the files so far */
     for (size_t i = 0; (b = event_log_file_at(l, &read, i)); i++) {
         double far = NAN;
         for (size_t k = 0; k < b->stretches.n; k++) {
@@ -63,9 +63,9 @@ static double reached(const struct event_log *l, double needed)
 
 /* ---- broken files ---- */
 
-/* A broken file does not tell its times, and no single clue to them is sure: files are copied or
- * touched out of order, names may be random, and the files of several writers overlap. So its events
- * may lie wherever its time of writing, its name, or a hole in the log suggests. */
+/* An order of files, as a clue to the times of a broken file. No single clue is sure: files are copied or touched
+ * out of order, names may be random, and the files of several writers overlap. So its events may lie wherever its
+ * time of writing, its name, or a hole in the log suggests. */
 
 typedef bool file_order(const struct file_entry *a, const struct file_entry *b);
 
@@ -156,8 +156,9 @@ static struct time_span period_by_writing(const struct event_log *l, const struc
     return (struct time_span){fmin(first, last), fmax(first, last)};
 }
 
-/* NaN if the names are not in the order of time, or if the name sorts last, as it may for ever. If
- * the neighbours leave no hole for the file, it comes from another writer and overlaps them. */
+/* The period of a broken file's events, judged by its neighbours in the order of names. NaN if the names are not in
+ * the order of time, or if the name sorts last, as it may for ever. If the neighbours leave no hole for the file, it
+ * comes from another writer and overlaps them. */
 static struct time_span period_by_name(const struct event_log *l, const struct file_entry *broken)
 {
     const struct neighbours n = neighbours_of(l, broken, is_named_before);

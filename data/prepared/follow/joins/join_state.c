@@ -201,7 +201,8 @@ enum status join_state_save(struct join_state *s, struct stored_joins *out, stru
 
 /* ---- passes ---- */
 
-/* The lineage is a hash of all changes that the counts have had, in their order. */
+/* Hashes the changes into the lineage, and returns them. The lineage covers all changes that the counts have had, in
+ * their order. */
 static struct text add_to_lineage(struct join_state *s, struct text changes)
 {
     if (changes.n) s->lineage = hash_bytes(changes.s, changes.n, s->lineage);
@@ -289,7 +290,7 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
     return st;
 }
 
-/* The deferred changes are counted first, so that they neither keep nor bring back a group. */
+/* Counts the deferred changes before erasing, so that they neither keep nor bring back a group. */
 enum status join_state_erase(struct join_state *s, const char *column, const uint64_t *sorted_hashes, size_t n,
                              uint64_t *n_groups, struct error *err)
 {

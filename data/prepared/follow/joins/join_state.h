@@ -13,62 +13,64 @@
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/counters/followed/followed_counts.h"
 
-/* The two arrays of bytes that a checkpoint has of it. The second may be absent. */
+/* The names of the two arrays of bytes in which a checkpoint stores the state of joins. The second may be absent. */
 #define JOIN_STATE_ARRAY "joins"
 #define JOIN_COUNTS_ARRAY "counter_groups"
 struct stored_joins {
     struct text state, counts;
-    /* Of each counter; NULL if the configuration is the one that saved them. */
+    /* What becomes of each counter's saved counts; NULL if the configuration is the one that saved them. */
     const struct counter_fate *fates;
 };
-/* Those of a checkpoint whose state has been read. They are empty unless a followed job has saved
+/* Returns the stored joins of a checkpoint whose state has been read. They are empty unless a followed job has saved
  * them, and also if `c` is NULL. */
 struct ckpt;
 struct stored_joins join_state_stored(struct ckpt *c);
 
 struct join_state;
-/* `saved` is empty, or from join_state_save() under any configuration. The clock is stored apart
- * from it. The settings are borrowed. Close the result also after a failure. */
+/* Opens the state of joins from `saved`, which is empty, or from join_state_save() under any configuration. The
+ * clock is stored apart from it. The settings are borrowed. Close the result also after a failure. */
 enum status join_state_open(const struct settings *settings, struct stored_joins saved, const struct log_clock *clock,
                             struct join_state **out, struct error *err) MUST_USE;
 void join_state_close(struct join_state *s);
-/* The result is valid until the next such call, and later passes do not change it. */
+/* Gives the state as a checkpoint stores it. The result is valid until the next such call, and later passes do not
+ * change it. */
 enum status join_state_save(struct join_state *s, struct stored_joins *out, struct error *err) MUST_USE;
-/* Does followed_counts_erase(), after it has counted the passes that were accepted later. No
+/* Erases ids from the counts (followed_counts_erase()), after it has counted the passes that were accepted later. No
  * joiner may be open. */
 enum status join_state_erase(struct join_state *s, const char *column, const uint64_t *sorted_hashes, size_t n,
                              uint64_t *n_groups, struct error *err) MUST_USE;
 
-/* Of the rows by data.time, or else of the pass's record. NaN if it is not known. */
+/* The time of a pass: that of its rows by data.time, or else that of its record. NaN if it is not known. */
 struct pass_time {
     double time;
     enum time_verdict verdict;
     /* The clock surely shows the present: it is not doubted, and the pass is not an older one that
      * is accepted later. */
     bool is_present;
-    /* Only the guard's verdicts can have put it far from the clock: it goes on from passes that were
-     * set aside, or it is an older one that is accepted later. */
+    /* Only the guard's verdicts can have put the pass far from the clock: it goes on from passes that were set
+     * aside, or it is an older one that is accepted later. */
     bool is_explained;
 };
-/* Call it for every pass in turn as soon as it is judged, and again if it is accepted later. Only
- * a pass that is trained on is counted, and advances the clock. */
+/* Applies a judged pass to the state. Call it for every pass in turn as soon as it is judged, and again if it is
+ * accepted later. Only a pass that is trained on is counted, and advances the clock. */
 enum status join_state_pass(struct join_state *s, const struct journal_record *record, bool trained,
                             struct pass_time *out, struct error *err) MUST_USE;
-/* Must follow that call. Until then the counts lack the pass, and the joiner begins no other
+/* Adds the pass of join_state_pass() to the counts, and must follow that call. Until then the joiner begins no other
  * delivery, so followed_counts_find() still has the values of a new pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
-/* Says that no checkpoint is older than this pass, so that copies can be deleted. */
+/* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
-/* The configuration with the side tables of the newest pass that is trained on. With `events`, its
- * event logs are the files that the last pass was joined with. Valid until the next such call. */
+/* Gives the configuration with the side tables of the newest pass that is trained on. With `events`, its event logs
+ * are the files that the last pass was joined with. Valid until the next such call. */
 enum status join_state_tables(struct join_state *s, bool events, const struct data_cfg **out,
                               struct error *err) MUST_USE;
 
 /* ---- for the joiner ---- */
 
-/* The `reported` of side_watch.h for one join. Any thread may use it. */
+/* Returns the refusal of a join's side table that was last reported (`reported` in side_watch.h). Any thread may use
+ * it. */
 _Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join);
-/* For the main thread; the joiner copies it before its own thread starts. */
+/* Returns the ledger, for the main thread. The joiner copies it before its own thread starts. */
 const struct ledger *join_state_ledger(const struct join_state *s);
 uint64_t join_state_covered(const struct join_state *s);
 /* The newest pass that is trained on. */
@@ -80,8 +82,9 @@ bool join_state_acquire(struct join_state *s, uint64_t pass, const _Atomic bool 
 void join_state_release(struct join_state *s);
 /* Makes join_state_acquire() notice that `cancelled` has been set. */
 void join_state_interrupt(struct join_state *s);
-/* The joiner must have acquired the state for these, or for using the counts other than by
- * followed_counts_find(). The owner may read them at any time. The lineage is a hash of all changes that have been counted. */
+/* Return the counts, their lineage (a hash of all changes that have been counted) and the log's clock. The joiner
+ * must have acquired the state to call these, or to use the counts other than by followed_counts_find(). The owner
+ * may read them at any time. */
 struct followed_counts *join_state_counts(const struct join_state *s);
 uint64_t join_state_lineage(const struct join_state *s);
 const struct log_clock *join_state_clock(const struct join_state *s);
@@ -91,7 +94,7 @@ const struct log_clock *join_state_clock(const struct join_state *s);
 struct pass_note {
     double time;         /* of the rows; NaN if it is not known */
     uint64_t lineage;    /* of the counts from which the pass has its values */
-    struct text changes; /* to the counts */
+    struct text changes; /* the pass's changes to the counts */
 };
 /* Whether the passes of this configuration have notes. */
 bool pass_note_is_needed(const struct data_cfg *data);

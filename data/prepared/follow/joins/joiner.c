@@ -158,7 +158,8 @@ enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, 
 
 /* ---- columns ---- */
 
-/* Without a file, an event log has no other column than its flag. */
+/* Makes a file of event log i the source of `out`, for its columns. Without a file, an event log has no other column
+ * than its flag. */
 static enum status name_sample(struct joiner *j, size_t i, struct join_cfg *out, struct arena *arena, struct error *err)
 {
     char pattern[2 * PATH_MAX];
@@ -214,8 +215,7 @@ bool joiner_is_misconfigured(const struct joiner *j)
     return j && j->misconfigured;
 }
 
-/* A failure of the expressions is the configuration's fault, and no other file would fare
- * better. */
+/* A failure of the joins' expressions is the configuration's fault, and no other file would fare better. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err)
 {
     assert(!j->schema);

@@ -14,30 +14,30 @@
 #include "data/prepared/rows/layout.h"
 #include "data/raw/raw.h"
 
-/* Everything that this points to is borrowed. */
+/* What a joiner works with. Everything that this points to is borrowed. */
 struct joiner_spec {
     const struct settings *settings;
     struct join_state *state;
     const struct pass_record *records; /* the journal's passes after the state's, in order */
     size_t n_records;
     const struct journal_record *last_wait; /* of the journal, or NULL; read only on opening */
-    const char *replayed_run;               /* whose copies may be used, or NULL */
+    const char *replayed_run;               /* a run whose copies of joined files may be used, or NULL */
     struct log_watch *watch;                /* of the log; NULL if all passes are recorded */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     /* Is told when only new files of side tables or events, or time, can let the joiner go on.
      * `awaited` is that join, or NULL while the joiner is at work. */
     void (*set_awaited)(void *arg, const struct join_cfg *awaited);
-    /* Has a record written to the journal. */
+    /* Writes a record to the journal, through the joiner's owner. */
     enum status (*record)(void *arg, const struct journal_record *record, struct error *err);
     void *arg;
 };
 
 struct joiner;
-/* *out is NULL if the configuration has no joins, no counters and no data.time. */
+/* Opens a joiner. *out is NULL if the configuration has no joins, no counters and no data.time. */
 enum status joiner_open(const struct joiner_spec *spec, struct joiner **out, struct error *err) MUST_USE;
 void joiner_close(struct joiner *j);
-/* Ends its waiting after `cancelled` has been set. Any thread may call it. */
+/* Ends the joiner's waiting after `cancelled` has been set. Any thread may call it. */
 void joiner_interrupt(struct joiner *j);
 
 /* Whether the last failure lies in the configuration, and so would recur with any file. */
@@ -47,22 +47,22 @@ bool joiner_is_misconfigured(const struct joiner *j);
 enum status joiner_columns(struct joiner *j, const struct source_cfg *source, struct raw_columns *out,
                            struct error *err) MUST_USE;
 
-/* If an earlier process began to wait for a file that has grown since, this makes *f its state at
- * that time and returns true. Otherwise a job from cron would always find newer rows to wait for. */
+/* Shortens *f to its state when an earlier process began to wait for it, if it has grown since, and returns whether
+ * it did. Otherwise a job from cron would always find newer rows to wait for. */
 bool joiner_shorten(const struct joiner *j, struct log_file *f);
-/* Whether f is that state. */
+/* Whether f is the state of a file for which an earlier process began to wait. */
 bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f);
 
 /* Whether the first rows of a file are hours older than the clock of the log. */
 bool joiner_is_old(struct joiner *j, const char *path);
 
-/* Call it before rows of a file are added to the open pass, which has `entries` files so far. The
- * layout must be the same in all calls. */
+/* Gets side tables, events and counters ready for a file. Call it before rows of the file are added to the open
+ * pass, which has `entries` files so far. The layout must be the same in all calls. */
 enum status joiner_prepare(struct joiner *j, const struct layout *layout, const struct log_file *f, size_t entries,
                            struct error *err) MUST_USE;
-/* What the file's rows are joined with. Readers must be opened again when *version changes. */
+/* Returns what the current file's rows are joined with. Readers must be opened again when *version changes. */
 const struct raw_followed *joiner_followed(const struct joiner *j, uint64_t *version);
-/* Says that the rows have been added. */
+/* Says that rows of the file of joiner_prepare() have been added to the open pass. */
 void joiner_added(struct joiner *j);
 /* Says that the delivery has no more rows. */
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err) MUST_USE;

@@ -100,7 +100,7 @@ static bool is_recorded(const struct joiner *j, size_t i)
     return ledger_events(j->ledger, &j->cfg->joins[i]) && !j->joins[i].decides;
 }
 
-/* For a delivery that the ledger has already. */
+/* Scans and loads a delivery that the ledger has already. */
 static enum status load_delivery(struct joiner *j, struct error *err)
 {
     assert(!j->is_loaded && ledger_delivery(j->ledger).n > 0);
@@ -258,7 +258,7 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
 {
     if (!j) return ST_OK;
     if (!j->schema) TRY(joiner_bind(j, layout, err));
-    /* Room for joiner_added(), which cannot fail. */
+    /* Reserves room for joiner_added(), which cannot fail. */
     TRY(ARRAY_NEED(j->firsts.v, j->firsts.capacity, j->firsts.n + 2, "times of rows", err));
     TRY(ARRAY_NEED(j->lasts.v, j->lasts.capacity, j->lasts.n + 2, "times of rows", err));
     j->entries = entries;
@@ -279,8 +279,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     return ST_OK;
 }
 
-/* The open pass now has rows of the current file. The times of a pass come from those of its
- * deliveries, so each delivery that has times adds them once. joiner_prepare() has made room. */
+/* Notes that the open pass has rows of the current file. The times of a pass come from those of its deliveries, so
+ * each delivery that has times adds them once. joiner_prepare() has made room. */
 void joiner_added(struct joiner *j)
 {
     if (!j) return;

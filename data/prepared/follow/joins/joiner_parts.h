@@ -19,7 +19,8 @@
 /* If the deliveries of one pass lie further apart, the time of some is wrong. */
 enum { DELIVERIES_APART_S = 2 * 3600 };
 
-/* A join has one of these, or neither if its rows come from a command alone. */
+/* A join of a followed job. It has a side table's watch or an event log, or neither if its rows come from a command
+ * alone. */
 struct followed_join {
     struct side_watch *side;
     struct event_log *log;
@@ -51,13 +52,13 @@ struct joiner {
 
     /* The ledger's delivery, if `is_loaded`. */
     bool is_loaded, said_no_time;
-    /* It is in no record, and ends with the first that has no `more`. */
+    /* The delivery is described in no record, and ends with the first record that has no `more`. */
     bool ends_with_record;
     bool is_timed; /* the open pass has the times of this delivery */
     struct delivery delivery;
-    size_t file;            /* that is being read */
-    struct log_clock clock; /* of the log before it, if it is a new one */
-    double said_far;        /* by clock_seconds() */
+    size_t file;            /* the delivery's file that is being read */
+    struct log_clock clock; /* of the log before the delivery, if that is a new one */
+    double said_far;        /* when far times were last reported, by clock_seconds() */
     struct waiting waiting;
 
     /* The open pass. */
@@ -65,11 +66,11 @@ struct joiner {
     size_t entries;
     struct join_changes changes;
     size_t max_changes;
-    struct arena pass_arena, finished_arena; /* of its changes, and of the last pass's */
+    struct arena pass_arena, finished_arena; /* own this pass's changes, and the last pass's */
     struct buffer counted;
-    struct time_list firsts, lasts;   /* of its deliveries */
-    struct time_span bulk;            /* of all of them, if `firsts` has any */
-    const struct pass_record *record; /* NULL unless it is a recorded one */
+    struct time_list firsts, lasts;   /* the first and last time of each delivery in the pass */
+    struct time_span bulk;            /* of all deliveries in the pass, if `firsts` has any */
+    const struct pass_record *record; /* of the open pass; NULL unless that is a recorded one */
     size_t next_change, next_record;
 };
 
@@ -78,7 +79,7 @@ enum status joiner_stopped(struct error *err);
 
 /* Ties the joins to the columns of the first file. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err) MUST_USE;
-/* join_state_acquire(), once all passes before the open one have been judged. */
+/* Acquires the state (join_state_acquire()), once all passes before the open one have been judged. */
 bool joiner_acquire(struct joiner *j) MUST_USE;
 /* Deletes the copies of tables and events that no pass can need again. */
 void joiner_prune(struct joiner *j);
@@ -92,10 +93,11 @@ enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, 
 /* Makes j->data name the side tables to join with, and waits for those that have no version yet.
  * Unless they `may_change`, tables whose copies exist stay as they are. */
 enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err) MUST_USE;
-/* Call it before the ledger gets this change. */
+/* Marks j->data as outdated if a change gives a side table other contents. Call it before the ledger gets the
+ * change. */
 void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 
-/* They are opened again when they are needed, with the side tables of that time. */
+/* Closes the scans of rows. They are opened again when they are needed, with the side tables of that time. */
 void joiner_close_scans(struct joiner *j);
 /* Adds the rows of the delivery's files that were taken to the note of the open pass. */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;

@@ -77,7 +77,8 @@ enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *r
     return ST_OK;
 }
 
-/* The side tables are wanted for publishing, but the pass does not depend on them. */
+/* Restores the copies of side tables where a replayed run has them: publishing wants them, but the pass does not
+ * depend on them. */
 enum status joiner_skip(struct joiner *j, struct error *err)
 {
     if (!j) return ST_OK;

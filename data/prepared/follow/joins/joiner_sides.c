@@ -26,7 +26,7 @@ void joiner_outdate_sides(struct joiner *j, const struct side_change *change)
     }
 }
 
-/* A recorded pass never waits for long. */
+/* Tells the owner whether rows wait for side table i, except in a recorded pass, which never waits for long. */
 static void set_idle(const struct joiner *j, size_t i, bool idle)
 {
     if (!j->record) j->spec.set_awaited(j->spec.arg, idle ? &j->cfg->joins[i] : NULL);
@@ -60,7 +60,7 @@ static enum status check_side(struct joiner *j, size_t i, bool *has_one, struct 
     return st;
 }
 
-/* No row can be read before a table has its first version. */
+/* Waits until side table i has its first version, before which no row can be read. */
 static enum status await_side(struct joiner *j, size_t i, struct error *err)
 {
     const double began = clock_seconds();

@@ -27,7 +27,7 @@
 struct table_entry {
     const char *id;
     struct side_version version;
-    uint64_t since; /* the first pass that had it */
+    uint64_t since; /* the first pass that had this version */
 };
 
 struct log_entry {
@@ -237,8 +237,8 @@ static void retire(struct ledger *l, const char *hash)
     l->retired.n += i == l->retired.n;
 }
 
-/* A version with the same contents as the newest only updates that. Another is used from the pass
- * that is being made on. */
+/* Adds a version of a side table, which is used from the pass that is being made on. One with the same contents as
+ * the newest only updates that. */
 static void change_side(struct ledger *l, const struct side_change *c)
 {
     struct table_entry *newest = find_table(l, c->id, UINT64_MAX);
@@ -253,8 +253,8 @@ static uint64_t unused_events(const struct event_batch *b)
     return b->n > b->used ? b->n - b->used : 0;
 }
 
-/* A file that has grown, or is read again, replaces its earlier batch. The events of a batch that
- * is not held expire at once. The caller has made room for one more. */
+/* Adds a batch of events to the list. A file that has grown, or is read again, replaces its earlier batch. The
+ * events of a batch that is not held expire at once. The caller has made room for one more. */
 static void add_batch(struct ledger *l, struct event_batches *all, struct event_batch b, uint64_t *expired)
 {
     size_t i = 0;

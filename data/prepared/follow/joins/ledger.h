@@ -14,14 +14,14 @@
 #define LEDGER_NEVER (-1e18)
 
 struct ledger_log {
-    double from, until;        /* as in the last events_change */
-    struct time_spans unknown; /* likewise */
+    double from, until;        /* the period to keep, from the last events_change */
+    struct time_spans unknown; /* periods without labels, from the last events_change */
     /* All files that have been read. Those with a hash are *held*: their events are in memory. */
     struct event_batches batches;
 };
 
 struct ledger;
-/* `saved` is empty, or from ledger_save() of this or an earlier release. */
+/* Opens a ledger from `saved`, which is empty, or from ledger_save() of this or an earlier release. */
 enum status ledger_open(struct text saved, struct ledger **out, struct error *err) MUST_USE;
 enum status ledger_copy(const struct ledger *l, struct ledger **out, struct error *err) MUST_USE;
 enum status ledger_save(const struct ledger *l, struct buffer *out, struct error *err) MUST_USE;
@@ -31,12 +31,12 @@ void ledger_close(struct ledger *l);
 enum status ledger_change(struct ledger *l, const struct join_change *change, uint64_t *expired,
                           struct error *err) MUST_USE;
 enum status ledger_end_pass(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
-/* Both of these for a whole record, unless the ledger is past it. */
+/* Applies all changes of a record and ends its pass, unless the ledger is past it. */
 enum status ledger_apply(struct ledger *l, const struct pass_record *record, struct error *err) MUST_USE;
 /* Says that a pass has been trained on. The side tables of the newest such pass are kept. */
 enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
 
-/* The last pass whose changes it has, and the newest that was trained on. */
+/* Return the last pass whose changes the ledger has, and the newest that was trained on. */
 uint64_t ledger_pass(const struct ledger *l);
 uint64_t ledger_learnt(const struct ledger *l);
 
@@ -50,11 +50,11 @@ struct join_id ledger_id(const struct join_cfg *join);
 /* Whether these are two states of one file, which may have grown or moved. */
 bool ledger_is_same_file(const struct file_entry *a, const struct file_entry *b);
 
-/* What these give is valid until the ledger changes. The first two may give NULL. The pass
- * UINT64_MAX has the newest side tables. */
+/* Return a side table's version in a pass, and the state of an event log, or NULL. The results are valid until the
+ * ledger changes. The pass UINT64_MAX has the newest side tables. */
 const struct side_version *ledger_side(const struct ledger *l, const struct join_cfg *join, uint64_t pass);
 const struct ledger_log *ledger_events(const struct ledger *l, const struct join_cfg *join);
-/* The files of the delivery that has begun and not ended; none if there is no such. */
+/* Returns the files of the delivery that has begun and not ended, if any. They are valid until the ledger changes. */
 struct delivery_files ledger_delivery(const struct ledger *l);
 
 /* Makes a configuration whose side tables are the copies that this pass had, where these exist.
@@ -62,7 +62,7 @@ struct delivery_files ledger_delivery(const struct ledger *l);
 enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
                         struct arena *arena, struct data_cfg *out, struct error *err) MUST_USE;
 
-/* ST_NOINPUT if a side table or a batch that the record brings can no longer be read. */
+/* Returns ST_NOINPUT if a side table or a batch of events that the record brings can no longer be read. */
 enum status ledger_check_record(const char *run_dir, const struct pass_record *record, struct error *err) MUST_USE;
 
 /* Forgets what only passes up to `covered` need, the joins that are not configured, and old files

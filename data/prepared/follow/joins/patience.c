@@ -4,7 +4,7 @@
 
 #include <math.h>
 
-/* Before the first delivery, only the event log can tell the time. */
+/* The present time of the rows' log. Before the first delivery, only the event log can tell it. */
 static double present(const struct waiting_rows *w)
 {
     double now = log_clock_now(w->clock);

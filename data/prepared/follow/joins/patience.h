@@ -14,15 +14,15 @@ enum { FUTURE_S = 24 * 3600 };
 
 struct waiting_rows {
     const struct events_cfg *cfg;
-    const struct log_clock *clock; /* of their log */
+    const struct log_clock *clock; /* of the rows' log */
     struct time_span rows;
     double watermark;
     double time_of_day, now; /* the same instant as a Unix time and as a moment */
-    double since;            /* the moment from which they have waited */
-    double advanced_at;      /* and that at which the event log last came further */
+    double since;            /* the moment from which the rows have waited */
+    double advanced_at;      /* the moment at which the event log last advanced */
 };
 
-/* The moment at which they stop waiting. It is -INFINITY if they have no reason to wait. */
+/* Returns the moment at which the rows stop waiting for events, or -INFINITY if they have no reason to wait. */
 double patience_end(const struct waiting_rows *w);
 
 #endif

@@ -26,9 +26,9 @@ struct scanned_range {
 struct row_scan {
     struct row_scan_spec spec;
     struct arena arena;
-    struct moments time; /* it has no way unless times are scanned */
+    struct moments time; /* reads data.time; empty unless times are scanned */
     struct counter_reader *reader;
-    size_t *which, n_counters; /* that are scanned */
+    size_t *which, n_counters; /* the counters that are scanned */
     const char **columns;      /* those of the time, then those of the counters */
     size_t n_columns;
     char pattern[2 * PATH_MAX];
@@ -117,7 +117,7 @@ struct range_reader {
     struct counter_row *rows; /* [n_counters] */
 };
 
-/* ST_DATA means a bad row, of which nothing is added. */
+/* Adds a row's time and counter records to its range. ST_DATA means a bad row, of which nothing is added. */
 static enum status add_row(const struct row_scan *s, struct range_reader *r, const struct raw_row *row,
                            struct scanned_range *out, struct error *err)
 {
@@ -195,8 +195,8 @@ static bool has_row(const struct delivery_file *file, uint64_t row)
     return row >= file->from && (!file->end || row < file->end);
 }
 
-/* `first` is the number of the range's first row. The records lose their tags, which depend on how
- * the file was divided. */
+/* Appends the records of a range that lie within the delivery's rows of the file. `first` is the number of the
+ * range's first row. The records lose their tags, which depend on how the file was divided. */
 static void append_set(struct buffer *set, const struct delivery_file *file, uint64_t first, struct buffer *to)
 {
     for (size_t at = 0; at < set->n;) {
@@ -236,7 +236,8 @@ static enum status append(const struct row_scan *s, struct delivery_file *file, 
     return ST_OK;
 }
 
-/* Appends nothing, and sets *cut, if a quoted cell crosses the end of a range. */
+/* Scans a file's ranges in parallel, and appends the results. Appends nothing, and sets *cut, if a quoted cell
+ * crosses the end of a range. */
 static enum status read_ranges(struct row_scan *s, uint64_t range_bytes, struct delivery_file *file,
                                struct buffer *lists, bool *cut, struct error *err)
 {

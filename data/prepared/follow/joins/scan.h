@@ -24,8 +24,8 @@ struct row_scan_spec {
 };
 
 struct row_scan;
-/* What the spec points to is borrowed. Side tables are read with the first file, if they are needed.
- * Counters that read late events need the event logs to be loaded. */
+/* Opens a scan of rows. What the spec points to is borrowed. Side tables are read with the first file, if they are
+ * needed. Counters that read late events need the event logs to be loaded. */
 enum status row_scan_open(const struct row_scan_spec *spec, struct row_scan **out, struct error *err) MUST_USE;
 void row_scan_close(struct row_scan *s);
 

@@ -43,7 +43,7 @@ struct trial {
     struct feature_scratch *scratch;
     struct feature_keys keys;
     struct raw_join *table;
-    uint64_t bytes; /* that it takes */
+    uint64_t bytes; /* memory that the table takes */
     struct bad_rows bad;
     struct arena arena;
 };
@@ -149,7 +149,8 @@ static bool is_known(const struct side_trial *spec, size_t folder)
     return text_set_find(&spec->known->folders, raw_text_of(hash)) != SET_NONE;
 }
 
-/* False if a key is known already, or memory is short. */
+/* Adds the keys and counts of the trial's table to the known rows. False if a key is known already, or memory is
+ * short. */
 static bool remember(const struct side_trial *spec, const struct trial *t)
 {
     struct known_rows *known = spec->known;

@@ -8,7 +8,7 @@
 #include "data/feature/schema.h"
 #include "data/prepared/follow/joins/copies.h"
 
-/* Zeroed, it knows no table. */
+/* The keys and row counts of the last side table that passed a trial. Zeroed, it knows no table. */
 struct known_rows {
     struct text_set folders; /* the hashes of the table's copies */
     struct key_set keys;
@@ -21,21 +21,21 @@ struct side_trial {
     const struct data_cfg *data;
     const struct schema *schema; /* NULL: the values are not checked */
     size_t join;
-    const char *folder; /* that has the copy */
+    const char *folder; /* the directory that has the copy */
     struct copy copy;
     struct known_rows *known;
 };
-/* Sets the `rows` and `latest` of the version. Errors name the original files. */
+/* Reads a side table on trial, and sets the `rows` and `latest` of the version. Errors name the original files. */
 enum status side_trial_read(const struct side_trial *spec, struct side_version *v, struct error *err) MUST_USE;
 
 /* Whether the rows of each file of this table stand by themselves. They replace another file's
  * only with join->replaces. */
 bool side_trial_has_separate_files(const struct join_cfg *join);
-/* Whether such a table, which has these files now, can gain a file: it is a folder or a pattern. */
+/* Whether a table of separate files, which has these now, can gain a file: it is a folder or a pattern. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);
 
-/* ST_DATA if a file that is joined has more bad rows than data.bad_rows allows. `bad` has
- * counted them without a limit. */
+/* Returns ST_DATA if a file that is joined has more bad rows than data.bad_rows allows. `bad` has counted them
+ * without a limit. */
 struct bad_rows;
 enum status side_trial_check_rows(const struct data_cfg *data, struct bad_rows *bad, uint64_t n_good,
                                   struct error *err) MUST_USE;

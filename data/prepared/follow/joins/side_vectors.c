@@ -57,7 +57,8 @@ static enum status list_own_files(const struct side_trial *spec, struct copy cop
     return has_memory ? arena_status(arena, "side table", err) : mem_error(err, "side table", n);
 }
 
-/* Old files that no longer fit the configuration have nothing to compare. */
+/* Compares the vectors of the new files with those of the files that have left. Old files that no longer fit the
+ * configuration have nothing to compare. */
 static enum status compare(struct vector_source source, const struct join_cfg *left, bool is_whole,
                            struct comparison *c, struct error *err)
 {

@@ -21,7 +21,7 @@
 
 /* A table extends an earlier one until it has gained this share of rows. */
 static const double MOST_ADDED = 0.1;
-static const double LEAST_KEPT = 0.9; /* of its rows; a table with fewer may be cut off */
+static const double LEAST_KEPT = 0.9; /* share of a table's rows; with fewer it may be cut off */
 
 static const struct join_cfg *join_of(const struct side_watch *w)
 {
@@ -35,14 +35,14 @@ struct side_files {
     const char **v; /* [n] their paths */
     size_t n;
     uint64_t state;   /* a hash of their names, sizes and times */
-    double age;       /* seconds since one has changed */
-    bool written;     /* a process has one open for writing */
-    bool open_line;   /* one ends within a line */
+    double age;       /* seconds since a file last changed */
+    bool written;     /* a process has a file open for writing */
+    bool open_line;   /* a file ends within a line */
     bool folder_done; /* their folder has a done file that was written after them */
-    bool marked_done; /* each has a done file that has also arrived after it */
+    bool marked_done; /* each file has a done file that has also arrived after it */
 };
 
-/* That is NAME.done. */
+/* Whether NAME.done exists, and is not older than the file NAME. */
 static bool has_own_done_file(const struct found_file *f)
 {
     char path[PATH_MAX + 8];
@@ -51,7 +51,8 @@ static bool has_own_done_file(const struct found_file *f)
     return !storage_stat(path, &done) && done.state.modified_ns >= f->state.modified_ns;
 }
 
-/* An idle job looks again and again, so it spares a store, and does not wait for one. */
+/* Lists the side table's files. An idle job lists them again and again, so it reuses an object store's recent
+ * listing, and does not wait long for a new one. */
 static enum status find_files(const struct side_watch *w, struct found_files *out, struct error *err)
 {
     static const double IDLE_REUSED_SECONDS = 5, IDLE_PATIENCE_SECONDS = 2;
@@ -101,8 +102,8 @@ static void look_inside(struct side_files *f)
     }
 }
 
-/* The files' own times say nothing if they lie ahead of this host's clock. The files are at least
- * as old as the watch's first sight of them. */
+/* The seconds for which the files have been unchanged. Their own times say nothing if they lie ahead of this host's
+ * clock, but they are at least as old as the watch's first sight of them. */
 static double age_of(struct side_watch *w, const struct side_files *f)
 {
     if (f->state != w->awaited) w->awaited_since = clock_seconds();
@@ -119,7 +120,7 @@ static enum status await_files(struct side_watch *w, struct side_files *f, bool 
     look_inside(f);
     *settled = !f->written;
     if (!*settled || left <= 0) return ST_OK;
-    if (w->unsettled) { /* it is being written, and must not hold up one delivery after another */
+    if (w->unsettled) { /* the table is being written, and must not hold up every delivery */
         *settled = false;
         return ST_OK;
     }
@@ -280,8 +281,8 @@ static void report_left_out(struct side_watch *w, struct file_copy file, const s
                join_of(w)->source.files.v[0], why->text, *why->hint ? "; " : "", why->hint);
 }
 
-/* One bad upload must not hold up those after it, so a file with a bad vector is left out of
- * the version, unless known keys would be lost with it. It is read again whenever the table changes. */
+/* Checks the vectors of each new file. One bad upload must not hold up those after it, so a file with a bad vector
+ * is left out of the version, unless known keys would be lost with it. It is read again whenever the table changes. */
 static enum status check_uploads(struct side_watch *w, const struct schema *schema, const struct side_version *held,
                                  bool only_adds, struct side_version *made, struct error *err)
 {
@@ -308,7 +309,7 @@ static enum status check_uploads(struct side_watch *w, const struct schema *sche
     return ST_OK;
 }
 
-/* For a table that has lost or changed files. `hash` is the text of made->hash. */
+/* Checks the vectors of a table that has lost or changed files. `hash` is the text of made->hash. */
 static enum status check_vectors(struct side_watch *w, const struct schema *schema, const struct side_version *held,
                                  struct side_version *made, char *hash, struct error *err)
 {
@@ -333,7 +334,7 @@ struct upload {
 struct selection {
     const struct side_files *files;
     struct file_copies copies; /* of all these files */
-    bool *is_taken;            /* [copies.n] */
+    bool *is_taken;            /* [copies.n] the file is in the new version */
     bool needs_line_ends;
     struct side_version *made; /* has room for all files, and lists the taken ones */
     struct copy replaceable;
@@ -362,7 +363,7 @@ static bool blames_file(enum status st)
     return st == ST_DATA || st == ST_USAGE || st == ST_NOINPUT;
 }
 
-/* Takes file i if the table is sound with it. */
+/* Adds file i to the new version if the table is sound with it. */
 static enum status try_upload(struct side_watch *w, const struct schema *schema, const struct selection *s, size_t i,
                               struct error *err)
 {
@@ -415,7 +416,8 @@ static enum status select_uploads(struct side_watch *w, const struct schema *sch
 
 /* ---- the next version ---- */
 
-/* Contents that the current version has already need no check. `hash` is the text of made->hash. */
+/* Reads a new version on trial, and checks that it is whole, unless the current version has the same contents.
+ * `hash` is the text of made->hash. */
 static enum status check_rows(struct side_watch *w, const struct schema *schema, const struct side_files *f,
                               const struct side_version *current, struct side_version *made, char *hash,
                               struct error *err)
@@ -433,7 +435,7 @@ static enum status check_rows(struct side_watch *w, const struct schema *schema,
     return ST_OK;
 }
 
-/* For a table that has only gained files. Usually all of them are sound, and one trial shows that. */
+/* Checks a table that has only gained files. Usually all of them are sound, and one trial shows that. */
 static enum status check_gained(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                 const struct side_version *current, struct side_version *made, char *hash,
                                 struct error *err)
@@ -460,7 +462,8 @@ static enum status check_gained(struct side_watch *w, const struct schema *schem
     return ST_OK;
 }
 
-/* The files are copied first and the copy is checked, so they cannot change after the check. */
+/* Makes a new version of the table. The files are copied first and the copy is checked, so they cannot change after
+ * the check. */
 static enum status make_version(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                 const struct side_version *current, struct side_version **version, struct error *err)
 {
@@ -517,7 +520,7 @@ void side_watch_prepare(struct side_watch *w, const struct schema *schema, const
         side_trial_forget(&w->known);
 }
 
-/* A done file changes the verdict on the same contents. */
+/* Hashes the state of the files with their done files, since a done file changes the verdict on the same contents. */
 static uint64_t verdict_state(const struct side_files *f)
 {
     return hash_pair(f->state, 2 * f->marked_done + f->folder_done);
@@ -529,7 +532,8 @@ static void end_refusal(struct side_watch *w)
     w->refused = 0;
 }
 
-/* Every new reason gets a warning, also while another table or state is refused. */
+/* Notes that the files in this state are refused. Every new reason gets a warning, also while another table or state
+ * is refused. */
 static void refuse(struct side_watch *w, uint64_t state, const struct error *why, bool has_version)
 {
     bool has_begun = notice_count(NOTICE_SIDE_TABLE_REFUSED).since > 0;

@@ -7,23 +7,23 @@
 
 #include "data/prepared/follow/joins/side_trial.h"
 
-/* The fields from `n_copies` on are zero at first. */
+/* Watches the files of one side table for new versions. The fields from `n_copies` on are zero at first. */
 struct side_watch {
     const struct settings *settings;
     size_t join;
     const char *folder; /* in which it makes its copies (copies.h) */
-    /* The refusal that has been reported. All watches of one table share it. */
+    /* The state of the files whose refusal has been reported. All watches of one table share it. */
     _Atomic uint64_t *reported;
     /* For a watch with a folder of its own: the version whose copies a new one may share, which may
      * lie in the run directory. NULL: it is the current one. */
     const struct side_version *held;
     uint64_t seen;     /* a state of the files that is passed over like the current one */
-    uint64_t n_copies; /* that it has begun */
+    uint64_t n_copies; /* copies that the watch has begun */
     uint64_t refused;  /* the state of the files when they were last refused */
-    bool retries;      /* that was for a failed read or write, which may pass by itself */
-    bool unsettled;    /* they were still being written at the last check */
+    bool retries;      /* the refusal was for a failed read or write, which may pass */
+    bool unsettled;    /* the files were still being written at the last check */
     bool is_idle;      /* no rows wait for the answer */
-    /* The state of the files when it last waited, and since when it has known that state. */
+    /* The state of the files when the watch last waited for them, and since when it has known that state. */
     uint64_t awaited;
     double awaited_since; /* by clock_seconds() */
     struct known_rows known;
@@ -44,8 +44,8 @@ void side_watch_close(struct side_watch *w);
 enum status side_watch_check(struct side_watch *w, const struct schema *schema, const struct side_version *current,
                              struct side_version **version, struct error *err) MUST_USE;
 
-/* A new model takes its columns from a version whose values nobody could check yet. Once there is a
- * schema, this finds out whether the job must wait for another version. */
+/* Whether a version has bad vectors, so that the job must wait for another. A new model takes its columns from a
+ * version whose values nobody could check before there was a schema. */
 bool side_watch_has_bad_vectors(struct side_watch *w, const struct schema *schema, const struct side_version *version);
 
 /* Reads the keys of a version that can gain files, so that the next upload need not wait for that. */

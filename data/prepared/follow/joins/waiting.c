@@ -12,7 +12,7 @@
 
 enum {
     NAP_US = 200000,
-    TIMEOUTS_OF_UNREADABLE = 24 /* the events are there, and errors of reading mostly pass */
+    TIMEOUTS_OF_UNREADABLE = 24 /* timeouts to wait for an unreadable file; read errors mostly pass */
 };
 
 static enum status stopped(struct error *err)
@@ -22,7 +22,7 @@ static enum status stopped(struct error *err)
 
 /* ---- the journal ---- */
 
-/* The moment of an earlier time of day. One that lies ahead tells nothing, and gives NaN. */
+/* Converts an earlier Unix time to a moment by clock_seconds(). One that lies ahead tells nothing, and gives NaN. */
 static double moment_of(double time_of_day)
 {
     double age = clock_unix_seconds() - time_of_day;
@@ -162,7 +162,7 @@ static enum status await_events(struct waiting *w, struct event_log *log, struct
     return stopped(err);
 }
 
-/* A recorded delivery waits only for files that are about to become complete. */
+/* Waits for the event files that are about to become complete. A recorded delivery waits for nothing else. */
 static enum status await_settling(const struct waiting *w, struct event_log *log, struct error *err)
 {
     double end = clock_seconds() + 2 * w->spec->settings->follow.settle_s;
@@ -174,8 +174,8 @@ static enum status await_settling(const struct waiting *w, struct event_log *log
     return ST_OK;
 }
 
-/* A disk that is full or a folder that is away delays the rows, but costs them no label. A file
- * that is there and cannot be read is given up in the end. */
+/* Calls event_log_plan(), and retries after errors of files. A disk that is full or a folder that is away delays the
+ * rows, but costs them no label. A file that is there and cannot be read is given up in the end. */
 static enum status plan(const struct waiting *w, struct event_log *log, struct event_request *r, struct arena *arena,
                         struct events_change *out, struct error *err)
 {

@@ -9,13 +9,13 @@
 #include "data/prepared/follow/joins/event_log.h"
 #include "data/prepared/follow/joins/joiner.h"
 
-/* The caller sets the pointers, which are borrowed, and zeroes the rest. */
+/* The state of waiting for event logs. The caller sets the pointers, which are borrowed, and zeroes the rest. */
 struct waiting {
     const struct joiner_spec *spec;
     const struct delivery *delivery; /* that waits */
-    const struct log_clock *clock;   /* of the log before it */
+    const struct log_clock *clock;   /* of the log before the delivery */
     struct journal_record *last;     /* the journal's newest wait, or NULL */
-    double since;                    /* the moment of that (patience.h), or NaN */
+    double since;                    /* the moment when `last` began (patience.h), or NaN */
     bool said;
 };
 enum status waiting_open(struct waiting *w, struct error *err) MUST_USE;
