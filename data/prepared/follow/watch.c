@@ -600,8 +600,8 @@ struct backlog watch_backlog(const struct log_watch *w)
     return b;
 }
 
-/* Waits for a change in the folder, but not less than the pause between scans allows: a burst of changes must not
- * keep the job scanning. */
+/* After a change in the folder, sleeps on a little if the next scan is not due: a burst of changes must not keep the
+ * job scanning. */
 void watch_sleep(struct log_watch *w, double seconds)
 {
     double now = clock_seconds(), end = fmin(now + seconds, w->next_scan);

@@ -115,7 +115,8 @@ struct learnt {
     /* The change of the model through which the periods are kept. */
     enum model_change change;
     struct twin_files twins; /* from learnt_add_files() */
-    /* Large files match only by their stamps. learnt_read_own_files() sets this. A stored record may have no stamps. */
+    /* A file matches only if it is proven unchanged. learnt_read_own_files() sets this. A stored record may have no
+     * stamps. */
     bool needs_stamps;
     struct arena texts;
 };

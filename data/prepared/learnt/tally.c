@@ -17,7 +17,8 @@
 
 #define WHAT "the checksums of the training rows"
 
-/* The most entries in a tally. One day then has slots of a minute, and a week of five minutes. */
+/* The most cells into which a tally divides new times. One day then has slots of a minute, and a week of five
+ * minutes. */
 enum { MOST_NEW_CELLS = 2048 };
 /* A chunk has at least 32 rows on average, and the hash at which it begins covers four. */
 enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };

@@ -19,15 +19,15 @@
 enum {
     SAMPLE_ROWS = 1 << 17,
     N_STRETCHES = 64,
-    EXPECTED_BYTES = 1 << 20, /* of each range */
+    EXPECTED_BYTES = 1 << 20, /* bytes that are prefetched of each range */
     MOST_ROUNDS = 4,          /* unless no row has been selected yet */
-    PARSED_PER_ROW = 8        /* at most, for each row that is wanted */
+    PARSED_PER_ROW = 8        /* the most rows parsed for each row that is wanted */
 };
 
-/* The blocks of d->sampled are rows of these, each followed by its segment. */
+/* The head of a sampled segment. The blocks of d->sampled are sequences of these, each followed by its segment. */
 struct sampled {
     uint64_t range, rows;
-    double raw_bytes; /* that were parsed for it */
+    double raw_bytes; /* that were parsed for this segment */
 };
 
 struct sampled_segment {
@@ -44,7 +44,7 @@ struct sample_job {
     struct buffer results[N_STRETCHES];
     struct sampled_segment *segments; /* of all workers and rounds */
     size_t n_segments, max_segments;
-    uint64_t rows; /* in them */
+    uint64_t rows; /* in all of `segments` */
 };
 
 /* One range on its way into a segment. */
@@ -120,8 +120,8 @@ static enum status sample_range(void *arg, UNUSED size_t thread, size_t i, struc
     return st;
 }
 
-/* Goes backwards in each stretch, so that the first round sees the newest rows. Returns
- * whether any worker has a range in this round. */
+/* Chooses this worker's ranges for a round. It goes backwards in each stretch, so that the first round sees the
+ * newest rows. Returns whether any worker has a range in this round. */
 static bool choose_ranges(struct sample_job *j, size_t round)
 {
     const struct inputs *in = &j->d->inputs;
@@ -162,8 +162,8 @@ static enum status keep_segments(struct sample_job *j, struct buffer *found, str
     return ST_OK;
 }
 
-/* Collective. A single worker keeps its results where they are, because a copy of them all would
- * take a third as long as parsing them. */
+/* Collective. Gives every worker the round's segments. A single worker keeps its results where they are, because a
+ * copy of them all would take a third as long as parsing them. */
 static enum status share_results(struct sample_job *j, struct error *err)
 {
     const struct team *team = j->d->spec.team;
@@ -187,13 +187,13 @@ static enum status run_round(struct sample_job *j, struct error *err)
     return st;
 }
 
-/* Half the wanted rows are enough. After MOST_ROUNDS, a single row is. */
+/* Whether the sample is large enough: half the wanted rows are, and after MOST_ROUNDS a single row is. */
 static bool has_enough(uint64_t rows, size_t rounds_done)
 {
     return rows >= SAMPLE_ROWS / 2 || (rounds_done >= MOST_ROUNDS && rows > 0);
 }
 
-/* Also ends when no range is left. */
+/* Runs rounds until the sample has enough rows, or no range is left. */
 static enum status run_until_enough(struct sample_job *j, struct error *err)
 {
     for (size_t round = 0; !has_enough(j->rows, round) && choose_ranges(j, round); round++) TRY(run_round(j, err));

@@ -12,14 +12,14 @@ struct block_piece {
     uint16_t part, log2_parts;
 };
 
-/* A zeroed one is empty. */
+/* A sequence of pieces of blocks. A zeroed one is empty. */
 struct block_order {
     size_t n;
     struct block_piece *pieces; /* [n] */
     uint64_t *before;           /* [n + 1] rows in the pieces that come earlier */
     uint64_t salt;              /* decides which rows each part has */
-    /* NULL until rows are removed. Then [n]: the indexes of the rows that are left, among the
-     * piece's own; or NULL if these are all or none. */
+    /* The rows that remain in each piece; NULL until rows are removed. Then [n]: their indexes among the piece's own
+     * rows, or NULL if all or none remain. */
     uint16_t **left;
     uint32_t *blocks; /* scratch */
     size_t max_pieces, max_before, max_blocks;
@@ -29,10 +29,10 @@ void block_order_close(struct block_order *o);
 /* Empties the sequence, and makes room for n pieces. */
 enum status block_order_begin(struct block_order *o, size_t n, uint64_t salt, struct error *err) MUST_USE;
 void block_order_add(const struct dataset *d, struct block_order *o, struct block_piece piece);
-/* Makes it a random permutation of the whole blocks. */
+/* Makes the sequence a random permutation of the whole blocks. */
 enum status block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch, struct block_order *o,
                                 struct error *err) MUST_USE;
-/* Removes these positions, or only those of them that `which` marks. Later rows move up. */
+/* Removes these positions from the sequence, or only those of them that `which` marks. Later rows move up. */
 enum status block_order_remove(struct block_order *o, struct range positions, const bool *which, struct arena *arena,
                                struct error *err) MUST_USE;
 
@@ -47,7 +47,7 @@ static inline bool block_order_is_whole(const struct block_order *o, size_t p)
  * of the block. */
 void block_order_indexes(const struct dataset *d, const struct block_order *o, size_t p, struct range positions,
                          uint32_t *out);
-/* out[i] is the position in file order of the sequence's row first + i. */
+/* Sets out[i] to the position in file order of the sequence's row first + i. */
 void block_order_positions(const struct dataset *d, const struct block_order *o, uint64_t first, uint64_t end,
                            uint32_t *out);
 

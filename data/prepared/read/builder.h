@@ -27,9 +27,9 @@ struct batch_buffer;
 enum status batch_buffer_create(const struct record *r, size_t max_rows, struct batch_buffer **out,
                                 struct error *err) MUST_USE;
 void batch_buffer_destroy(struct batch_buffer *b);
-/* Lets its batches have a pool of n negatives. */
+/* Makes room in the buffer for a pool of n negatives. */
 enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error *err) MUST_USE;
-/* The batch is complete once all parts are built. It stays valid until the buffer is used
+/* Returns the buffer's batch, which is complete once all parts are built. It stays valid until the buffer is used
  * again, also when the store changes. */
 const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 
@@ -38,8 +38,8 @@ struct pool_source {
     const struct store *store; /* a row for each place in the catalogue */
     const bool *features;      /* [n_features] that have values there */
     size_t id;                 /* the id feature that names an item */
-    struct key_set keys;       /* of that feature ... */
-    uint32_t *places;          /* ... and the item of each */
+    struct key_set keys;       /* the items' keys in feature `id` */
+    uint32_t *places;          /* the place of each key's item */
     float *log_q, *trend;      /* by place: log(M q), and the trend of struct batch_pool */
     float *log_count;          /* by place; NULL without retrieve.popularity */
 };
@@ -56,17 +56,17 @@ struct batch_rows {
     const uint32_t *order; /* [n] rows of the store; n is at most max_rows */
     size_t n;
     uint64_t step;
-    /* These features take their values from the rows donor[n] instead. */
+    /* Features that take their values from the rows donor[n] instead of the batch's own. */
     const size_t *exchanged;
     size_t n_exchanged;
     const uint32_t *donor;
     const bool *only; /* [n_features] or NULL; any other id feature gets no keys */
-    /* Training rows get samples of the lists without times, which follow from the seed, the step
-     * and the row's number. */
+    /* The batch is for training, so its rows get samples of the lists without times. These follow from the seed, the
+     * step and the row's number. */
     bool trains;
     uint64_t seed;
-    /* With batch_buffer_add_pool(), the places of the step's negatives. They are borrowed for as
-     * long as the batch is in use. */
+    /* With batch_buffer_add_pool(), the items and the places of the step's negatives. They are borrowed for as long
+     * as the batch is in use. */
     const struct pool_source *pool;
     const uint32_t *drawn;
 };

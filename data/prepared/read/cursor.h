@@ -15,7 +15,7 @@ struct cursor {
     struct page page;
     uint64_t first_row, first_skipped; /* of the page, in the data set */
     struct filter filter;
-    struct page_slice selected; /* page is NULL until the filter has run */
+    struct page_slice selected; /* the page's selected rows; its page is NULL until the filter has run */
     /* The row at which the last walk began, and how many selected rows lie between that row and
      * the loaded page. walked_from is UINT64_MAX if the cursor has left that page since. */
     uint64_t walked_from, n_walked;
@@ -28,7 +28,7 @@ void cursor_close(struct cursor *c);
 enum status cursor_seek(struct cursor *c, uint64_t row, struct error *err) MUST_USE;
 enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err) MUST_USE;
 
-/* The slice is not empty, and is valid during the call. */
+/* Receives rows from a walk. The slice is not empty, and is valid during the call. */
 typedef enum status take_slice(void *arg, const struct page_slice *s, struct error *err);
 
 /* Visits the selected rows of a segment. */

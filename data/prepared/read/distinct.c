@@ -8,13 +8,13 @@
 enum {
     BUCKET_BITS = 10,
     CROWDED = 32,       /* keys in one bin that are too many for an insertion sort */
-    DIGIT_BITS = 8,     /* of the radix sort that such a bin gets instead */
+    DIGIT_BITS = 8,     /* of the radix sort that a crowded bin gets instead */
     SMALL_TABLE = 16384 /* slots that stay in the nearest caches */
 };
 _Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a rank begins with the bucket");
 
-/* A key's rank has its bucket on top, then the first bits in which the keys differ, and its first
- * cell in the lower half. Ranks order keys unless their upper halves are equal. */
+/* Returns the first cell of a key from its rank. A rank has the key's bucket on top, then the first bits in which
+ * the keys differ, and its first cell in the lower half. Ranks order keys unless their upper halves are equal. */
 static uint32_t cell_of(uint64_t rank)
 {
     return (uint32_t)rank;
@@ -26,7 +26,8 @@ static unsigned bits_for(size_t n)
     return n <= 2 ? 1 : 64 - (unsigned)__builtin_clzll(n - 1);
 }
 
-/* A collision costs a mispredicted branch, so a small table is kept emptier. */
+/* The log2 of the hash table's size for n cells. A collision costs a mispredicted branch, so a small table is kept
+ * emptier. */
 static unsigned slot_bits(size_t n)
 {
     return bits_for(4 * n <= SMALL_TABLE ? 4 * n : 2 * n);

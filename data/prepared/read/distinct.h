@@ -16,7 +16,7 @@ struct distinct {
     uint64_t *cells; /* [n] the sequence */
     uint32_t *index; /* [n] of each cell's key among the sorted distinct keys */
     uint32_t *nth;   /* [n] how many earlier cells have the same key */
-    /* The rest is scratch memory. */
+    /* The members from here on are scratch memory. */
     uint32_t *slots, *firsts, *of_first;
     uint64_t *unsorted, *sorted;
     size_t capacity;

@@ -1,4 +1,5 @@
-/* The records of a batch lie anywhere in the store, so they are requested AHEAD rows early. */
+/* Gathers keys and values from records. Those of a batch lie anywhere in the store, so they are prefetched AHEAD
+ * rows early. */
 #include "data/prepared/read/gathering.h"
 
 #include "common/base/compiler.h"
@@ -10,10 +11,11 @@
 #include "data/prepared/retrieval/others.h"
 
 enum { AHEAD = 24, LINE_WORDS = 16 };
-/* Going to a record costs more than copying a key, so each visit takes this many neighbours. */
+/* Going to a record costs more than copying a key, so each visit copies this many neighbouring keys. */
 enum { STRIP_KEYS = 8 };
 
-/* The columns of the strip have a gap of one line, so that they fall into different cache sets. */
+/* The distance in keys between the columns of the strip. They have a gap of one line, so that they fall into
+ * different cache sets. */
 static size_t column_keys(size_t n_rows)
 {
     return n_rows + LINE_WORDS / KEY_WORDS;
@@ -154,7 +156,8 @@ static void find_histories(const struct gathering *g, size_t id, size_t first, s
     }
 }
 
-/* A sample reads a short history in nearly all of its cache lines. */
+/* Prefetches the rows' histories, up to most_lines of each. A sample reads a short history in nearly all of its
+ * cache lines. */
 ALWAYS_INLINE void prefetch_histories(const struct history_rows *h, size_t most_lines)
 {
     for (size_t r = 0; r < h->n; r++) {
@@ -163,8 +166,8 @@ ALWAYS_INLINE void prefetch_histories(const struct history_rows *h, size_t most_
     }
 }
 
-/* If a batch has more ids than the keys have cache lines, it reads most of those lines. They come
- * several times faster in order than one miss at a time. */
+/* Prefetches the keys of all ids if the batch has more ids than the keys have cache lines, and so reads most of
+ * those lines. They come several times faster in order than one miss at a time. */
 ALWAYS_INLINE void prefetch_keys(const struct counter_histories *c, size_t occurrences)
 {
     enum { LINE = 64, CACHED = 1 << 20 }; /* bytes */

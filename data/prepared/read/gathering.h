@@ -4,7 +4,7 @@
 
 #include "data/prepared/read/builder.h"
 
-/* A zeroed struct has room for no row. */
+/* The records of the batch that is being built, and scratch for their keys. A zeroed struct has room for no row. */
 struct gathering {
     const struct batch_rows *rows;
     const struct record *record;
@@ -14,15 +14,15 @@ struct gathering {
     struct range strip_words;
     uint64_t *strip;
 };
-/* False when memory is short. */
+/* Makes room for a batch of n_rows. False when memory is short. */
 bool gathering_reserve(struct gathering *g, size_t n_rows) MUST_USE;
 void gathering_close(struct gathering *g);
-/* The rows are borrowed until the next call. */
+/* Begins to gather from the rows of a batch, which are borrowed until the next call. */
 void gathering_begin(struct gathering *g, const struct batch_rows *rows);
 
 /* Returns the occurrences of an id feature, and fills off[rows + 1] of a list. */
 size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off);
-/* Writes the keys of those occurrences, and their factors if the items have weights. */
+/* Writes the keys of an id feature's occurrences (gathering_count()), and their factors if the items have weights. */
 void gathering_write(struct gathering *g, size_t id, const uint32_t *off, uint64_t *keys, float *factors);
 
 /* Copies the key at word `at` of each record. */

@@ -5,7 +5,7 @@
 #include "common/base/text/nearest.h"
 #include "data/prepared/read/cursor.h"
 
-/* A column may have been requested in other capitals (known_spelling()). */
+/* Returns the index of a kept column, or SIZE_MAX. It may have been requested in other capitals (known_spelling()). */
 static size_t find_kept(const struct layout *l, const char *column)
 {
     size_t kept = layout_kept(l, column);
@@ -16,8 +16,8 @@ static size_t find_kept(const struct layout *l, const char *column)
 
 static const char missing[] = "";
 
-/* A missing value gives the text `missing`, which callers can tell from an empty one by its
- * address. */
+/* Returns a kept column's text in a cell of the loaded page. A missing value gives the text `missing`, which callers
+ * can tell from an empty one by its address. */
 static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
 {
     const struct column *column = &c->page.columns[c->page.layout->texts + kept];

@@ -6,7 +6,7 @@
 
 #include "data/prepared/dataset.h"
 
-/* Set only `data`, which is borrowed. */
+/* A reader of kept columns. Set only `data`, which is borrowed. */
 struct kept_reader {
     const struct dataset *data;
     struct cursor *cursor;
@@ -16,7 +16,7 @@ void kept_close(struct kept_reader *r);
 /* Gives the text of a kept column on an accepted row. */
 enum status kept_text(struct kept_reader *r, const char *column, uint64_t row, struct text *out,
                       struct error *err) MUST_USE;
-/* The same for n columns, except that the s of a missing value is NULL. */
+/* Gives the texts of n kept columns on an accepted row. The s of a missing value is NULL. */
 enum status kept_values(struct kept_reader *r, const char *const *columns, size_t n, uint64_t row, struct text *out,
                         struct error *err) MUST_USE;
 

@@ -15,7 +15,7 @@
 #include "data/prepared/read/survey.h"
 
 enum { SAMPLED_ROWS = 1 << 18 };
-/* Each list that a limit would tear is named in the resolved text. */
+/* Each list that a limit would tear is named in the resolved text, up to MOST_NAMED_LISTS of them. */
 enum { MOST_NAMED_LISTS = 200 };
 #define LIST_KEY "abs(hash(%.*s) %% 1000000000000)"
 #define TEXT(t) (int)(t).n, (t).s
@@ -28,9 +28,10 @@ struct sorted {
 struct resolver {
     struct settings *settings;
     struct dataset_spec spec;
-    struct dataset *rows; /* of which shares are taken */
+    struct dataset *rows; /* the rows among which newest() takes its share */
     const struct text_cfg *where;
-    /* Both sides of a split ask for the same times. The text is NULL until they are collected. */
+    /* The expression whose times were collected, or NULL until they are. Both sides of a split ask for the same
+     * times. */
     const char *time;
     struct sorted times;
     struct arena arena;
@@ -46,7 +47,7 @@ enum { MARKED_TASKS = 64 };
 
 struct collection {
     struct text_cfg text;
-    uint64_t one_in;      /* rows; 0 takes each value that differs from the one before */
+    uint64_t one_in;      /* takes one row in so many; 0: each value that differs from the one before */
     struct buffer values; /* of struct row_value */
 };
 
@@ -140,8 +141,8 @@ static enum status need_times(struct resolver *r, struct text time, struct error
 
 /* ---- one call ---- */
 
-/* Rows with equal times stay together, so this is the change of time that comes nearest to the
- * share. It is NaN if none is near, as in one day's rows that have only a date. */
+/* Finds the change of time that comes nearest to leaving this share of newer rows, since rows with equal times stay
+ * together. It is NaN if none is near, as in one day's rows that have only a date. */
 static double find_limit(struct sorted times, double share)
 {
     double limit = NAN, nearest = INFINITY;
@@ -155,8 +156,8 @@ static double find_limit(struct sorted times, double share)
     return limit;
 }
 
-/* The labels of an added task may all be among the newest rows. The limit then moves to their
- * middle, so that the task is both learnt and tested. */
+/* Moves the limit to the middle of a task's labels if too many of them are newer, as for an added task. The task is
+ * then both learnt and tested. */
 static enum status leave_labels_to_learn(struct resolver *r, struct sorted times, double share, double *limit,
                                          struct error *err)
 {
@@ -218,7 +219,8 @@ static enum status read_share(const struct resolver *r, struct text t, double *o
     return error_hint(err, ST_USAGE, "newest(time, 0.1) chooses the newest tenth");
 }
 
-/* Chooses by a hash of the list, or else of the row's first columns. Validation has a hash of its own. */
+/* Appends a condition that chooses this share of the rows by a hash of the list, or else of the row's first columns.
+ * Validation has a hash of its own. */
 static void put_by_chance(const struct resolver *r, const struct expr_call *call, double share, struct buffer *out)
 {
     enum { MOST_COLUMNS = 8 };
@@ -352,7 +354,7 @@ enum status newest_resolve(const struct dataset_spec *spec, bool again, struct e
     if (!again && spec->source != &data->train && !has_call(s, &spec->source->where, false)) return ST_OK;
     struct resolver r = {.settings = s, .spec = *spec};
     r.spec.source = &data->train;
-    r.spec.use = USE_EVAL; /* which leaves out neither validation rows nor negatives */
+    r.spec.use = USE_EVAL; /* USE_EVAL leaves out neither validation rows nor negatives */
     r.spec.keep = (struct keep_request){0};
     r.spec.one_pass = data->one_pass;
     r.spec.force = false;

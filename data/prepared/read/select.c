@@ -7,12 +7,12 @@
 #include "data/prepared/read/survey.h"
 #include "data/raw/value_warnings.h"
 
-/* A segment's result has a bit for each row, since its blocks depend on the files before
- * it. Such bits follow for each counted task. Only their counts are kept in memory. */
+/* The state of counting selected rows. A segment's result has a bit for each row, since its blocks depend on the
+ * files before it. Such bits follow for each counted task. Only their counts are kept in memory. */
 struct selection {
     struct dataset *d;
     uint64_t *bits, first_row; /* of the segment that one thread computes */
-    size_t n_words;            /* of its bits of one kind */
+    size_t n_words;            /* of the segment's bits of one kind */
     char warning[FILTER_WARNING];
 };
 
@@ -128,8 +128,8 @@ static enum status count_selected(struct dataset *d, struct buffer *message, str
     return ST_OK;
 }
 
-/* The batch and the lanes are not known yet, but rounding to whole batches at most halves a
- * window. */
+/* Whether the training rows may fill several shuffle windows. The batch and the lanes are not known yet, but
+ * rounding to whole batches at most halves a window. */
 static bool may_fill_windows(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

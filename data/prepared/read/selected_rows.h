@@ -12,12 +12,13 @@ enum { MOST_REMEMBERED_ROWS = 1 << 25 };
 
 struct selected_rows;
 
-/* Gives NULL if the filter selects all rows. Free the result with mem_free(). */
+/* Creates an empty cache of a filter's selection, or gives NULL if the filter selects all rows. Free the result with
+ * mem_free(). */
 enum status selected_rows_create(const struct filter *f, uint64_t n_rows, struct selected_rows **out,
                                  struct error *err) MUST_USE;
 
-/* Does what filter_page() does, but evaluates each page only once. If `s` is NULL or was made for
- * a filter that selects other rows, the page is evaluated each time. */
+/* Gives the selected rows of a page like filter_page(), but evaluates each page only once. If `s` is NULL or was
+ * made for a filter that selects other rows, the page is evaluated each time. */
 enum status selected_rows_of_page(struct selected_rows *s, struct filter *f, const struct page *p, uint64_t first_row,
                                   struct page_slice *out, struct error *err) MUST_USE;
 

@@ -16,7 +16,7 @@
 #include "data/prepared/rows/page_vectors.h"
 #include "data/prepared/rows/row_labels.h"
 
-/* The records of a tile stay in the first-level cache while all columns are copied. */
+/* Rows are copied in tiles, whose records stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
 enum { CACHE_BITS = 13 };
 
@@ -31,14 +31,14 @@ struct field {
     size_t at, words; /* more than KEY_WORDS: a vector, or without codes several columns of keys */
 };
 
-/* The result for a number of a column. */
+/* A cached result of transforming one number of a column. */
 struct cached {
     uint32_t column, number, result; /* a column counts from 1; the others are bits */
 };
 
 struct store_writer {
     struct store *store;
-    size_t next; /* row */
+    size_t next; /* the index of the next row to add */
     struct field *fields;
     size_t n_fields, max_fields;
     uint64_t *keys;      /* of bucketized numbers */
@@ -194,7 +194,8 @@ struct store_writer *store_writer_at(struct store *s, size_t thread, size_t firs
     return w;
 }
 
-/* The size of lists is not known in advance, so a store grows by half at a time. */
+/* Allocates a block of at least so many words. The size of lists is not known in advance, so a store grows by half
+ * at a time. */
 static struct store_block new_block(const struct store *s, size_t least)
 {
     size_t known = s->n * s->record->lists;
@@ -301,7 +302,8 @@ static void add_field(struct store_writer *w, const struct column *c, size_t at,
     w->fields[w->n_fields++] = (struct field){*c, at, words};
 }
 
-/* In a writer, the keys of a row lie side by side, and often in the order of its record. */
+/* Adds a column of keys as a field, or widens the last field by it. In a writer, the keys of a row lie side by side,
+ * and often in the order of its record. */
 static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
 {
     if (w->n_fields > 0) {
@@ -324,7 +326,7 @@ static uint32_t bucket_of(const struct record *r, size_t f, float x)
     return (uint32_t)(isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x));
 }
 
-/* The bits of dense column k. */
+/* Transforms x for dense column k, and returns the result's bits. */
 static uint32_t transform_of(const struct record *r, size_t k, float x)
 {
     uint32_t bits;
@@ -333,7 +335,7 @@ static uint32_t transform_of(const struct record *r, size_t k, float x)
     return bits;
 }
 
-/* results[v] = function(index, value v of the page's column) */
+/* Sets results[v] = function(index, value v of the page's column). */
 ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *p, size_t column,
                                number_function *function, size_t index, uint32_t *restrict results)
 {
@@ -355,7 +357,7 @@ ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *
     }
 }
 
-/* The field has the column's codes, and values of its own. */
+/* Adds a field that has the column's codes, and values of its own. */
 static void add_mapped_field(struct store_writer *w, const struct column *c, const void *values, size_t at,
                              size_t words)
 {
@@ -421,7 +423,7 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
         add_mapped_field(w, c, words, r->dense + k, width);
         words += width * c->n_values;
     }
-    /* Labels, weights and durations are in the same order in both. */
+    /* Labels, weights and durations are in the same order in a page and in a record. */
     for (size_t k = 0; k < r->group - r->labels; k++)
         add_field(w, &p->columns[p->layout->labels + k], r->labels + k, 1);
 }
@@ -447,7 +449,7 @@ ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, si
         memcpy(t.records[i] + at, c.words + words * column_code(&c, t.rows[i]), words * sizeof(uint32_t));
 }
 
-/* Each width of values and of codes gets a loop of its own. */
+/* Copies a field into the records of a tile. Each width of values and of codes gets a loop of its own. */
 ALWAYS_INLINE void copy_field(const struct tile *t, const struct field *f, size_t words)
 {
     switch (f->column.code_bytes) {
@@ -517,7 +519,7 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s, 
 {
     const struct record *r = w->store->record;
     const struct tile t = {s->page, s->rows + first, records + first, s->n - first < TILE ? s->n - first : TILE};
-    /* The next tile's memory is requested a little with each field. */
+    /* The next tile's memory is prefetched a little with each field. */
     size_t line = 0, n_lines = first + TILE < s->n ? TILE * r->lists / LINE_WORDS : 0;
     for (size_t k = 0; k < w->n_fields; k++) {
         for (size_t end = line + w->fields[k].words * TILE / LINE_WORDS; line < end && line < n_lines; line++)

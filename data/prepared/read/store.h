@@ -18,7 +18,7 @@
 
 enum { KEY_WORDS = 2 };
 
-/* The records of a schema with a fit. Stores and threads share one. */
+/* The layout of the records for a schema with a fit. Stores and threads share one. */
 struct record {
     const struct schema *schema;
     const struct fit *fit;
@@ -28,13 +28,14 @@ struct record {
     size_t *id_word;            /* [n_ids] of the feature's key, or of its list's bound */
     uint64_t **bucket_keys;     /* [n_ids] of each bucket, and last of a missing number */
     struct key_set *level_keys; /* [O] */
-    /* [n_ids] of a list without times, whose record has only a struct list_reference; else NULL. */
+    /* [n_ids] The histories of a list without times, whose record has only a struct list_reference; NULL for other
+     * features. */
     const struct counter_histories **histories;
     const struct label_mask *masks; /* NULL, or those of the training data */
     struct arena arena;
 };
 
-/* Close it also after a failure. */
+/* Computes the layout of the records. Close it also after a failure. */
 enum status record_open(const struct schema *s, const struct fit *fit, float negative_weight, struct record *out,
                         struct error *err) MUST_USE;
 void record_close(struct record *r);
@@ -50,13 +51,13 @@ struct store_spares {
     struct store_block *v;
     size_t n, capacity;
 };
-/* Frees the blocks. It can then be used again. */
+/* Frees the spare blocks. The struct can then be used again. */
 void store_spares_close(struct store_spares *s);
 
 struct store {
     const struct record *record;
     size_t n;        /* rows */
-    uint32_t **rows; /* [n] their records */
+    uint32_t **rows; /* [n] the record of each row */
     size_t max_rows;
     struct store_writer *writers;
     size_t n_writers;
@@ -68,21 +69,21 @@ struct store {
     struct store_spares *spares;                    /* borrowed, or NULL; the owner may set it */
 };
 
-/* A store that up to n_writers threads fill at the same time. */
+/* Creates a store that up to n_writers threads fill at the same time. */
 enum status store_create(const struct record *r, size_t n_writers, struct store **out, struct error *err) MUST_USE;
 void store_destroy(struct store *s);
-/* Forgets the rows. Each of the n new ones must be added before a batch is built. */
+/* Empties the store, and makes room for n rows. Each of them must be added before a batch is built. */
 enum status store_begin(struct store *s, size_t n, struct error *err) MUST_USE;
 /* Gives a thread its writer, which adds the rows from index `first` on. */
 struct store_writer *store_writer_at(struct store *s, size_t thread, size_t first);
 /* Adds the writer's next rows. The arguments are those of take_slice. */
 enum status store_add(void *writer, const struct page_slice *rows, struct error *err) MUST_USE;
 
-/* Rows whose indexes are not known yet take two steps. After store_begin() with an estimate of
- * their number, this makes their records, and gives the addresses in records[rows->n]. */
+/* Makes the records of rows whose indexes are not known yet, and gives their addresses in records[rows->n]. It
+ * follows store_begin() with an estimate of their number, and precedes store_resize(). */
 enum status store_make_records(struct store_writer *w, const struct page_slice *rows, uint32_t **records,
                                struct error *err) MUST_USE;
-/* This then sets their true number, and the caller fills s->rows with the addresses. */
+/* Sets the true number of rows after store_make_records(). The caller then fills s->rows with the addresses. */
 enum status store_resize(struct store *s, size_t n, struct error *err) MUST_USE;
 
 #endif

@@ -10,14 +10,16 @@ struct survey {
      * are not worth caching. */
     const struct source_hash *key;
     enum status (*compute)(void *arg, struct cursor *c, size_t segment, struct buffer *out, struct error *err);
-    /* Called for one segment at a time, in any order. */
+    /* Receives a segment's result. It is called for one segment at a time, in any order. */
     enum status (*take)(void *arg, size_t segment, struct unpacker *result, struct error *err);
     void *arg;
 };
 
-/* Collective only in that the workers agree on the outcome. */
+/* Computes or loads the result of each of this worker's segments, and passes it to `take`. Collective only in that
+ * the workers agree on the outcome. */
 enum status survey_run(const struct dataset *d, const struct survey *s, struct error *err) MUST_USE;
-/* The same for results that are no statistics, whose files have another KIND than "summary". */
+/* Runs a survey like survey_run(), for results that are no statistics. Their files in the cache have this kind
+ * instead of "summary". */
 enum status survey_run_as(const struct dataset *d, const struct survey *s, const char *kind,
                           struct error *err) MUST_USE;
 

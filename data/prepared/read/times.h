@@ -8,7 +8,7 @@ struct row_times {
     double first, last; /* INFINITY and -INFINITY if no row has a time */
 };
 
-/* Collective. */
+/* Collective. Finds the first and the last time of the selected rows. */
 enum status times_of_rows(const struct dataset *d, struct row_times *out, struct error *err) MUST_USE;
 
 #endif

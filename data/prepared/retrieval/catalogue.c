@@ -17,7 +17,7 @@ static const uint32_t TEXT_MISSING = UINT32_MAX;
 struct item {
     uint64_t count, step;
 };
-static const uint64_t NO_ROW_YET = UINT64_MAX; /* as a step */
+static const uint64_t NO_ROW_YET = UINT64_MAX; /* the step of an item without rows */
 
 struct catalogue {
     struct arena arena; /* owns the names */
@@ -26,8 +26,8 @@ struct catalogue {
     struct text_set ids, texts;
     struct item *items;
     double *times; /* [ids.n] of the rows that the cells come from */
-    /* [ids.n, n_columns] index in `texts`, or TEXT_MISSING. The first is missing unless the files
-     * spell the id in another way. */
+    /* [ids.n, n_columns] Each cell's index in `texts`, or TEXT_MISSING. An item's first cell is missing unless the
+     * files spell the id in another way. */
     uint32_t *cells;
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
@@ -257,12 +257,12 @@ struct merging {
     struct catalogue_merging how;
     catalogue_leaves *leaves; /* the items that are ignored, or NULL */
     void *arg;
-    size_t *columns;  /* [to->n_columns] those of `from`, or SIZE_MAX */
-    uint32_t *places; /* [size of from] in `to`, or SET_NONE */
+    size_t *columns;  /* [to->n_columns] each one's column in `from`, or SIZE_MAX */
+    uint32_t *places; /* [size of from] each item's place in `to`, or SET_NONE */
     struct arena arena;
 };
 
-/* An id keeps the spelling with which it came first. */
+/* Merges item i of `from` into `to`. An id keeps the spelling with which it came first. */
 static enum status merge_item(struct merging *m, size_t i, struct error *err)
 {
     struct catalogue *to = m->to;
@@ -335,7 +335,8 @@ enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, 
     return merge_except(to, from, how, NULL, NULL, err);
 }
 
-/* A rest may have rows that have been learnt, or that the other rest has too. */
+/* Merges a rest into a catalogue, and unites their latest rows: a rest may have rows that have been learnt, or that
+ * the other rest has too. */
 static enum status take_rest(struct catalogue *to, const struct catalogue *rest, struct error *err)
 {
     struct latest_rows learnt = to->latest;
@@ -361,7 +362,7 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
     return st;
 }
 
-/* A copy also frees the texts that no item has any more. */
+/* Removes items by copying the others, which also frees the texts that no item has any more. */
 static enum status remove_items(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err)
 {
     size_t first = 0;
@@ -629,7 +630,7 @@ static enum status unpack_erased(struct unpacker *u, struct catalogue *c, struct
     return ST_OK;
 }
 
-/* The caller destroys *c also after a failure. */
+/* Unpacks one catalogue, without its rests. The caller destroys *c also after a failure. */
 static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests, struct error *err)
 {
     uint64_t format = unpack_u64(u);

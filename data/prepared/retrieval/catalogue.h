@@ -33,7 +33,7 @@ enum rest_kind {
 };
 
 struct catalogue;
-/* An empty one. The names are copied, and the first is the column of the id. */
+/* Creates an empty catalogue. The names of the columns are copied, and the first is that of the id. */
 enum status catalogue_create(const char *const *columns, size_t n, struct catalogue **out, struct error *err) MUST_USE;
 void catalogue_destroy(struct catalogue *c);
 
@@ -46,19 +46,20 @@ size_t catalogue_column(const struct catalogue *c, const char *name);
 
 /* The place of the item with this id, or SET_NONE. */
 uint32_t catalogue_find(const struct catalogue *c, struct text id);
-/* The id as a feature hashes it, which is never empty. Texts are valid until the catalogue
- * changes. */
+/* Returns an item's id as a feature hashes it, which is never empty. Texts are valid until the catalogue changes. */
 struct text catalogue_id(const struct catalogue *c, size_t place);
-/* The s of a missing cell is NULL. The first cell is the id as the files spell it. */
+/* Returns an item's cell in a column; its s is NULL if it is missing. The first cell is the id as the files spell
+ * it. */
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column);
 uint64_t catalogue_count(const struct catalogue *c, size_t place);
 /* The time of the row that the item's cells come from, or -INFINITY. */
 double catalogue_time(const struct catalogue *c, size_t place);
-/* False for an item of catalogue_list() until rows of it, positive or not, are merged. */
+/* Whether the item has had rows. False for an item of catalogue_list() until rows of it, positive or not, are
+ * merged. */
 bool catalogue_has_rows(const struct catalogue *c, size_t place);
 /* The step of catalogue_merge() in which the item last had a row. */
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
-/* The latest of these times. It is -INFINITY if there is none, or if `c` is NULL. */
+/* The latest catalogue_time() of any item. It is -INFINITY if there is none, or if `c` is NULL. */
 double catalogue_last_time(const struct catalogue *c);
 /* The time that divides all learnt rows from those of data.eval, or NaN if there is none. */
 double catalogue_split_time(const struct catalogue *c);
@@ -72,40 +73,40 @@ const struct key_set *catalogue_erased(const struct catalogue *c);
 
 enum status catalogue_add_erased(struct catalogue *c, uint64_t mark, struct error *err) MUST_USE;
 
-/* They are sorted, and whoever changes them leaves them so. */
+/* Returns the catalogue's latest rows. They are sorted, and whoever changes them leaves them so. */
 struct latest_rows *catalogue_latest(struct catalogue *c);
-/* NULL if it has none. */
+/* Returns one of the catalogues of rows that were not learnt, or NULL if `c` has none. */
 struct catalogue *catalogue_rest(const struct catalogue *c, enum rest_kind kind);
-/* Gives it both rests, unless it has them. */
+/* Gives the catalogue both rests, unless it has them. */
 enum status catalogue_make_rests(struct catalogue *c, struct error *err) MUST_USE;
 void catalogue_drop_rests(struct catalogue *c);
 /* Notes the time of the first row of data.eval. */
 void catalogue_set_eval_time(struct catalogue *c, double time);
 
-/* Gives the place of an item. A new one has no cell but its id. */
+/* Finds or adds an item, and gives its place. A new one has no cell but its id. */
 enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place, struct error *err) MUST_USE;
-/* The same for an item that a side table lists, and no row. */
+/* Finds or adds an item that a side table lists and no row has, and gives its place. */
 enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place, struct error *err) MUST_USE;
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
-/* The item has at least n. */
+/* Lowers an item's count by n. The count must be at least n. */
 void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n);
 /* Whether a row of this time replaces the item's cells, which then have its time. A row without a
  * time has -INFINITY. */
 bool catalogue_take_time(struct catalogue *c, size_t place, double time);
-/* Gives this time to all later rows, so that a wrong time does not freeze an item for ever. With
- * -INFINITY, the catalogue forgets all times. */
+/* Lowers all later times to this one, so that a wrong time does not freeze an item for ever. With -INFINITY, the
+ * catalogue forgets all times. */
 void catalogue_limit_time(struct catalogue *c, double time);
-/* The text does not lie in this catalogue. */
+/* Sets an item's cell to a copy of the text, which must not lie in this catalogue. */
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column, struct text cell,
                                struct error *err) MUST_USE;
 
 struct catalogue_merging {
-    bool adds_items; /* else those that `to` lacks are ignored */
+    bool adds_items; /* else the items that `to` lacks are ignored */
     bool keeps_steps;
-    uint64_t step; /* otherwise, that of all items of `from` */
+    uint64_t step; /* without keeps_steps, the step that all items of `from` get */
 };
-/* Adds the counts of later rows, and their latest rows. It takes their cells unless `to` has
- * later ones. Columns are matched by name, and the rests of `from` are ignored. */
+/* Merges a catalogue of later rows into `to`: adds its counts and its latest rows, and takes its cells unless `to`
+ * has later ones. Columns are matched by name, and the rests of `from` are ignored. */
 enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, struct catalogue_merging how,
                             struct error *err) MUST_USE;
 
@@ -128,17 +129,18 @@ enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *l
  * these on, and catalogue_remove() applies to them too. */
 enum { CATALOGUE_UNLISTED = 1 << 18 };
 enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
-/* Gives those counts and rows back to the items that it has again. With `all`, it first adds the
- * others. */
+/* Gives the counts and latest rows that catalogue_unlist() has remembered back to the items that the catalogue has
+ * again. With `all`, it first adds the other unlisted items. */
 enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) MUST_USE;
 
 /* ---- as bytes ---- */
 
-/* Equal catalogues give equal bytes, which have nothing of removed items or replaced cells. */
+/* Appends the catalogue's bytes. Equal catalogues give equal bytes, which have nothing of removed items or replaced
+ * cells. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
-/* Whether it is packed in the first format, which has no latest rows. */
+/* Whether a packed catalogue has the first format, which has no latest rows. */
 bool catalogue_is_released(struct text bytes);
-/* Copies bytes that are aligned to 8. ST_DATA if they are damaged. */
+/* Makes a catalogue from packed bytes, which are aligned to 8 and are copied. ST_DATA if they are damaged. */
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err) MUST_USE;
 
 #endif

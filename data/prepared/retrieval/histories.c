@@ -158,7 +158,8 @@ static size_t find_seen(const struct counter_histories *c, const struct group_hi
     return pair == SET_NONE ? g->n : c->pair_places[pair];
 }
 
-/* Follows each push. A list that has just become long enters the index whole. */
+/* Enters the newest seen item into the index, after each push. A list that has just become long enters the index
+ * whole. */
 static enum status index_seen(struct counter_histories *c, const struct group_history *g, struct error *err)
 {
     if (g->n < INDEXED_LENGTH) return ST_OK;
@@ -204,7 +205,7 @@ static double earlier_moment(double a, double b)
     return is_seen_before_eval ? MOMENT_VALID : fmin(a, b);
 }
 
-/* A seen item stays in its place, and keeps its earliest moment. */
+/* Adds an id to a group's history. A seen item stays in its place, and keeps its earliest moment. */
 static enum status add_code(struct counter_histories *c, struct group_history *g, uint32_t code, double moment,
                             struct error *err)
 {
@@ -289,7 +290,7 @@ enum status histories_remove(struct counter_histories *c, const struct histories
     return ST_OK;
 }
 
-/* This depends on what a checkpoint has alone, and not on how the arrays have grown. */
+/* Estimates a group's memory, from what a checkpoint has alone and not from how the arrays have grown. */
 static uint64_t bytes_of(const struct group_history *g)
 {
     return GROUP_BYTES + 2 * sizeof *g->codes * g->n;
@@ -328,7 +329,8 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct 
     return st;
 }
 
-/* A hot start that counts its steps anew inherits steps of the future. */
+/* Sets a step that is 0 or in the future to `now`, and lowers *oldest to it. A hot start that counts its steps anew
+ * inherits steps of the future. */
 static void stamp(uint64_t *step, uint64_t now, uint64_t *oldest)
 {
     if (*step == 0 || *step > now) *step = now;
@@ -395,7 +397,7 @@ struct packed_group {
     uint64_t key, turn, n;
 };
 
-/* numbers[c->ids.n] are 0, and become the packed code + 1 of each id that is in use. */
+/* Packs the ids that some group holds. numbers[c->ids.n] are 0, and become the packed code + 1 of each such id. */
 static void pack_ids(const struct counter_histories *c, bool has_steps, uint32_t *numbers, struct buffer *out)
 {
     size_t count_at = out->n;

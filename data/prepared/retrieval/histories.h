@@ -27,24 +27,25 @@
 #define MOMENT_LEARNT (-(double)INFINITY)
 #define MOMENT_VALID 1e300
 #define MOMENT_EVAL 2e300
-/* The items of these two are seen at all moments, except by the row itself if it is evaluated later. */
-#define MOMENT_LEFT_OUT 3e300            /* no source selects it */
-#define MOMENT_UNUSED ((double)INFINITY) /* training has not, but data.eval may */
+/* Items with MOMENT_LEFT_OUT or MOMENT_UNUSED are seen at all moments, except by the row itself if it is evaluated
+ * later. */
+#define MOMENT_LEFT_OUT 3e300            /* no source selects the row */
+#define MOMENT_UNUSED ((double)INFINITY) /* training has not selected the row, but data.eval may */
 
 struct group_history {
     uint32_t *codes; /* [n] of its ids, the oldest first */
     double *moments; /* [n] of seen items; NULL if all are MOMENT_LEARNT */
     double tested;   /* the earliest moment of the group's rows in data.eval, or INFINITY */
     uint32_t n, capacity;
-    uint64_t turn; /* of the histories_merge() that has last changed it */
-    uint64_t step; /* see histories_expire(); 0 if it has had a row since that call */
+    uint64_t turn; /* of the histories_merge() that has last changed the group */
+    uint64_t step; /* when the group last had a row (histories_expire()); 0: since that call */
 };
 
-/* Those of one counter. */
+/* The histories of all groups of one counter. */
 struct counter_histories {
     const struct counter_cfg *cfg;
     uint64_t earlier_definition; /* of the counter that it continues in a hot start, or 0 */
-    bool is_restarted;           /* histories_merge() skips it, while a hot start merges the earlier ones */
+    bool is_restarted;           /* histories_merge() skips this counter, while a hot start merges the earlier ones */
     struct text_set ids;         /* by code */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
@@ -55,13 +56,13 @@ struct counter_histories {
     struct group_history *v; /* [groups.n] */
     uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
     size_t max_keys, max_id_steps, max_groups, max_parts;
-    /* Of the long lists of seen items: each pair of a group and a code, and its place in the list. */
+    /* An index of the long lists of seen items: each pair of a group and a code, and its place in the list. */
     struct key_set pairs;
     uint32_t *pair_places;
     size_t max_pair_places;
-    /* Since histories_restart_changes(), the groups with at least this turn have changed, and
-     * these have been removed or have lost ids. Before the first call the turn is 0, and none
-     * is listed. */
+    /* The changes since histories_restart_changes(): the groups with at least the turn `changed_since` have changed,
+     * and those in `forgotten` have been removed or have lost ids. Before the first call the turn is 0, and none is
+     * listed. */
     uint64_t changed_since;
     struct key_set forgotten;
 };
@@ -72,15 +73,16 @@ struct histories {
     const struct counter_cfg *longest_list; /* seen_longest_list() */
 };
 
-/* Makes empty ones for each counter of counter_has_histories(). The settings are borrowed. Close them also after a failure. */
+/* Makes empty histories for each counter of counter_has_histories(). The settings are borrowed. Close them also
+ * after a failure. */
 enum status histories_open(const struct settings *s, struct histories *out, struct error *err) MUST_USE;
 void histories_close(struct histories *h);
 
 /* ---- reading ---- */
 
-/* NULL if the counter has none, or if h or the name is NULL. */
+/* Returns the histories of the counter with this name. NULL if it has none, or if h or the name is NULL. */
 const struct counter_histories *histories_named(const struct histories *h, const char *counter);
-/* An unknown group has an empty history. */
+/* Returns a group's history, which is empty for an unknown group. */
 const struct group_history *histories_find(const struct counter_histories *c, uint64_t group);
 /* Whether a row with this moment has seen the group's j-th id. */
 static inline bool histories_has_seen(const struct group_history *g, size_t j, double moment)
@@ -98,7 +100,7 @@ void histories_state(const struct counter_histories *c, size_t i, double moment,
 /* Adds the event of a row, which is the latest so far. is_tested: the row is one of data.eval. */
 enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row, double moment,
                                bool is_tested, struct error *err) MUST_USE;
-/* For a hot start, to which the earlier run's held-out rows are rows like any other. */
+/* Ends the holding out of rows, for a hot start, to which the earlier run's held-out rows are rows like any other. */
 void histories_end_holding(struct histories *h);
 
 /* Removes the groups and the ids for which a function is true. Either may be NULL. */
@@ -110,29 +112,30 @@ struct histories_removal {
 enum status histories_remove(struct counter_histories *c, const struct histories_removal *what,
                              struct error *err) MUST_USE;
 
-/* If they take more than about so many bytes, removes the groups that have changed least recently,
- * until a quarter of that memory is free. */
+/* If the histories take more than about so many bytes, removes the groups that have changed least recently, until a
+ * quarter of that memory is free. */
 enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct error *err) MUST_USE;
 /* Steps of a followed job, with overdue <= expired <= now. */
 struct histories_expiry {
     uint64_t now, expired, overdue;
 };
-/* Follows each pass, whose groups and ids get the step `now`. It removes the groups whose step is
- * before `expired`, and such ids from everybody's seen items. That copies all the others, so it waits
- * until some step is before `overdue`. */
+/* Removes the groups whose step is before `expired`, and such ids from everybody's seen items. That copies all the
+ * others, so it waits until some step is before `overdue`. Call it after each pass, whose groups and ids get the
+ * step `now`. */
 enum status histories_expire(struct counter_histories *c, struct histories_expiry steps, struct error *err) MUST_USE;
 /* The turn for the next rows, which is above those of all groups. */
 uint64_t histories_next_turn(const struct histories *h);
-/* For whoever has copied all changes so far. */
+/* Begins a new record of which groups change. Call it after copying all changes so far. */
 void histories_restart_changes(struct histories *h);
 
 /* ---- as bytes ---- */
 
-/* Equal histories give equal bytes, which have only the ids that some group holds. */
+/* Appends the bytes of all histories. Equal histories give equal bytes, which have only the ids that some group
+ * holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
-/* Whether they are packed in the first format, whose seen items are only those of the longest list. */
+/* Whether packed histories have the first format, whose seen items are only those of the longest list. */
 bool histories_are_released(struct text bytes);
-/* As the turn of histories_merge(): the groups keep the packed turns and steps. */
+/* The turn to give histories_merge() so that the groups keep their packed turns and steps. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
  * changed are ignored. ST_DATA if the bytes are damaged. */

@@ -30,7 +30,7 @@ static uint32_t larger_of(uint32_t a, uint32_t b)
     return a > b ? a : b;
 }
 
-/* `join` gives the rows of two entries of one item and one time. */
+/* Sorts the entries, and drops the old ones. `join` combines the rows of two entries of one item and one time. */
 static void sort_with(struct latest_rows *l, uint32_t (*join)(uint32_t, uint32_t))
 {
     size_t n = 0;

@@ -20,30 +20,30 @@ struct latest_entry {
     uint32_t place, rows; /* the item's place in the catalogue, and its rows at this time */
 };
 
-/* A zeroed struct is empty. */
+/* The latest positive rows, by item and time. A zeroed struct is empty. */
 struct latest_rows {
     struct latest_entry *v;
     size_t n, capacity;
-    size_t n_sorted; /* the first ones, which are distinct and the newest first */
-    /* Rows are added to this apart. It is sorted, united and limited with the entries. */
+    size_t n_sorted; /* so many first entries are distinct, and the newest first */
+    /* The users of the rows, which are added separately. They are sorted, united and limited with the entries. */
     struct latest_users users;
 };
 void latest_rows_close(struct latest_rows *l);
 
-/* An entry without a finite time is ignored. */
+/* Adds an entry, unless its time is not finite. */
 enum status latest_rows_add(struct latest_rows *l, struct latest_entry entry, struct error *err) MUST_USE;
 /* Sorts all entries and drops the old ones. The functions below need sorted entries, and leave them
  * sorted. */
 void latest_rows_sort(struct latest_rows *l);
 
-/* Whether it has rows of this item and time. */
+/* Whether there are rows of this item and time. */
 bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place);
-/* Whether it has all rows of this time, because it has dropped only older ones. */
+/* Whether the entries have all rows of this time, because only older ones were dropped. */
 bool latest_rows_reach(const struct latest_rows *l, double time);
 
 /* Adds the entries of another reading of the log. A row that both have counts once. */
 enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other, struct error *err) MUST_USE;
-/* Gives this time to all later entries. -INFINITY removes all. */
+/* Lowers the time of all later entries to this one. -INFINITY removes all. */
 void latest_rows_limit_time(struct latest_rows *l, double time);
 /* Takes these rows off the entry of their item and time, as far as it has them. The entry stays. */
 void latest_rows_subtract(struct latest_rows *l, struct latest_entry entry);

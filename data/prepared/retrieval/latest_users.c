@@ -19,7 +19,8 @@ enum {
 
 /* ---- keeping entries ---- */
 
-/* This alone decides what is dropped, because the places differ from share to share. */
+/* Orders entries by time, the newest first, and then by user. This alone decides what is dropped, because the items'
+ * places differ from share to share. */
 static int compare_visits(const struct user_entry *a, const struct user_entry *b)
 {
     if (a->time != b->time) return a->time > b->time ? -1 : 1;
@@ -100,7 +101,8 @@ struct user_items {
     uint32_t *n_items; /* [users.n] */
 };
 
-/* Returns false if memory is short. */
+/* Marks all but a user's latest row of each item as surplus, and counts each user's items. Returns false if memory
+ * is short. */
 static bool find_repeats(const struct latest_users *l, struct user_items *u, uint32_t *surplus)
 {
     for (size_t i = 0; i < l->n; i++) {

@@ -24,14 +24,14 @@ struct user_entry {
     uint32_t rows;  /* at least 1 */
 };
 
-/* A zeroed struct is empty. It is a part of struct latest_rows, which frees it. */
+/* The latest positive rows, by user. A zeroed struct is empty. It is a part of struct latest_rows, which frees it. */
 struct latest_users {
     struct user_entry *v;
     size_t n, capacity;
-    size_t n_sorted; /* the first ones, which are distinct and the newest first */
+    size_t n_sorted; /* so many first entries are distinct, and the newest first */
 };
 
-/* These four work like those of latest_rows.h, but keep the rows without a time. */
+/* Add, sort, unite and limit entries as the functions of latest_rows.h do, but keep the rows without a time. */
 enum status latest_users_add(struct latest_users *l, struct user_entry entry, struct error *err) MUST_USE;
 void latest_users_sort(struct latest_users *l);
 enum status latest_users_unite(struct latest_users *l, const struct latest_users *other, struct error *err) MUST_USE;

@@ -5,7 +5,7 @@
 #include "data/prepared/retrieval/histories.h"
 #include "data/prepared/rows/kept_counter.h"
 
-/* A feature that reads such a list. */
+/* A feature that reads a list without times. */
 struct others {
     const struct counter_histories *histories;
     const struct feature_cfg *feature;
@@ -16,7 +16,7 @@ struct others {
 
 /* The number of keys that others_write() gives. `g` is the history of the row's group. */
 size_t others_count(const struct others *o, const struct group_history *g, struct list_reference row);
-/* `random` is 64 random bits, which decide the sample. */
+/* Writes the keys that a row gets from its group's history `g`. `random` is 64 random bits, which decide the sample. */
 void others_write(const struct others *o, const struct group_history *g, struct list_reference row, uint64_t random,
                   uint64_t *keys);
 

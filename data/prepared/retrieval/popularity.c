@@ -18,8 +18,8 @@
 enum {
     SHORTEST_HALF_LIFE = 32, /* rows */
     MOST_HALVINGS = 20,      /* between one time and the next */
-    FORECAST_ROWS = 16384,   /* the newest ones, by which a list is judged */
-    /* A list does not know the rows just before, which are often those of the same visit. */
+    FORECAST_ROWS = 16384,   /* the newest rows, by which a list of popular items is judged */
+    /* A forecast of a list does not know so many rows just before, which are often those of the same visit. */
     FORECAST_LAG = 64,
     FEWEST_JUDGES = 100, /* rows that trends are judged by */
     FEWEST_TICKS = 4096  /* distinct times of a clock that gives no dates */
@@ -29,7 +29,8 @@ enum {
 static const double LEAST_WEIGHT = 1e-6;
 static const double JUDGED_SHARE = 0.1;  /* of the latest rows */
 static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
-/* In nats for each row. A smaller gain would only add noise to the biases. */
+/* The least gain in log-likelihood for which trends are used, in nats for each row. A smaller one would only add
+ * noise to the biases. */
 static const double LEAST_GAIN = 0.005;
 static const double SMOOTHINGS[] = {0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30};
 
@@ -39,17 +40,17 @@ struct fading {
     size_t n_items;
     double *weights; /* [n_items] */
     double half_life;
-    size_t n_left;        /* entries that have not been taken, which are the first ones */
-    double n_taken;       /* rows */
-    double unit;          /* the weight of the last of them */
+    size_t n_left;        /* the first so many entries have not been weighed yet */
+    double n_taken;       /* rows that have been weighed */
+    double unit;          /* the weight of the row that was weighed last */
     double sum, squares;  /* of the weights */
     double growth_of_one; /* of the unit, for a time with one row */
 };
 
-/* All of it is without the surplus rows. */
+/* A catalogue's counts and latest rows, all without the surplus rows. */
 struct popularity {
     struct latest_rows latest; /* the arena owns its entries */
-    double n_rows;             /* of those */
+    double n_rows;             /* in `latest` */
     size_t n_items;
     double *counts; /* [n_items] all rows, or those that a forecast may know */
     struct fading fading;
@@ -89,7 +90,7 @@ static void drop_surplus(struct popularity *p, const struct latest_users *users,
     l->n = l->n_sorted = n;
 }
 
-/* The caller closes the arena, also after a failure. */
+/* Fills `p` from a catalogue, without the surplus rows. The caller closes the arena, also after a failure. */
 static enum status count_rows(const struct catalogue *c, struct popularity *p, struct error *err)
 {
     const struct latest_rows *all = catalogue_view_latest(c);
@@ -150,7 +151,7 @@ static void rescale(struct fading *f)
     f->unit = 1;
 }
 
-/* Takes the times that end within the oldest so many rows. The rows of one time weigh the same. */
+/* Adds the weights of the times that end within the oldest so many rows. The rows of one time weigh the same. */
 static void take_until(struct fading *f, double n_rows)
 {
     while (f->n_left) {
@@ -243,7 +244,7 @@ static double all_rows(const struct popularity *p)
     return rows;
 }
 
-/* `total` is all_rows(). */
+/* The smoothed ratio of an item's recent weight to the expected one. `total` is all_rows(). */
 static double ratio_of(const struct popularity *p, size_t item, double total, double smoothing)
 {
     double expected = p->counts[item] * (p->fading.sum / total);
@@ -290,8 +291,9 @@ static double time_of_rows(const struct latest_rows *l, double n_rows)
     return l->v[0].time - l->v[end < l->n ? end : l->n - 1].time;
 }
 
-/* A position, such as a user's third event, mostly has few values. If a few users have very many
- * events, its last values come at a pace that would never have given all the rows. */
+/* Whether the rows' times are those of a clock, and not positions such as a user's third event. A position mostly
+ * has few values. If a few users have very many events, its last values come at a pace that would never have given
+ * all the rows. */
 static bool is_clock(const struct catalogue *c)
 {
     const struct latest_rows *l = catalogue_view_latest(c);

@@ -11,7 +11,8 @@
 
 /* ---- lists ---- */
 
-/* Labels, numbers, and joined or counted values may differ when a row comes again. */
+/* Whether a feature helps to recognise a row: a single id from the log itself. Labels, numbers, and joined or
+ * counted values may differ when a row comes again. */
 static bool identifies_rows(const struct schema *s, size_t feature)
 {
     const char *column = column_of_keys(s, feature);
@@ -74,7 +75,8 @@ static void ask_of_feature(struct asking *a, size_t feature, const char *column)
     ask(a, column, column_id_hash(l->schema, feature, column_key(keys, a->row)));
 }
 
-/* A feed may know its users only by their histories. */
+/* Checks the row's data.user for an erased id too, since a retrieval model may know its users only by their
+ * histories. */
 static void ask_of_user(struct asking *a)
 {
     const struct layout *l = a->page->layout;

@@ -8,17 +8,17 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/prepared/rows/page.h"
 
-/* A row with several erased ids has the last of these that applies. */
+/* How a row relates to the erased ids. A row with several erased ids has the last of these values that applies. */
 enum erased_row {
     ERASED_NOT,
     ERASED_NEW,
     ERASED_UNSETTLED, /* the id has neither an `until` nor a list yet, so the row is old too */
     ERASED_OLD
 };
-/* `time` is the row's, or NaN. */
+/* Tells whether a row has an erased id, and whether it is old or new. `time` is the row's, or NaN. */
 enum erased_row erased_row_find(const struct erased_ids *e, const struct page *p, size_t row, double time);
 
-/* Names the columns by which rows are listed. A list that was made by others is void. */
+/* Returns a number that names the columns by which rows are listed. A list that was made by other columns is void. */
 uint64_t erased_rows_kind(const struct schema *s);
 /* Appends the entries of erased_ids.rows for the row's unsettled ids. */
 void erased_row_list(const struct erased_ids *e, const struct page *p, size_t row, struct buffer *entries);

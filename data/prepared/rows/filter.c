@@ -146,7 +146,7 @@ static enum status find_truth(struct row_expr *e, size_t row, bool *out, struct 
     return ST_OK;
 }
 
-/* A missing value is false. A bare column may be a text, which has its own rules. */
+/* Evaluates a condition on a row. A missing value is false. A bare column may be a text, which has its own rules. */
 ALWAYS_INLINE enum status is_true(struct row_expr *e, size_t row, bool *out, struct error *err)
 {
     double x;

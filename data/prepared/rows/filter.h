@@ -12,9 +12,9 @@
 
 enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 512 };
 
-/* Used by one thread at a time, like a filter. */
+/* An expression over the kept columns of a page. It is used by one thread at a time, like a filter. */
 struct row_expr {
-    const char *what; /* names it in errors */
+    const char *what; /* names the expression in errors */
     const struct values_cfg *values;
     struct expr *expr; /* NULL: not given */
     bool is_column, is_time;
@@ -30,12 +30,12 @@ struct row_expr {
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
     char text[ROW_EXPR_TEXT];
-    char warning[FILTER_WARNING]; /* the first one about its values, or "" */
+    char warning[FILTER_WARNING]; /* the first warning about its values, or "" */
     struct arena arena;
 };
 
-/* ST_USAGE when the expression is not valid. `what` is borrowed. Close it also after a
- * failure. */
+/* Opens an expression over the layout's kept columns. ST_USAGE when it is not valid. `what` is borrowed. Close it
+ * also after a failure. */
 enum status row_expr_open(const struct layout *l, const struct text_cfg *text, const char *what, struct row_expr *out,
                           struct error *err) MUST_USE;
 void row_expr_close(struct row_expr *e);
@@ -72,14 +72,14 @@ struct filter {
     uint32_t rows[PAGE_ROWS];
 };
 
-/* With source NULL it selects all rows. Close it also after a failure. */
+/* Opens the filter for one use of a source. With source NULL it selects all rows. Close it also after a failure. */
 enum status filter_open(const struct layout *l, const struct source_cfg *source, enum use use, struct filter *out,
                         struct error *err) MUST_USE;
-/* Makes it drop negative rows as data.negatives.keep says. USE_TRAIN does so by itself. */
+/* Makes the filter drop negative rows as data.negatives.keep says. USE_TRAIN does so by itself. */
 void filter_drop_negatives(struct filter *f, const struct settings *s);
-/* Whether it drops this row of the page as a negative, given the row's number. */
+/* Whether the filter drops this row of the page as a negative, given the row's number. */
 bool filter_drops(const struct filter *f, const struct page *p, size_t row, uint64_t number);
-/* The arrays are borrowed. */
+/* Makes the filter apply these overrides, whose arrays are borrowed. */
 void filter_override(struct filter *f, struct row_overrides o);
 void filter_close(struct filter *f);
 bool filter_splits(const struct filter *f);

@@ -14,7 +14,7 @@ struct list_reference {
 };
 enum { REFERENCE_KEYS = 2 };
 
-/* One thread at a time uses it. A zeroed struct is closed. */
+/* Reads one list counter from kept columns. One thread at a time uses it. A zeroed struct is closed. */
 struct kept_counter {
     const struct layout *layout;
     struct counter_reader *reader;
@@ -26,8 +26,8 @@ struct kept_counter {
     struct arena arena;
 };
 
-/* With needs_events, the rows must have the columns of `value` and `where` too. Close it also after
- * a failure. */
+/* Opens a reader for one counter. With needs_events, the rows must have the columns of `value` and `where` too.
+ * Close it also after a failure. */
 enum status kept_counter_open(const struct layout *l, const struct counter_cfg *cfg, bool needs_events,
                               struct kept_counter *out, struct error *err) MUST_USE;
 void kept_counter_close(struct kept_counter *c);

@@ -57,8 +57,8 @@ bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *
     return true;
 }
 
-/* A run keeps the columns that the first training of data.holdout needs, so that both have the same segments. It
- * does without if one of them could make a row bad. */
+/* Keeps the columns that the first training of data.holdout needs, so that both trainings have the same segments. It
+ * keeps none if one of them could make a row bad. */
 static enum status add_holdout(struct choice *c, const struct data_cfg *d, struct error *err)
 {
     const size_t before = c->n;
@@ -116,7 +116,8 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
     return ST_OK;
 }
 
-/* Rows that lack such a column can still be scored, so it is missed only when it is read. */
+/* Keeps a column that stays in pages of selected rows, if the source has it. Rows that lack it can still be scored,
+ * so it is missed only when it is read. */
 static enum status add_staying(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; name && i < c->columns.n; i++)
@@ -138,8 +139,8 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
     return st;
 }
 
-/* A catalogue reads its side tables itself. A followed job does so only when they change, so there a
- * row brings the joined cells of its item along. */
+/* Keeps the item's columns and data.user. A catalogue reads its side tables itself. A followed job does so only when
+ * they change, so there a row brings the joined cells of its item along. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
     struct item_columns item;
@@ -151,8 +152,8 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
-/* The roles of the log's columns are checked on the rows (worker/checks/column_roles.h). Most can
- * be read from a feature. The time has a new value in each row, and is known to be no item's. */
+/* Keeps the log's columns whose roles are checked on the rows (worker/checks/column_roles.h), unless a feature gives
+ * them, as it does for most. The time is not kept: it has a new value in each row, and is known to be no item's. */
 static enum status add_checked(struct choice *c, const struct schema *s, struct error *err)
 {
     const char *time = s->settings->data.time.text;
@@ -213,7 +214,8 @@ static enum status add_staying_of_main_rows(struct choice *c, const char *name, 
     return ST_OK;
 }
 
-/* The record of learnt rows needs their times, and the items' recent rates need the items too. */
+/* Keeps the rows' times, which the record of learnt rows needs, and the shown items, which the items' recent rates
+ * need too. */
 static enum status add_shown(struct choice *c, const struct schema *s, const struct source_cfg *source,
                              struct error *err)
 {

@@ -22,9 +22,9 @@ struct kept_column {
      * spelling, as their files have them (raw_written()). The other rows have no value in it. */
     bool as_written;
     const char *name;
-    bool as_number; /* a filter reads it as a number, so other texts make a row bad */
-    bool strict;    /* that includes yes, no and times */
-    bool stays;     /* a catalogue or a history reads it, so a page of selected rows has it too */
+    bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
+    bool strict;    /* even yes, no and times make a row bad */
+    bool stays;     /* a catalogue or a history reads the column, so a page of selected rows has it too */
 };
 
 struct layout {
@@ -54,7 +54,8 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
                                struct buffer *out, struct error *err) MUST_USE;
 /* Whether two sources name the same files, so that the rows of each can be selected by both. */
 bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *b);
-/* The same as layout_choose_kept() without those inputs, for a followed log, which has the schema's columns. */
+/* Packs the list of kept columns for a followed log, which has the schema's columns. Unlike layout_choose_kept(), it
+ * leaves out the inputs of the named scores. */
 enum status layout_choose_among(const struct schema *s, const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out, struct error *err) MUST_USE;
 /* Unpacks the list of kept columns, whose bytes stay borrowed. Close the layout also after

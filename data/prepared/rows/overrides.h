@@ -17,19 +17,21 @@ enum { MOST_MASKED_TASKS = 63 };
 
 struct row_overrides {
     uint64_t *excluded; /* NULL, or a bit for each accepted row that is never selected */
-    /* From each `row` on, data.valid.fraction counts the rows on from `number`. */
+    /* The validation split numbers the rows from `row` on as `number`, `number` + 1, and so on
+     * (data.valid.fraction). */
     struct split_start {
         uint64_t row, number;
     } * starts; /* [n_starts] by ascending rows */
     size_t n_starts;
-    /* data.one_pass excludes rows by their times instead, and those without a time by their range. */
+    /* The periods whose rows data.one_pass excludes, in place of `excluded`. Rows without a time are excluded by
+     * their range. */
     struct excluded_times {
         double first, last;
     } * times; /* [n_times] ascending and disjoint */
     size_t n_times;
-    bool *ranges;    /* NULL: it excludes none */
+    bool *ranges;    /* by range: its rows without a time are excluded; NULL: none are */
     bool is_unsplit; /* no row goes to validation */
-    uint64_t hash;   /* of all this */
+    uint64_t hash;   /* of the members above */
     /* NULL, or a bit for each accepted row that is measured, and so never selected (learnt/tested_rows.h). */
     uint64_t *tested, tested_hash;
     /* NULL, or the ids whose old rows are never selected (erased_rows.h). They are borrowed. */

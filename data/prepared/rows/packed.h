@@ -34,7 +34,7 @@ static inline void pack_u64(struct buffer *b, uint64_t v)
     pack(b, &v, sizeof v);
 }
 
-/* Bytes with their length. */
+/* Appends bytes, preceded by their length. */
 static inline void pack_text(struct buffer *b, const void *data, size_t bytes)
 {
     pack_u64(b, bytes);
@@ -51,7 +51,7 @@ static inline enum status packed_status(const struct buffer *b, const char *what
     return b->failed ? mem_error(err, what, b->n) : ST_OK;
 }
 
-/* Reading past the end sets `bad` and gives zeros or NULL, so a caller checks once. */
+/* A reader of packed bytes. Reading past the end sets `bad` and gives zeros or NULL, so a caller checks once. */
 struct unpacker {
     const char *at;
     size_t left;

@@ -57,8 +57,8 @@ struct page {
     const struct layout *layout;
     struct text bytes; /* none if it is in a writer */
     size_t n_rows;
-    /* Bad rows have a line in predictions, so the page notes how many of its rows precede
-     * each. Their kept texts follow those of the rows. */
+    /* For each bad row, how many of the page's rows precede it, since bad rows have a line in predictions. Their
+     * kept texts follow those of the rows. */
     const uint32_t *skipped;
     size_t n_skipped;
     struct column *columns; /* [layout->n_columns] */
@@ -76,7 +76,7 @@ static inline bool page_is_in_writer(const struct page *p)
     return !p->bytes.s;
 }
 
-/* Row r has the items [starts[r], starts[r + 1]) of list m. */
+/* Returns where each row's items of list m begin: row r has [starts[r], starts[r + 1]). */
 static inline const uint32_t *page_starts(const struct page *p, size_t m)
 {
     return p->starts + m * (PAGE_ROWS + 1);
@@ -92,7 +92,7 @@ struct page_slice {
     const uint32_t *offsets;
 };
 
-/* counts[c->n_values] = how often the slice's rows have each value. */
+/* Sets counts[c->n_values] to how often the slice's rows have each value. */
 void slice_count(const struct page_slice *s, const struct column *c, uint32_t *counts);
 
 /* ---- writing ---- */
@@ -124,7 +124,7 @@ struct page_writer {
     struct arena arena;
 };
 
-/* Close the writer also after a failure. */
+/* Opens an empty writer for pages of this layout. Close it also after a failure. */
 enum status page_writer_open(const struct layout *l, struct page_writer *out, struct error *err) MUST_USE;
 void page_writer_close(struct page_writer *w);
 
@@ -133,7 +133,7 @@ static inline uint64_t *page_next_keys(const struct page_writer *w)
     return w->keys + w->n_rows * w->n_keys;
 }
 
-/* The result is indexed by the column less layout->numbers. */
+/* Returns the 4-byte cells of the next row, indexed by the column less layout->numbers. */
 static inline uint32_t *page_next_words(const struct page_writer *w)
 {
     return w->words + w->n_rows * w->n_words;
@@ -152,7 +152,7 @@ bool page_is_full(const struct page_writer *w);
 
 /* Appends the page's bytes to `out`, and empties the writer. */
 void page_write(struct page_writer *w, struct buffer *out);
-/* The same for a page of the slice's rows, with only the kept texts that stay. */
+/* Appends to `out` the bytes of a page that has the slice's rows, and only the kept texts that stay. */
 void page_write_slice(struct page_writer *w, const struct page_slice *s, struct buffer *out);
 
 /* Makes p a view of the writer's rows where they lie, which saves finding the distinct values.

@@ -20,7 +20,8 @@ void page_close(struct page *p)
     *p = (struct page){0};
 }
 
-/* Each width has a loop of its own, which the compiler vectorises. */
+/* Whether all codes of a column refer to its values. Each width has a loop of its own, which the compiler
+ * vectorises. */
 static bool codes_fit(const struct column *c)
 {
     uint8_t small = 0;

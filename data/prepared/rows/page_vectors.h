@@ -6,7 +6,7 @@
 
 #include "data/prepared/rows/page.h"
 
-/* Whether pages have a feature in that form, unless they are in a writer. */
+/* Whether a feature's columns share their codes in pages that are not in a writer. */
 bool page_vectors_apply(const struct feature_plan *p);
 
 struct page_vectors {
@@ -21,7 +21,7 @@ void page_vectors_pack(const struct page_vectors *v, struct buffer *out);
 /* Views the columns that follow a header with VECTOR_CODES (page_format.h), from `column` on.
  * Returns their number, or 0 if they do not fit the page. */
 size_t page_vectors_view(struct page *p, size_t column, size_t n_distinct, struct unpacker *u);
-/* The bytes of the page that such columns take. */
+/* The bytes of the page that a vector's `width` columns take. */
 struct text page_vectors_bytes(const struct column *columns, size_t width);
 /* How many of n columns share the codes of the first, which counts too. */
 size_t page_vectors_width(const struct column *columns, size_t n);

@@ -15,7 +15,7 @@ struct page_dictionary {
     uint32_t *codes;          /* [capacity] */
     uint32_t *slots;          /* [4 * capacity] codes; UINT32_MAX is empty */
     size_t capacity;
-    struct buffer vectors; /* the distinct ones of a feature */
+    struct buffer vectors; /* the distinct vectors of a feature */
 };
 
 enum status page_writer_open(const struct layout *l, struct page_writer *out, struct error *err)
@@ -184,7 +184,7 @@ static void put_codes(const uint32_t *codes, const struct column_header *h, stru
         memcpy(to, codes, n * sizeof *codes);
 }
 
-/* The column has n cells of value_bytes each, `stride` cells apart. */
+/* Appends a column to a page's bytes. It has n cells of value_bytes each, `stride` cells apart. */
 static void put_column(struct page_dictionary *d, const void *cells, size_t value_bytes, size_t stride, size_t n,
                        struct buffer *out)
 {
@@ -214,7 +214,8 @@ static void put_column(struct page_dictionary *d, const void *cells, size_t valu
     put_codes(d->codes, &h, out);
 }
 
-/* The same for `width` words of each row together, which their hash stands for. */
+/* Appends the `width` columns of a vector to a page's bytes. Rows with equal vectors are found by the hash of their
+ * words. */
 static void put_vectors(struct page_writer *w, const uint32_t *words, size_t width, struct buffer *out)
 {
     struct page_dictionary *d = w->dictionary;

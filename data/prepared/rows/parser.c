@@ -24,7 +24,7 @@ enum { WHY_BYTES = 256 };
 struct feature_group {
     size_t *features, n;
     _Atomic(const void *) *known; /* [n_known] packed values of each side row, or NULL */
-    size_t n_known;               /* the last stands for rows without a match */
+    size_t n_known;               /* the last entry stands for rows without a match */
 };
 
 struct parsers {
@@ -37,7 +37,7 @@ struct parsers {
     size_t *kept_field; /* [n_kept] index into names */
     struct raw *raw;
     struct bad_rows side_bad;
-    double most_bad;                   /* in one range */
+    double most_bad;                   /* bad rows allowed in one range */
     struct feature_group main, *sides; /* [n_joins] */
     struct runs runs;
     pthread_mutex_t lock; /* guards the two fields below */
@@ -50,12 +50,12 @@ struct parser {
     struct raw *raw;
     struct feature_scratch *scratch;
     struct feature_column **deferred; /* [n_features] computed by blocks of rows, or NULL */
-    struct feature_input *inputs;     /* of all those */
+    struct feature_input *inputs;     /* of all deferred features */
     size_t n_inputs;
     bool *is_deferred;        /* [n_features] */
     bool *is_put_off;         /* [EXPR_BLOCK_ROWS][n_features] */
     struct expr_block *block; /* NULL if no feature is deferred */
-    size_t n_deferred_rows;   /* the last ones of the page */
+    size_t n_deferred_rows;   /* the page's last rows, whose deferred features are not computed yet */
     struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
@@ -64,7 +64,7 @@ struct parser {
     struct page page;
     struct parse_report report;
     bool starts_file, complete, skips_dictionaries;
-    /* The reader skips unreadable lines by itself. They are noted before this row. */
+    /* The row that is added next. The reader skips unreadable lines by itself, and they are noted before this row. */
     const struct raw_row *pending;
     uint64_t n_unreadable, n_bad, ignored_values;
     bool at_end;
@@ -72,7 +72,8 @@ struct parser {
 
 /* ---- shared by all parsers ---- */
 
-/* A followed log reads a copy of data.train. */
+/* Whether the source is for training. A followed log reads a copy of data.train, so any but data.eval and data.valid
+ * is. */
 static bool is_training_source(const struct parsers *all)
 {
     const struct data_cfg *data = &all->layout->schema->settings->data;
@@ -129,7 +130,8 @@ static enum status group_features(struct parsers *all, struct error *err)
     return ST_OK;
 }
 
-/* Kept columns are stored as text. All others are only read by features and labels. */
+/* Tells the reader how each column is used. Kept columns are stored as text. All others are only read by features
+ * and labels. */
 static enum status set_uses(struct parsers *all, struct error *err)
 {
     enum column_use *uses;
@@ -163,7 +165,8 @@ static const char *absent_input(const struct parsers *all, const struct schema_e
     return NULL;
 }
 
-/* Held-out files may lack the labels of some tasks, but not of all. Scores need their durations. */
+/* Fails if held-out files lack the labels of all tasks; they may lack those of some. It also fails without a task's
+ * duration, which scores need. */
 static enum status check_absent_labels(const struct parsers *all, struct error *err)
 {
     const struct schema *s = all->layout->schema;
@@ -358,7 +361,8 @@ static bool unpack_feature(struct parser *p, size_t f, struct unpacker *u)
     return page_set_list(&p->writer, plan->at, keys, weights, first);
 }
 
-/* Side rows beyond data.join_memory are computed every time. */
+/* Stores the packed features of a side table's row for later rows. Side rows beyond data.join_memory are computed
+ * every time. */
 static enum status remember(struct parsers *all, _Atomic(const void *) *known, const struct buffer *values,
                             struct error *err)
 {
@@ -426,8 +430,8 @@ static bool is_truth_or_time(const struct values_cfg *values, struct text cell)
     return values_truth(cell) >= 0 || is_readable(values_time(values, cell, &seconds));
 }
 
-/* A row is bad if a filter reads one of its columns as a number, and that is none. Unless
- * the column is strict, a truth value or a time counts as a number. */
+/* Returns ST_DATA if a filter reads a kept column as a number, and the row's text is none. Unless the column is
+ * strict, a truth value or a time counts as a number. */
 static enum status check_kept(struct parser *p, const struct raw_field *fields, struct error *err)
 {
     const struct layout *l = p->all->layout;
@@ -444,7 +448,7 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields, 
     return ST_OK;
 }
 
-/* Single ids and numbers, which are most of the work, take the shortest way. */
+/* Sets the features of the main row. Single ids and numbers, which are most of the work, take the shortest way. */
 static enum status set_main(struct parser *p, const struct raw_row *row, struct error *err)
 {
     const struct raw_field *fields = row->fields;
@@ -470,7 +474,7 @@ static enum status set_main(struct parser *p, const struct raw_row *row, struct 
     return ST_OK;
 }
 
-/* A plain row has no side tables, so the runs have all features. */
+/* Sets the features of a plain row, run by run. It has no side tables, so the runs have all features. */
 static enum status set_plain(struct parser *p, const struct plain_row *row, struct error *err)
 {
     const struct runs *runs = &p->all->runs;
@@ -496,12 +500,12 @@ static enum status set_plain(struct parser *p, const struct plain_row *row, stru
     return ST_OK;
 }
 
-/* ST_DATA means a bad row. */
+/* Fills in the writer's next row from a raw row. ST_DATA means a bad row. */
 static enum status set_row(struct parser *p, const struct raw_row *row, struct error *err)
 {
     const struct parsers *all = p->all;
     const struct schema *s = all->layout->schema;
-    /* This fetches the address of a side row's values into the cache, and set_main() fetches the values. */
+    /* Prefetches the address of a side row's values; set_main() prefetches the values. */
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) __builtin_prefetch(known_of(&all->sides[j], row->side[j]));
     TRY(row->plain ? set_plain(p, row->plain, err) : set_main(p, row, err));
@@ -513,7 +517,7 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
     return set_tasks(p, row, err);
 }
 
-/* row is NULL for an unreadable line. */
+/* Stores a row's kept texts, and adds it to the page as accepted or skipped. `row` is NULL for an unreadable line. */
 static enum status finish_row(struct parser *p, const struct raw_row *row, bool skipped, struct error *err)
 {
     assert(row || skipped);
@@ -551,8 +555,8 @@ static enum status add_row(struct parser *p, const struct raw_row *row, struct e
     return finish_row(p, row, st == ST_DATA, err);
 }
 
-/* Reading stops for good once the range has more bad rows than the whole data may have.
- * The parser then never becomes complete. */
+/* Parses rows until the page is full or has `most`. Reading stops for good once the range has more bad rows than the
+ * whole data may have. The parser then never becomes complete. */
 static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
 {
     while (!page_is_full(&p->writer) && p->writer.n_rows < most && (double)p->n_bad <= p->all->most_bad) {
@@ -589,7 +593,8 @@ static enum status open_untimed(struct parser *p, struct error *err)
     return ST_OK;
 }
 
-/* The features of a side table are computed once for each of its rows instead. */
+/* Sets up the main row's features that are computed by blocks of rows. Those of a side table are computed once for
+ * each of its rows instead. */
 static enum status open_deferred(struct parser *p, struct error *err)
 {
     const struct schema *s = p->all->layout->schema;

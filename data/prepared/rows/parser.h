@@ -12,11 +12,12 @@ struct parsers;
  * allowed bad rows. */
 enum status parsers_open(const struct layout *l, const struct source_cfg *source, const struct bad_rows *limit,
                          struct parsers **out, struct error *err) MUST_USE;
-/* The same for a log that is followed (raw_open_followed()). */
+/* Opens the parsers for a log that is followed (raw_open_followed()). The other arguments are those of
+ * parsers_open(). */
 enum status parsers_open_followed(const struct layout *l, const struct source_cfg *source,
                                   const struct raw_followed *followed, const struct bad_rows *limit,
                                   struct parsers **out, struct error *err) MUST_USE;
-/* With data.counters, this must precede the parsing; it is collective (raw_count()). */
+/* Collective. Computes data.counters (raw_count()), which must precede the parsing if there are any. */
 enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment, bool *cut,
                           struct error *err) MUST_USE;
 /* Continues with the files of another source of the same columns, and keeps the side tables.
@@ -24,9 +25,9 @@ enum status parsers_count(struct parsers *all, const struct raw_assignment *assi
 enum status parsers_switch(struct parsers *all, const struct source_cfg *source, struct error *err) MUST_USE;
 void parsers_close(struct parsers *all);
 
-/* Used by one thread at a time. */
+/* The parser of one range. It is used by one thread at a time. */
 struct parser;
-/* path is borrowed. */
+/* Opens a parser for a range of the file at `path`, which is borrowed. */
 enum status parser_open(struct parsers *all, const char *path, const struct raw_range *range, struct parser **out,
                         struct error *err) MUST_USE;
 void parser_close(struct parser *p);
@@ -47,8 +48,7 @@ double parser_done(const struct parser *p);
 enum status parser_report(struct parser *p, struct buffer *out, struct report_summary *summary,
                           struct error *err) MUST_USE;
 
-/* Sets a feature of a writer's next row. `list` is only used for its memory. ST_DATA means that
- * the fields do not fit. */
+/* Sets a feature of a writer's next row. `list` is scratch. ST_DATA means that the fields do not fit. */
 enum status parser_set_feature(struct page_writer *w, size_t feature, const struct raw_field *fields,
                                struct feature_scratch *x, struct feature_keys *list, struct error *err) MUST_USE;
 

@@ -52,7 +52,7 @@ static size_t count_numbers(const struct column *c)
     return n;
 }
 
-/* A vector counts when any of its numbers is there. */
+/* Counts the rows that have a vector: those in which any of its numbers is there. */
 static size_t count_vectors(const struct column *c, size_t width)
 {
     size_t n = 0;

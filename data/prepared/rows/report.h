@@ -10,11 +10,11 @@
 /* Stands in report.joined for a side table that nothing reads. */
 #define JOIN_UNREAD UINT64_MAX
 
-/* A packed report begins with this. */
+/* The head of a packed report. */
 struct report_summary {
     uint64_t rows, skipped;  /* accepted and bad rows */
     uint64_t ignored_values; /* in slot text, under names that no feature reads */
-    uint64_t lines, cut;     /* these three are from struct raw_range_end */
+    uint64_t lines, cut;     /* these and `hash` are from struct raw_range_end */
     struct source_hash hash;
 };
 
@@ -25,21 +25,21 @@ struct parse_report {
     bool has_side_rows;         /* `bad` includes the bad rows of the side tables */
     uint64_t *filled;           /* [n_features] rows with a value */
     uint64_t *joined;           /* [n_joins] rows with a match in the side table */
-    uint64_t *longest;          /* [M] items on one row */
+    uint64_t *longest;          /* [M] the most items on one row */
     struct key_set ignored;     /* hashes of the names that no feature reads */
     struct feature_note *notes; /* [the schema's columns] */
     char hex_note[FEATURE_HEX_NOTE];
     struct arena arena;
 };
 
-/* An empty report without a limit of bad rows. Close it also after a failure. */
+/* Makes an empty report without a limit of bad rows. Close it also after a failure. */
 enum status parse_report_open(const struct schema *s, struct parse_report *out, struct error *err) MUST_USE;
 void parse_report_close(struct parse_report *r);
 
 /* Counts the rows of a page. */
 void parse_report_count(struct parse_report *r, const struct page *p);
 
-/* side has the bad rows of the side tables. */
+/* Appends the packed report. `side` has the bad rows of the side tables. */
 void parse_report_pack(const struct parse_report *r, const struct bad_rows *side, struct buffer *out);
 /* The bad rows within a packed report, or NULL if it has none. */
 struct bad_rows *parse_report_bad_rows(struct buffer *packed, bool of_side_tables);

@@ -11,19 +11,19 @@ struct run {
     /* A feature that fits into no run is a RUN_OTHER by itself. */
     enum { RUN_KEYS, RUN_NUMBERS, RUN_OTHER } kind;
     size_t first, n; /* features */
-    size_t at;       /* that of the first feature (schema_plan.h) */
+    size_t at;       /* the `at` of the first feature's plan (schema_plan.h) */
     uint32_t columns[PLAIN_ROW_COLUMNS];
 };
 
 struct runs {
     struct run *v; /* all features, in their order */
     size_t n;
-    size_t *other_columns; /* those that are read outside of RUN_KEYS and RUN_NUMBERS */
+    size_t *other_columns; /* the columns that are read outside of RUN_KEYS and RUN_NUMBERS */
     size_t n_other_columns;
 };
 
-/* The rows have n_columns columns, of which the schema's come first. The caller reads those
- * listed in kept[n_kept]. */
+/* Divides the schema's features into runs. The rows have n_columns columns, of which the schema's come first. The
+ * caller reads those listed in kept[n_kept]. */
 enum status runs_find(const struct schema *s, size_t n_columns, const size_t *kept, size_t n_kept, struct arena *arena,
                       struct runs *out, struct error *err) MUST_USE;
 

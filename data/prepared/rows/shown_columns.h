@@ -12,14 +12,15 @@ struct shown_item {
     size_t feature; /* that has the column's keys; SIZE_MAX: its text must be kept */
 };
 
-/* The texts are borrowed from the schema. */
+/* The time of a log of impressions, and the columns that may name its item. The texts are borrowed from the schema. */
 struct shown_columns {
     struct text_cfg time;
-    struct shown_item items[SHOWN_MOST_ITEMS]; /* the rows decide among these */
+    struct shown_item items[SHOWN_MOST_ITEMS]; /* candidates; the rows decide which is the item */
     size_t n_items;
 };
 
-/* False if the configuration has no lists, no binary task, no time or no possible item. */
+/* Finds the time and the possible item columns. False if the configuration has no lists, no binary task, no time or
+ * no possible item. */
 bool shown_columns_find(const struct schema *s, struct shown_columns *out);
 
 #endif

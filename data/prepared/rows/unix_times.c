@@ -39,7 +39,8 @@ struct expr_scratch *unix_times_scratch(struct unix_times *u)
     return u ? expr_block_scratch(u->block) : NULL;
 }
 
-/* Neighbouring times mostly begin with the same digits, which are then parsed once. */
+/* Parses all texts of a column as Unix times; false if one is not. Neighbouring times mostly begin with the same
+ * digits, which are then parsed once. */
 static bool parse_times(const struct column *c, double *out)
 {
     enum { HEAD = 8 };
@@ -68,7 +69,7 @@ const double *unix_times_evaluate(struct unix_times *u, const struct column *c)
         const size_t left = c->n_values - first;
         const size_t n = left < EXPR_BLOCK_ROWS ? left : EXPR_BLOCK_ROWS;
         const double *results;
-        struct error ignored; /* it counts only if the caller asks for that row */
+        struct error ignored; /* an error counts only if the caller asks for that row */
         memcpy(u->inputs.x, u->results + first, n * sizeof *results);
         if (expr_eval_block(u->expr, &u->inputs, n, u->block, &results, &ignored) != ST_OK) return NULL;
         memcpy(u->results + first, results, n * sizeof *results);

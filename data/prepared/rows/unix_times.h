@@ -6,15 +6,15 @@
 #include "data/feature/expr/expr.h"
 #include "data/prepared/rows/page.h"
 
-/* One thread uses it at a time. */
+/* Evaluates an expression on a page's Unix times. One thread uses it at a time. */
 struct unix_times;
 
-/* Borrows the expression. *out is NULL if it reads several columns or works on texts. Destroy the
- * result also after a failure. */
+/* Creates an evaluator, which borrows the expression. *out is NULL if that reads several columns or works on texts.
+ * Destroy the result also after a failure. */
 enum status unix_times_create(const struct expr *e, size_t most_values, struct unix_times **out,
                               struct error *err) MUST_USE;
 void unix_times_destroy(struct unix_times *u);
-/* Its scratch, for expr_watch.h. Both may be NULL. */
+/* Returns the evaluator's scratch, for expr_watch.h. Both `u` and the result may be NULL. */
 struct expr_scratch *unix_times_scratch(struct unix_times *u);
 
 /* Gives the result for each code of the text column, with NaN for a missing one. The array is valid until

@@ -25,8 +25,8 @@ struct ahead {
     const struct item_rows *items; /* or NULL */
     size_t n_negatives;
     uint32_t *drawn;         /* [n_ring, n_negatives] by step */
-    uint64_t first, end;     /* the steps of the last run */
-    struct batch_rows *rows; /* [most_steps, n_lanes] of those steps */
+    uint64_t first, end;     /* the steps that were built last */
+    struct batch_rows *rows; /* [most_steps, n_lanes] of the steps [first, end) */
 };
 
 size_t ahead_steps(size_t n_lanes, size_t n_threads)
@@ -106,7 +106,7 @@ static struct batch_buffer *buffer_of(const struct ahead *a, uint64_t step, size
     return a->buffers[step % a->n_ring * a->n_lanes + lane];
 }
 
-/* Positions count in steps of 1 / n_threads of a batch. */
+/* Builds one thread's stretch of the batches. Positions count in steps of 1 / n_threads of a batch. */
 static void build_stretch(void *arg, size_t thread)
 {
     struct ahead *a = arg;
@@ -123,7 +123,7 @@ static void build_stretch(void *arg, size_t thread)
     }
 }
 
-/* The first lane of a step draws the negatives that all share. */
+/* Begins the description of a lane's batch. The first lane of a step draws the negatives that all share. */
 static struct batch_rows begin_rows(struct ahead *a, uint64_t step, size_t lane)
 {
     struct batch_rows rows = {.step = step, .trains = true, .seed = a->seed};

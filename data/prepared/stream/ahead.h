@@ -10,11 +10,11 @@
 #include "data/prepared/read/builder.h"
 #include "data/prepared/stream/stream.h"
 
-/* The steps of a run: the fewest whose batches divide evenly among the threads. */
+/* How many steps to build in one run of the threads: the fewest whose batches divide evenly among them. */
 size_t ahead_steps(size_t n_lanes, size_t n_threads);
 
 struct ahead;
-/* The arguments are borrowed. No run builds more than most_steps steps. */
+/* Creates a builder of up to most_steps steps at a time. The arguments are borrowed. */
 enum status ahead_create(const struct record *record, const struct stream_spec *spec, size_t most_steps,
                          struct ahead **out, struct error *err) MUST_USE;
 void ahead_destroy(struct ahead *a);
@@ -26,7 +26,7 @@ typedef enum status ahead_rows(void *arg, size_t lane, struct batch_rows *rows, 
  * it stay valid. */
 enum status ahead_build(struct ahead *a, uint64_t step, uint64_t end, ahead_rows *rows, void *arg,
                         struct error *err) MUST_USE;
-/* Whether the last run has built this step. */
+/* Whether the last ahead_build() has built this step. */
 bool ahead_has(const struct ahead *a, uint64_t step);
 const struct batch *ahead_batch(const struct ahead *a, uint64_t step, size_t lane);
 

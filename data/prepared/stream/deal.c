@@ -1,5 +1,5 @@
-/* A message is a row of slices, each after the position of its first row in the pass.
- * Slices that stay with their worker as a whole are used where the feed has put them. */
+/* Exchanges the rows of a pass. A message is a sequence of slices, each after the position of its first row in the
+ * pass. Slices that stay with their worker as a whole are used where the feed has put them. */
 #include "data/prepared/stream/deal.h"
 
 #include <assert.h>
@@ -28,13 +28,13 @@ struct dealer {
     uint32_t *workers;       /* [n_lanes] who has each lane */
     struct buffer *messages; /* [workers] */
     struct buffer received;
-    struct buffer *held; /* [max_held] of the parts of the last pass */
+    struct buffer *held; /* [max_held] the buffers of the last pass's parts */
     size_t max_held;
     struct dealt_slice *slices; /* this worker's, in `received` or `held` */
     size_t n_slices, max_slices;
     size_t n_threads;
     struct page *pages;  /* [n_threads] */
-    struct store *store; /* that they are filling */
+    struct store *store; /* that the threads are filling */
     struct page_writer writer;
     struct arena arena;
 };
@@ -129,8 +129,8 @@ static void send_slice(struct dealer *d, size_t worker, uint64_t position, const
     slice_pack(s, is_own ? NULL : &d->writer, to);
 }
 
-/* Each worker gets all its rows of the slice as one slice. A row that has been sent is
- * marked as being for NOBODY. */
+/* Divides a slice among the workers' messages. Each worker gets all its rows of it as one slice. A row that has been
+ * sent is marked as being for NOBODY. */
 static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position, const struct page_slice *s)
 {
     uint32_t workers[PAGE_ROWS], rows[PAGE_ROWS], offsets[PAGE_ROWS];

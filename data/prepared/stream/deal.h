@@ -13,15 +13,15 @@
 #include "data/prepared/stream/stream.h"
 
 struct dealer;
-/* The arguments are borrowed. */
+/* Creates a dealer, which sends the rows of passes to their lanes' workers. The arguments are borrowed. */
 enum status dealer_create(const struct dataset *d, const struct stream_spec *spec, struct dealer **out,
                           struct error *err) MUST_USE;
 void dealer_destroy(struct dealer *d);
-/* The writers that the store of a hand needs. */
+/* The number of writers that the store of a struct hand needs. */
 size_t dealer_threads(const struct dealer *d);
 
-/* Collective. The dealer keeps the buffers of the pass's parts until the next deal, and leaves
- * empty ones in their place. */
+/* Collective. Sends the rows of a pass to the workers that train on them. The dealer keeps the buffers of the pass's
+ * parts until the next call, and leaves empty ones in their place. */
 enum status dealer_deal(struct dealer *d, const struct pass *pass, struct error *err) MUST_USE;
 
 /* The rows that a worker's lanes have of one pass. */
@@ -29,10 +29,10 @@ struct hand {
     struct store *store;
     uint32_t *order; /* rows of the store, lane after lane, in the order of training */
     size_t capacity;
-    size_t *first;       /* [own lanes + 1] where each lane's begin */
+    size_t *first;       /* [own lanes + 1] where each lane's rows begin in `order` */
     uint64_t first_step; /* that has rows of `order` */
 };
-/* Fills a hand's store with what the last deal has brought. Any thread may call this. */
+/* Fills a hand's store with the rows that the last dealer_deal() has brought. Any thread may call this. */
 enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err) MUST_USE;
 /* Orders the rows in a hand's store. Any thread may call this. */
 enum status dealer_order(const struct dealer *d, const struct pass *pass, struct hand *hand,

@@ -15,7 +15,7 @@
 enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
-    uint64_t kind; /* a bit for each task of whose rarer label it has a large excess */
+    uint64_t kind; /* a bit for each task of whose rarer label the block has a large excess */
     uint64_t turn; /* its place in the group */
     uint32_t block;
     uint16_t log2_parts;
@@ -58,12 +58,12 @@ static double work_of_row(const struct dataset *d, size_t n_params)
     return (double)(n_params + OF_ROW + OF_ID * d->spec.schema->n_ids);
 }
 
-/* The further sweeps may take about 3 % of the time (tests/bench/studies.md). */
+/* The sweeps beyond the first may take about 3 % of the time (tests/bench/studies.md). */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params)
 {
     enum {
         MOST_SWEEPS = 32,
-        WORK_PER_CELL = 400, /* takes over 30 times as long as reading a cell */
+        WORK_PER_CELL = 400, /* this much work takes over 30 times as long as reading a cell */
         MOST_CELLS = 1 << 28 /* about 1 GB; more may have to come from the disk each time */
     };
     const uint64_t rows = dataset_rows(d);
@@ -74,7 +74,7 @@ uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, si
     const double work = work_of_row(d, n_params) * (double)rows;
     const double most = 1 + work / (WORK_PER_CELL * cells);
     uint16_t sweeps = 1;
-    /* More are of no use once every window has a part of every block. */
+    /* More sweeps are of no use once every window has a part of every block. */
     while (sweeps < MOST_SWEEPS && 2 * sweeps <= most && sweeps * window_rows(cut) < rows) sweeps *= 2;
     return sweeps;
 }
@@ -106,7 +106,7 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     }
 }
 
-/* Gives the number of pieces. A list must stay in one of them. */
+/* Decides how many parts each block has, and returns the number of pieces. A list must stay in one of them. */
 static size_t split_blocks(struct mixer *m, const struct step_shape *cut)
 {
     const struct dataset *d = m->d;

@@ -22,11 +22,11 @@ static inline uint64_t mixing_window_steps(const struct step_shape *cut)
     return steps ? steps : 1;
 }
 
-/* The sweeps for a new shape: as many as cost little beside the training of a model with so many
- * dense parameters. It is 0 if no windows are read, or if one has the whole epoch. */
+/* Chooses how many times an epoch sweeps the log, for new batch settings: as many as cost little beside the training
+ * of a model with so many dense parameters. It is 0 if no windows are read, or if one has the whole epoch. */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params);
 
-/* Keeps its memory from epoch to epoch. A zeroed one with `d` and `seed` is ready. */
+/* Orders the pieces of epochs, and keeps its memory from one to the next. A zeroed one with `d` and `seed` is ready. */
 struct mixer {
     const struct dataset *d;
     uint64_t seed;

@@ -28,7 +28,7 @@ struct passes {
     struct pass next;
     struct hand hands[2]; /* of the current pass and of the next */
     bool rows_stay;       /* `take` does all stages of a pass */
-    /* The current pass is the last of these. Checkpoints may still name the earlier ones. */
+    /* The latest passes, of which the current one is the last. Checkpoints may still name the earlier ones. */
     struct pass *recent;
     size_t n_recent, max_recent;
     double wait_s;
@@ -44,7 +44,7 @@ static void *run_stage(void *arg)
     return NULL;
 }
 
-/* Without a thread the work is done at once. */
+/* Starts a stage on a thread of its own. If there is none to be had, the work is done at once. */
 static void start_stage(struct stage *s)
 {
     if (background_start(&s->thread, "passes", "a thread", run_stage, s, NULL) != ST_OK) run_stage(s);
@@ -81,7 +81,8 @@ static enum status list_records(const struct pass *pass, struct store *store, st
     return ST_OK;
 }
 
-/* A team of one sends no messages, so this thread may finish the pass too. */
+/* Reads the next pass straight into its store, and orders it. A team of one sends no messages, so this thread may
+ * finish the pass too. */
 static enum status read_into_hand(struct passes *p, struct error *err)
 {
     struct hand *hand = &p->hands[1];
@@ -219,8 +220,8 @@ static bool is_beyond_current(const struct passes *p, uint64_t step)
     return !p->n_recent || step >= end_step(current(p));
 }
 
-/* Dealing is collective, so its time depends on the step alone: the next pass is dealt
- * halfway through the current one, which leaves time both to read it and to take it. */
+/* Advances to the pass that has this step. Sending rows is collective, so its time depends on the step alone: the
+ * next pass is sent halfway through the current one, which leaves time both to read it and to store it. */
 static enum status reach(struct passes *p, uint64_t step, struct error *err)
 {
     while (has_more_passes(p) && is_beyond_current(p, step)) {

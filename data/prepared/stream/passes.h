@@ -16,7 +16,7 @@
 #include "data/prepared/stream/stream.h"
 
 struct passes;
-/* The arguments are borrowed. */
+/* Opens a source of training rows that come in passes. The arguments are borrowed. */
 enum status passes_open(const struct dataset *d, const struct record *record, const struct stream_spec *spec,
                         struct passes **out, struct error *err) MUST_USE;
 void passes_close(struct passes *p);

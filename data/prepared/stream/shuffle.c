@@ -35,8 +35,8 @@ static void find_lists(const struct shuffle_rows *rows, struct lists *l)
     l->starts[l->n] = (uint32_t)rows->n;
 }
 
-/* The loss would take two neighbouring lists of one group for one list, so the second changes
- * places with a later list. */
+/* Swaps a list with a later one if it follows a list of the same group. The loss would take two such neighbours for
+ * one list. */
 static void separate_lists(struct lists *l)
 {
     const uint64_t missing = feature_missing_key();

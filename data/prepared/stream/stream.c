@@ -12,7 +12,7 @@
 struct stream {
     struct stream_spec spec;
     struct record record;
-    struct windows *windows; /* one of these two */
+    struct windows *windows; /* either this or `passes` gives the rows */
     struct passes *passes;
     uint64_t first_step; /* the steps of spec and of all below count from here */
     uint64_t step;
@@ -25,8 +25,8 @@ uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes
     return (longest + lane_rows - 1) / lane_rows;
 }
 
-/* Shuffled rows come from windows. Rows in their order, and those of data.one_pass, come from
- * passes. */
+/* Opens the source of the rows: windows if they are shuffled, and passes if they keep their order or come from
+ * data.one_pass. */
 static enum status open_source(struct stream *s, const struct dataset *d, const struct fit *fit, struct error *err)
 {
     size_t lane_rows = s->spec.batch_size / s->spec.n_lanes;

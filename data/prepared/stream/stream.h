@@ -21,15 +21,15 @@ struct stream_spec {
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* of all lanes */
     uint64_t start_step, end_step;
-    /* Of a run that had other shapes before start_step. If it lists no earlier one, only its sweeps
-     * count. */
+    /* The batch settings of a run that had other ones before start_step. If it lists no earlier ones, only its
+     * sweeps count. */
     struct step_shapes shapes;
     size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
     const struct item_rows *items; /* of a retrieval task, whose batches have a pool; or NULL */
-    struct threads *threads;       /* the caller's, which build the batches; NULL: it does so alone */
+    struct threads *threads;       /* the caller's, which build the batches; NULL: it builds them alone */
     struct lane_table lane_table;  /* read while the stream opens, and only in a team */
 };
 
@@ -40,14 +40,14 @@ void stream_close(struct stream *s);
 
 uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes);
 
-/* Collective. Call it for each step in turn, before the step's first batch is built and after
- * the last one of the step before. *ended: one pass is over, and the step has no rows. */
+/* Collective. Advances the stream to a step. Call it for each step in turn, before the step's first batch is built
+ * and after the last one of the step before. *ended: data.one_pass is over, and the step has no rows. */
 enum status stream_reach(struct stream *s, uint64_t step, bool *ended, struct error *err) MUST_USE;
 /* Gives the lane's batch for that step, which stays valid during the next n_slots - 1 steps.
  * Some calls build the batches of several steps (ahead.h), and the others return at once. */
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out, struct error *err) MUST_USE;
 
-/* With a position: the one that a stream can resume from at this step. The step is at most
+/* Gives the position from which a stream can resume at this step, if the spec has a position. The step is at most
  * n_slots behind the one that was reached last, or one ahead. */
 void stream_position(const struct stream *s, uint64_t step, struct pass_position *out);
 

@@ -22,7 +22,7 @@ enum { ROWS_PER_THREAD = 1 << 15 };
 struct window {
     struct windows *owner;
     struct epoch_part part;
-    uint64_t number; /* in that part */
+    uint64_t number; /* of the window, within its part of the epoch */
     uint64_t first_step, end_step;
     struct range *positions; /* [n_lanes] in the sequence */
     size_t *first;           /* [n_lanes + 1] of each lane, in the store and in the order */
@@ -36,11 +36,11 @@ struct windows {
     size_t lane_rows, n_lanes, n_threads;
     struct window window[2];
     const struct window *in_use; /* belongs to the caller; NULL before its first batch */
-    /* These belong to the reading thread. */
+    /* The members from here to the lock belong to the reading thread. */
     struct loader *loader;
     struct mixer mixer;
     struct block_order order;
-    uint64_t order_step; /* the first of the part whose sequence that is */
+    uint64_t order_step; /* the first step of the epoch's part that `order` is for */
     struct store *all;   /* every selected row in file order, or NULL */
     uint32_t *indexes;   /* of a window's rows in `all` */
     struct background reader;
@@ -87,7 +87,7 @@ static struct range window_steps(const struct epoch_part *p, uint64_t number)
     return (struct range){number * most, (number + 1) * most};
 }
 
-/* This inverts window_steps(), for a step of the run. */
+/* The number of the window that has this step of the run. It inverts window_steps(). */
 static uint64_t window_number(const struct epoch_part *p, uint64_t step)
 {
     step -= p->first_step;
@@ -102,7 +102,7 @@ static struct range rows_of_steps(struct range all, struct range steps, uint64_t
                           smaller(all.first + steps.end * rows, all.end)};
 }
 
-/* A shorter lane may have no rows in the last window of an epoch. */
+/* The positions in the sequence of a lane's window. A shorter lane may have no rows in the last window of an epoch. */
 static struct range window_positions(const struct epoch_part *p, size_t lane, uint64_t number)
 {
     const struct range steps = window_steps(p, number);
@@ -112,7 +112,8 @@ static struct range window_positions(const struct epoch_part *p, size_t lane, ui
     return (struct range){all.first + own.first, all.first + own.end};
 }
 
-/* It does not depend on who has the lane, so every layout of workers gets the same order. */
+/* The generator that shuffles a lane's window. It does not depend on who has the lane, so every layout of workers
+ * gets the same order. */
 static struct rng window_rng(const struct windows *s, const struct epoch_part *p, size_t lane, uint64_t number)
 {
     return rng_make(s->spec->seed, RNG_WINDOW_ORDER, hash_pair(hash_pair(p->epoch, lane), number));
@@ -196,7 +197,8 @@ static enum status shuffle_lane(void *window, UNUSED size_t thread, size_t lane,
     return shuffle_order(&rows, &r, w->order + w->first[lane], err);
 }
 
-/* Even on one thread, this is work that more cores would share. */
+/* Loads a window's rows, or all rows once. Its time counts as pooled even on one thread, since more cores would
+ * share the work. */
 static enum status load_window(struct windows *s, struct window *w, struct error *err)
 {
     const enum cpu_use before = cpu_account_switch(CPU_POOLED);

@@ -21,7 +21,7 @@
 #include "data/prepared/stream/stream.h"
 
 struct windows;
-/* The arguments are borrowed. */
+/* Opens a source of shuffled training rows, read window by window. The arguments are borrowed. */
 enum status windows_open(const struct dataset *d, const struct record *record, const struct stream_spec *spec,
                          struct windows **out, struct error *err) MUST_USE;
 void windows_close(struct windows *s);

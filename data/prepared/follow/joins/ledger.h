@@ -14,7 +14,7 @@
 #define LEDGER_NEVER (-1e18)
 
 struct ledger_log {
-    double from, until;        /* the period to keep, from the last events_change */
+    double from, until;        /* the period that the rows needed, as in the last events_change */
     struct time_spans unknown; /* periods without labels, from the last events_change */
     /* All files that have been read. Those with a hash are *held*: their events are in memory. */
     struct event_batches batches;
