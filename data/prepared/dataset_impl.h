@@ -41,7 +41,7 @@ struct dataset {
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
     struct arena sampled;
     double sample_bytes;
-    uint64_t first_step; /* of a pass of a followed log: where its stream begins */
+    uint64_t first_step; /* the step at which the stream over a followed job's pass begins */
     /* Memory for the stores of the stream over a followed job's pass. It is borrowed, or NULL. */
     struct store_spares *spares;
     struct parsers *counted; /* with data.counters: parsers that have counted this worker's ranges (feed.h) */
@@ -66,7 +66,7 @@ enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* c
 enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* pass/ */
 enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* read/ */
 
-/* Collective. Replaces the sample of one pass, after its overrides have changed. */
+/* Collective. Replaces the sample of a data set with data.one_pass, after its overrides have changed. */
 enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;
 
 /* The factor for the weights of the data set's negative rows (data/feature/negatives.h). */

@@ -190,7 +190,7 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
         raw_ranges_close(out);
     }
     TRY(raw_ranges_list(spec->source, bytes, out, err));
-    /* One pass stores no segments, which the hashes would name. */
+    /* data.one_pass stores no segments, which the hashes would name. */
     for (size_t i = 0; i < out->n; i++) out->v[i].unhashed = spec->one_pass;
     return ST_OK;
 }
@@ -325,8 +325,9 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- hashing the source's files in advance ---- */
 
-/* With counters, digest_meaning() needs the hash of every file. So each worker hashes the files that it will
- * count next, and leaves the results in the cache. The leader hashes only what it does not find there. */
+/* The state of hashing files on all workers. With counters, digest_meaning() needs the hash of every file. So each
+ * worker hashes the files that it will count next, and leaves the results in the cache. The leader hashes only what
+ * it does not find there. */
 struct early_hashing {
     const struct dataset_spec *spec;
     const char **paths;

@@ -54,7 +54,7 @@ struct preparation {
     const struct dataset_spec *spec;
     const struct inputs *in;
     const struct data_cfg *data;
-    const struct readers *readers; /* of new segments, as privacy_limit_to() takes them */
+    const struct readers *readers; /* who may read new segments, as privacy_limit_to() takes them */
     struct readers own_readers;
     struct arena arena;
     struct range_result *results; /* [n_ranges] */
@@ -110,7 +110,7 @@ struct range_job {
     size_t index;
     const struct raw_range *range;
     struct contents_key key;
-    bool remembered; /* its hash is worth remembering */
+    bool remembered; /* the range's hash is worth remembering */
     struct source_guard before;
     struct source_hash name;
     char path[PATH_MAX]; /* of the segment */

@@ -12,7 +12,7 @@
 /* Snapshots, as an array of a checkpoint. It is absent if `stored` is empty. */
 struct carried_states {
     struct text stored;
-    struct text snapshots; /* a part of it */
+    struct text snapshots; /* the part of `stored` after its mark */
 };
 
 struct carried {

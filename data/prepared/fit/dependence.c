@@ -22,7 +22,7 @@ struct row_pair {
 
 /* ---- pairs ---- */
 
-/* A *run* is consecutive rows of one id. */
+/* The state of finding each row's partner. A *run* is consecutive rows of one id. */
 struct pairing {
     const uint64_t *ids, *others;
     uint32_t *run_begin; /* [n] the first row of each row's run */

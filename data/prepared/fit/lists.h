@@ -8,7 +8,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/schema.h"
 
-#define LISTS_PREFIX "fit/join/" /* of an array's name; the number of the join follows */
+#define LISTS_PREFIX "fit/join/" /* begins an array's name; the join's number follows */
 
 /* Gives the statistics of data->joins[join] from its present files, as an array in the arena. They are counted once
  * for the same rows and settings, and found in data.cache from then on. */

@@ -13,7 +13,7 @@ struct sampling {
     const struct schema *schema;
     const struct fit *fit;
     struct buffer found; /* pairs of an id feature and a key */
-    /* Rows i * span / wanted of the current place are taken. */
+    /* Of the `span` rows of the current stretch, `wanted` evenly spaced ones are sampled: rows i * span / wanted. */
     uint64_t span, wanted, seen, taken;
 };
 

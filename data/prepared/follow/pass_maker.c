@@ -58,7 +58,7 @@ struct pass_maker {
     /* The open pass. */
     struct open_pass open;
     struct segment_writer segment;
-    size_t last_bytes; /* of the pass before it */
+    size_t last_bytes; /* the size of the previous pass */
     struct buffer scratch, left_out;
     struct census_taker census;
     struct parse_report report;

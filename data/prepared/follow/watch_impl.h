@@ -26,7 +26,7 @@ struct entry {
 
 struct queued {
     struct entry *e;
-    size_t place;    /* in the order of names, where numbers count by their value */
+    size_t place;    /* the file's rank by name, where numbers count by their value */
     size_t delivery; /* the place of its delivery's first file */
     double at;       /* when the file will be complete; later, the time of its delivery's rows */
 };

@@ -11,7 +11,7 @@
 struct collection {
     struct catalogue *catalogue; /* this or `histories` may be NULL */
     struct histories *histories;
-    uint64_t step;                /* that the items of these rows get */
+    uint64_t step;                /* the step that the catalogue notes for these rows' items */
     bool times_by_step;           /* `step` stands for the rows' times, in a followed log that has none */
     bool takes_all;               /* the rows that training leaves out go into the catalogue too */
     bool skips_learnt;            /* the rows that a hot start skips are left out */

@@ -17,7 +17,7 @@ struct earlier_rows {
     uint64_t *learnt; /* owned: the record's bits for the training rows, or NULL */
     bool repeats_all; /* a guess that all rows are repeated, where the record cannot tell */
     struct repeated_rows {
-        uint64_t in[N_RESTS + 1]; /* by `part` */
+        uint64_t in[N_RESTS + 1]; /* repeated rows, by positive_row.part */
     } * repeated;                 /* for each item of `catalogue`, among the rows of this worker */
 };
 /* Gets `e` ready for counting. Close it also after a failure. */
@@ -28,8 +28,8 @@ struct positive_row {
     struct text item; /* as catalogue_id() spells it */
     uint64_t number;  /* in its data set */
     double time;      /* or NaN */
-    uint64_t user;    /* its group in the seen items; it is read only if e->seen is set */
-    size_t part;      /* the kind of the rest that it goes to, or N_RESTS if it is learnt */
+    uint64_t user;    /* the row's group in the seen items; read only if e->seen is set */
+    size_t part;      /* the kind of rest that gets the row, or N_RESTS if it is learnt */
 };
 void earlier_rows_note(struct earlier_rows *e, const struct positive_row *row);
 

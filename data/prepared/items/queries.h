@@ -33,7 +33,7 @@ struct queries_spec {
 
 struct query {
     uint32_t user;           /* numbered from 0 */
-    uint32_t n_targets;      /* also those that the catalogue lacks */
+    uint32_t n_targets;      /* including the targets that the catalogue lacks */
     size_t first, n_known;   /* the targets that the catalogue has: a range of `places`, ascending */
     size_t listed, n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
     uint64_t group;          /* of retrieve.seen */

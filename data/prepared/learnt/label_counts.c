@@ -6,7 +6,8 @@
 #include "common/base/hash.h"
 #include "common/config/same_meaning.h"
 
-/* Positive labels have expired if a day had at least so many, and their rate has fallen by this factor. */
+/* Positive labels have expired if a day had at least LEAST_POSITIVE, and their rate has fallen by the factor
+ * COLLAPSE. */
 enum { LEAST_POSITIVE = 5, COLLAPSE = 4 };
 
 static size_t length_of(const struct buffer *counts)

@@ -195,7 +195,7 @@ static bool hides_labels(const struct row_selection *j, const struct group *firs
 {
     static const double LEAST_FACTOR = 3;
     struct labels then = {0}, now = {0};
-    double n_rows = 0, n_labels = 0; /* that differ */
+    double n_rows = 0, n_labels = 0; /* rows and labels that differ from the record */
     for (const struct group *g = first; g < end; g++) {
         if (!g->is_spared || !was_learnt(j, g, k)) continue;
         then = sum_of(then, labels_in(j, recorded_lists(j, g), k));

@@ -21,7 +21,7 @@ struct matching {
     struct buffer *spans;
     uint64_t best_rank; /* among the current file's entries */
     bool is_uncertain, is_strict;
-    bool *is_whole; /* by file */
+    bool *is_whole; /* by file: a training has had just that file */
 };
 
 static enum status compare_sides(struct matching *m, struct error *err)
@@ -67,7 +67,7 @@ static void add_guess(struct matching *m, const struct learnt_file *e, struct fi
 static void add_span(struct matching *m, const struct learnt_file *e, struct file_place place, bool is_same_size)
 {
     bool is_all = e->is_whole && is_same_size;
-    /* Rows have other numbers if another configuration finds other rows bad, or in one pass. */
+    /* Rows have other numbers if another configuration finds other rows bad, or with data.one_pass. */
     bool lacks_numbers = is_all && e->end_row != place.n_rows && validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
     bool lacks_split = m->data->spec.one_pass || m->has_other_sides[e->split];

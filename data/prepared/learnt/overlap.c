@@ -24,16 +24,16 @@ struct marks {
 
 struct search {
     struct dataset *data;
-    uint64_t least_rows; /* that must remain; 0: none are left out */
+    uint64_t least_rows; /* rows that must remain; 0: none are left out */
     uint64_t new_tasks;
     bool by_files, by_samples; /* either searches all accepted rows */
-    uint64_t **bits;           /* of overlap_list() */
+    uint64_t **bits;           /* receives the result of overlap_list() */
     struct dataset *wider;     /* the data set with more kept columns, if the splits need them */
     struct buffer message;     /* from the leader */
     struct learnt *splits;     /* a record without files */
     const struct learnt_span *spans;
     size_t n_spans;
-    bool *applies;        /* by split: a span has it, and it fits these files */
+    bool *applies;        /* by split: a span has the split, and it fits these files */
     const char **columns; /* that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
@@ -56,7 +56,7 @@ struct marker {
     bool is_uncertain;
 };
 
-/* Fewer rows are not worth a thread. */
+/* The fewest rows that are worth a thread. */
 enum { LEAST_MARKED_ROWS = 4 * BLOCK_ROWS };
 
 /* ---- spans ---- */

@@ -53,8 +53,8 @@ struct learnt_file {
     /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object of which only the head was
      * fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t is_void; /* its run was cut short, or the periods were forgotten since */
-    uint64_t stamp;   /* learnt_stamp() while its run read it; 0 if unknown or not needed */
+    uint64_t is_void; /* the file's run was cut short, or the periods were forgotten since */
+    uint64_t stamp;   /* learnt_stamp() when the file was read; 0 if unknown or not needed */
     uint64_t unused;
     uint64_t first_row, end_row; /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no

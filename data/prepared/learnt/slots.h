@@ -24,7 +24,7 @@ enum { SLOTS_OVERLAP_S = 3 * 3600 };
  * the rows, and 1 + k for the labelled rows of task k. */
 enum slot_list {
     SLOT_SUMS,
-    SLOT_LABELLED, /* the number of rows */
+    SLOT_LABELLED, /* the number of rows, or of a task's labelled rows */
     SLOT_POSITIVE, /* the number of rows with a label above 0 */
     SLOT_SKETCH,   /* see sketch_of() */
     SLOT_LISTS

@@ -1,4 +1,5 @@
-/* Measures labels between 0 and 1, which a count of the positive labels takes for 1. */
+/* Measures the mean of soft labels, which lie between 0 and 1. A count of the positive labels treats each of them as
+ * 1. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_SOFT_LABELS_H
 #define MTPS_DATA_PREPARED_LEARNT_SOFT_LABELS_H
 

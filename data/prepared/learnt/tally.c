@@ -369,7 +369,7 @@ struct reading {
     const struct tally *spec;
     struct table total;
     struct source_hash key;  /* names the cached results that depend on no record */
-    struct parsers *parsers; /* of one pass */
+    struct parsers *parsers; /* only with data.one_pass */
     pthread_mutex_t lock;    /* guards `total` and `n_pages` */
     uint64_t n_pages;
 };

@@ -65,7 +65,7 @@ enum status twin_files_find(const struct input_file *inputs, const struct learnt
     enum status st = ST_OK;
     *out = (struct twin_files){0};
     for (size_t i = 0; st == ST_OK && i < n; i++) {
-        /* One pass does not count rows, so its small files may have only a header. */
+        /* data.one_pass does not count rows, so its small files may have only a header. */
         const bool has_rows = files[i].end_row == LEARNT_UNCOUNTED ? files[i].bytes > LEARNT_HEAD_BYTES
                                                                    : files[i].bytes && files[i].end_row;
         size_t original = i;

@@ -18,7 +18,7 @@
 #include "data/prepared/rows/overrides.h"
 
 struct learnt_verdict {
-    uint8_t *skipped; /* by place, for tally_skip() */
+    uint8_t *skipped; /* by place: the kinds of rows to skip, for tally_skip() */
     /* The record of slots once the rows that are not skipped are learnt. Only a verdict for all tasks has it. */
     struct learnt_slots after;
     uint64_t n_rows;      /* training rows */

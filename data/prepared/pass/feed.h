@@ -72,8 +72,8 @@ enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
 /* The worker that parses a range: the one that has its counters, or else each in its turn. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
 
-/* The number that one pass gives to a range's accepted row. Random choices for a row, such as
- * the validation split and dropout, depend on it. */
+/* The number that data.one_pass gives to a range's accepted row. Random choices for a row, such as the validation
+ * split and dropout, depend on it. */
 static inline uint64_t one_pass_row_number(uint64_t range, uint64_t row)
 {
     return (range << ROW_BITS_IN_RANGE) + row;

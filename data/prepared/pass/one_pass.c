@@ -174,7 +174,7 @@ static void expect_turns(struct one_pass *f, uint64_t turn)
         if (is_own(f, &(struct share){.turn = turn})) inputs_expect(f->in, f->order[turn], EXPECTED_BYTES);
 }
 
-/* Where the selected rows of a share go. */
+/* Where the rows go that a pass selects from one range. */
 struct selecting {
     struct filter filter;
     struct pass_part *part;

@@ -40,7 +40,7 @@ struct sample_job {
     struct parsers *parsers;
     uint64_t quota;                /* selected rows of each range */
     bool exhaustive;               /* nothing was found so far, so ranges are read to their end */
-    size_t ranges[N_STRETCHES], n; /* this worker's in this round */
+    size_t ranges[N_STRETCHES], n; /* this worker's ranges in this round */
     struct buffer results[N_STRETCHES];
     struct sampled_segment *segments; /* of all workers and rounds */
     size_t n_segments, max_segments;

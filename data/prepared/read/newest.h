@@ -10,7 +10,8 @@
 #include "data/prepared/dataset.h"
 
 /* Collective. Replaces the calls of newest() in the settings of the spec's schema (common/config/check/splits.h).
- * The spec's source and use are ignored. What a checkpoint has resolved stays, unless `again`. */
+ * The limits come from data.train, whatever the spec's source and use. What a checkpoint has resolved stays, unless
+ * `again`. */
 enum status newest_resolve(const struct dataset_spec *spec, bool again, struct error *err) MUST_USE;
 
 #endif

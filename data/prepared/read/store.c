@@ -439,7 +439,7 @@ struct tile {
 
 ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, size_t words, size_t code_bytes)
 {
-    /* These are copies, which the records cannot alias. */
+    /* The locals are copies, which the records cannot alias. */
     const struct tile t = *tile;
     const struct column c = {
         .words = f->column.words, .codes = f->column.codes, .code_bytes = code_bytes, .stride = f->column.stride};

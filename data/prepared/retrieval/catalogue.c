@@ -32,7 +32,7 @@ struct catalogue {
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
     struct key_set erased;
-    struct catalogue *unlisted;       /* with the ids as its only column, the oldest first; or NULL */
+    struct catalogue *unlisted;       /* removed items, with ids as the only column, the oldest first; or NULL */
     struct catalogue *rests[N_RESTS]; /* both or none */
     double eval_time;                 /* INFINITY: there is no data.eval */
 };

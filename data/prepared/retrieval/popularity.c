@@ -44,7 +44,7 @@ struct fading {
     double n_taken;       /* rows that have been weighed */
     double unit;          /* the weight of the row that was weighed last */
     double sum, squares;  /* of the weights */
-    double growth_of_one; /* of the unit, for a time with one row */
+    double growth_of_one; /* the factor by which `unit` grows at a time with one row */
 };
 
 /* A catalogue's counts and latest rows, all without the surplus rows. */

@@ -9,7 +9,7 @@
 /* What a prepared row has in place of a list without times, as a list of two keys. A row without
  * a group has an empty list. */
 struct list_reference {
-    uint64_t group; /* its key */
+    uint64_t group; /* the key of the row's group */
     uint64_t own;   /* hash_id() of the row's own value, or 0 */
 };
 enum { REFERENCE_KEYS = 2 };

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* In one pass, the higher bits of a row's number are its range. */
+/* With data.one_pass, the bits of a row's number above these are its range. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
 /* Rows that are trained on, but whose labels some tasks have learnt already. */

@@ -55,7 +55,7 @@ static inline struct text column_text(const struct column *c, uint32_t code)
 /* A view of a page's bytes, or of the rows in a writer. */
 struct page {
     const struct layout *layout;
-    struct text bytes; /* none if it is in a writer */
+    struct text bytes; /* none if the page is in a writer */
     size_t n_rows;
     /* For each bad row, how many of the page's rows precede it, since bad rows have a line in predictions. Their
      * kept texts follow those of the rows. */

@@ -17,7 +17,7 @@ struct column_header {
     uint32_t n, n_values, code_bytes, text_bytes;
 };
 
-enum { VECTOR_CODES = 8 }; /* in code_bytes */
+enum { VECTOR_CODES = 8 }; /* as code_bytes, marks the columns of a vector */
 
 static inline size_t column_value_bytes(const struct layout *l, size_t column)
 {

@@ -81,8 +81,7 @@ enum status ahead_create(const struct record *record, const struct stream_spec *
     a->n_parts = builder_n_parts(record);
     a->most_steps = ahead_steps(a->n_lanes, a->n_threads);
     if (a->most_steps > most_steps) a->most_steps = most_steps;
-    /* The ring holds the steps of a new run beside the earlier ones that are still in
-     * use. */
+    /* The ring of buffers holds the steps that are built next beside the earlier ones that are still in use. */
     a->n_ring = spec->n_slots + a->most_steps - 1;
     enum status st = fill(a, record, spec->batch_size / spec->n_lanes, err);
     if (st == ST_OK)

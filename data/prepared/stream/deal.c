@@ -17,7 +17,7 @@
 struct dealt_slice {
     uint64_t position;
     struct unpacker packed;
-    size_t first, n; /* its rows in the store */
+    size_t first, n; /* the slice's rows in the store */
 };
 
 struct dealer {

@@ -30,7 +30,7 @@ struct hand {
     uint32_t *order; /* rows of the store, lane after lane, in the order of training */
     size_t capacity;
     size_t *first;       /* [own lanes + 1] where each lane's rows begin in `order` */
-    uint64_t first_step; /* that has rows of `order` */
+    uint64_t first_step; /* the first step that has rows of `order` */
 };
 /* Fills a hand's store with the rows that the last dealer_deal() has brought. Any thread may call this. */
 enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err) MUST_USE;

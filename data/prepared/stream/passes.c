@@ -24,7 +24,7 @@ struct passes {
     struct feed *feed;
     struct dealer *dealer;
     struct stage read, take;
-    bool is_reading, has_next; /* a pass has been begun; it has been dealt */
+    bool is_reading, has_next; /* the next pass has been begun; its rows have been sent */
     struct pass next;
     struct hand hands[2]; /* of the current pass and of the next */
     bool rows_stay;       /* `take` does all stages of a pass */

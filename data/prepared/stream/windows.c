@@ -15,7 +15,7 @@
 #include "data/prepared/stream/mixing.h"
 #include "data/prepared/stream/shuffle.h"
 
-/* Fewer rows are shuffled sooner than a thread is started. */
+/* A thread is started to shuffle only for so many rows; fewer are shuffled sooner than it starts. */
 enum { ROWS_PER_THREAD = 1 << 15 };
 
 /* The windows that this worker's lanes have in the same steps. */
@@ -36,13 +36,13 @@ struct windows {
     size_t lane_rows, n_lanes, n_threads;
     struct window window[2];
     const struct window *in_use; /* belongs to the caller; NULL before its first batch */
-    /* The members from here to the lock belong to the reading thread. */
+    /* The members from `loader` to `indexes` belong to the reading thread. */
     struct loader *loader;
     struct mixer mixer;
     struct block_order order;
     uint64_t order_step; /* the first step of the epoch's part that `order` is for */
     struct store *all;   /* every selected row in file order, or NULL */
-    uint32_t *indexes;   /* of a window's rows in `all` */
+    uint32_t *indexes;   /* the indexes of a window's rows in `all` */
     struct background reader;
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;

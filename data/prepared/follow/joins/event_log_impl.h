@@ -14,12 +14,12 @@
 #include "data/prepared/follow/joins/event_log.h"
 
 struct pending_file {
-    struct event_batch batch; /* it has a hash once it is copied and in the table */
+    struct event_batch batch; /* has a hash once the file is copied and in the table */
     bool broken;
     bool unreadable;    /* broken by a read error, which may pass */
-    bool counted;       /* it has only been renamed since the ledger took it */
+    bool counted;       /* the file has only been renamed since the ledger took it */
     bool taken;         /* the plan that is being made takes the file */
-    uint64_t n_delayed; /* its events that rows have needed before it came */
+    uint64_t n_delayed; /* events that rows have needed before the file came */
     struct arena arena;
 };
 

@@ -87,7 +87,7 @@ enum status pass_note_write(const struct settings *settings, uint64_t pass, cons
 }
 
 struct note {
-    char *bytes; /* the caller frees them, also after a failure */
+    char *bytes; /* the note's bytes; the caller frees them, also after a failure */
     struct pass_note says;
 };
 

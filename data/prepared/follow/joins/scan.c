@@ -29,7 +29,7 @@ struct row_scan {
     struct moments time; /* reads data.time; empty unless times are scanned */
     struct counter_reader *reader;
     size_t *which, n_counters; /* the counters that are scanned */
-    const char **columns;      /* those of the time, then those of the counters */
+    const char **columns;      /* the columns of the time, then those of the counters */
     size_t n_columns;
     char pattern[2 * PATH_MAX];
     const char *patterns[1];

@@ -38,7 +38,7 @@ struct side_files {
     double age;       /* seconds since a file last changed */
     bool written;     /* a process has a file open for writing */
     bool open_line;   /* a file ends within a line */
-    bool folder_done; /* their folder has a done file that was written after them */
+    bool folder_done; /* the folder has a done file that was written after the files */
     bool marked_done; /* each file has a done file that has also arrived after it */
 };
 

@@ -11,7 +11,7 @@
 struct side_watch {
     const struct settings *settings;
     size_t join;
-    const char *folder; /* in which it makes its copies (copies.h) */
+    const char *folder; /* where the watch makes its copies (copies.h) */
     /* The state of the files whose refusal has been reported. All watches of one table share it. */
     _Atomic uint64_t *reported;
     /* For a watch with a folder of its own: the version whose copies a new one may share, which may
@@ -33,7 +33,7 @@ struct side_watch {
      * fit. Each failure reads the whole table, so they are not tried again while it only grows. */
     struct key_set unfit;
     char unfit_with[COPY_HASH_TEXT];
-    bool lacked_schema; /* the owner sets it when it uses a version without a schema */
+    bool lacked_schema; /* set by the owner when it uses a version without a schema */
     uint64_t unusable;  /* the state of a version with bad vectors, or 0 */
 };
 void side_watch_close(struct side_watch *w);

@@ -12,7 +12,7 @@
 /* The state of waiting for event logs. The caller sets the pointers, which are borrowed, and zeroes the rest. */
 struct waiting {
     const struct joiner_spec *spec;
-    const struct delivery *delivery; /* that waits */
+    const struct delivery *delivery; /* the delivery that waits for its events */
     const struct log_clock *clock;   /* of the log before the delivery */
     struct journal_record *last;     /* the journal's newest wait, or NULL */
     double since;                    /* the moment when `last` began (patience.h), or NaN */
