@@ -137,7 +137,7 @@ static enum status open_wider(struct search *s, struct error *err)
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
     if (dataset_rows_all(s->wider) == dataset_rows_all(s->data) &&
         s->wider->inputs.n_files == s->data->inputs.n_files) {
-        s->wider->overrides = s->data->overrides; /* lent */
+        s->wider->overrides = s->data->overrides; /* borrowed from s->data */
         return s->data->overrides.hash || s->data->overrides.tested ? dataset_select(s->wider, err) : ST_OK;
     }
     /* The files have grown in the meantime. */

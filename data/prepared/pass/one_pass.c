@@ -312,7 +312,7 @@ static void log_bad_rows(struct one_pass *f, bool is_last)
                  (unsigned long long)(b->n_bad + b->n_good));
 }
 
-/* Keeps the shares of unfinished ranges, and moves the position past the pass. */
+/* Keeps the unfinished ranges open for the next pass, and moves the position past this one. */
 static void advance(struct one_pass *f, const struct pass *done)
 {
     struct pass_position *next = &f->next;

@@ -8,7 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 
-/* A thread is started only for so many blocks; fewer are read sooner than it starts. */
+/* So few blocks are read sooner than a thread is started. */
 enum { FEW_BLOCKS = 2 };
 
 /* The rows that a load takes from one piece of the sequence. */
