@@ -13,7 +13,7 @@ static size_t most_experts(const struct net *net)
     return n;
 }
 
-/* A mix may read one expert several times. */
+/* Counts the uses of experts by all mixes. A mix may read one expert several times. */
 static size_t all_uses(const struct net *net)
 {
     size_t n = 0;
@@ -21,7 +21,7 @@ static size_t all_uses(const struct net *net)
     return n;
 }
 
-/* Returns the floats that the block needs. */
+/* Lays out the chunk's buffers in `block`, and returns the floats that they need. */
 static size_t place_buffers(const struct net *net, bool backward, float *block, struct level_chunk *c)
 {
     struct carver carver = {.memory = block};

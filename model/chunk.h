@@ -12,17 +12,17 @@ struct item_grads {
     size_t max_items;
 };
 
-/* Each buffer is [n, buffer.width]. Those of NET_Y are set by the caller; grad is all NULL
- * when there is no backward pass. */
+/* The buffers of up to `max` rows. Each buffer is [n, buffer.width]. Those of NET_Y are set by the caller; grad is
+ * all NULL when there is no backward pass. */
 struct level_chunk {
     struct arena arena;
     size_t n, max;       /* rows now, and at most */
     float **act, **grad; /* [n_buffers] */
-    /* [n_buffers] in place of these, the columns of narrow layers (weights.h); NULL where
-     * there is none. If those of NET_Y are set, they are what layer 1 writes and reads, and
-     * act and grad of NET_Y serve its other columns. */
+    /* [n_buffers] the columns of narrow layers (weights.h) in bf16, in place of act and grad; NULL where there is
+     * none. If those of NET_Y are set, they are what layer 1 writes and reads, and act and grad of NET_Y serve its
+     * other columns. */
     uint16_t **act16, **grad16;
-    float **pre;                /* [n_buffers], NULL where not needed */
+    float **pre;                /* [n_buffers] values before the activation; NULL where not needed */
     const uint64_t *keys;       /* [n] the rows' keys of dropout; NULL: none, as in scoring */
     float **norm;               /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows;      /* scratch: [most experts of a mix] */
@@ -37,14 +37,14 @@ struct level_chunk {
     const struct item_grads *item_grads; /* [net.n_attentions]; NULL in scoring */
     const struct weights *weights;       /* the caller's packed weights; NULL: none */
     struct surgery *surgery;             /* the caller's, for pcgrad and mgda; NULL: none */
-    bool is_scoring;                     /* also if it has gradients for the health statistics */
+    bool is_scoring;                     /* true also if the chunk has gradients for the health statistics */
 };
 
 /* Allocates every buffer but NET_Y for `rows` rows, zeroed so that padding stays 0. With 0
  * rows it makes a view. */
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows, struct level_chunk **out,
                                struct error *err) MUST_USE;
-/* The chunk's products use these weights, which may be NULL. Call it at most once. */
+/* Makes the chunk's products use these packed weights, which may be NULL. Call it at most once. */
 enum status level_chunk_use(struct level_chunk *c, const struct net *net, const struct weights *weights,
                             struct error *err) MUST_USE;
 void level_chunk_destroy(struct level_chunk *c);

@@ -42,7 +42,8 @@ static enum status slice_rows(const struct model_spec *spec, struct ensemble *e,
     return ST_OK;
 }
 
-/* Member 0 keeps the plain names, so that a single model can hot-start an ensemble. */
+/* Lists the tensors of all members. Member 0 keeps the plain names, so that a single model can hot-start an
+ * ensemble. */
 static enum status list_tensors(struct ensemble *e, struct error *err)
 {
     ARENA_ARRAY(&e->arena, e->tensors, e->n * e->members[0]->n_tensors);

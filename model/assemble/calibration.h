@@ -15,7 +15,7 @@
 #include "common/base/mem.h"
 #include "data/feature/fit.h"
 
-#define CALIBRATION_PREFIX "calibration/" /* of the names of its arrays */
+#define CALIBRATION_PREFIX "calibration/" /* begins the names of the stored arrays */
 /* The warning about a checkpoint, %s, whose configuration asks for a calibration. */
 #define CALIBRATION_MISSING "%s has no calibration, so its scores are not calibrated; `mtps calibrate` adds one"
 
@@ -31,13 +31,13 @@ struct calibration_map {
 
 struct calibration {
     const struct schema *schema; /* borrowed */
-    size_t by;                   /* a feature of the schema; SIZE_MAX: none */
+    size_t by;                   /* the schema's feature that gives the segments; SIZE_MAX: none */
     uint64_t *segments;          /* [n_segments] ascending */
     size_t n_segments;
     /* [n_tasks][1 + n_segments] first the map for all other rows. NULL for a task that is
      * not calibrated. */
     struct calibration_map **maps;
-    struct named_array *arrays; /* [n_arrays] views of the above, to be stored */
+    struct named_array *arrays; /* [n_arrays] views of the segments and maps, to be stored */
     size_t n_arrays;
     struct arena arena;
 };
@@ -63,7 +63,7 @@ enum status calibration_read(const struct schema *schema, const struct fit_sourc
 uint64_t calibration_level_key(const struct fit *fit, size_t one_hot, uint32_t level);
 /* The index of a segment's map in maps[task]; 0 if it has none of its own. */
 size_t calibration_find(const struct calibration *c, uint64_t segment);
-/* The calibrated logit. */
+/* Returns the calibrated logit for the logit z. */
 double calibration_map_value(const struct calibration_map *map, double z);
 /* Calibrates logits[n_tasks] of one row in place. Without `by`, any segment will do. */
 void calibration_apply(const struct calibration *c, uint64_t segment, float *logits);

@@ -1,5 +1,5 @@
-/* Only the plan of a net knows a block's tensors, so a model is built for the count. It has a table
- * for each id, one member, and nothing that lies outside the graph. */
+/* Counts the parameters of each block. Only the plan of a net knows a block's tensors, so a model is built for the
+ * count. It has a table for each id, one member, and nothing that lies outside the graph. */
 #include "model/assemble/count.h"
 
 #include "common/base/containers/name_index.h"
@@ -89,7 +89,8 @@ static enum status count_tensors(const struct graph *g, const struct model *mode
     return ST_OK;
 }
 
-/* The tensors of a wide block belong to the inputs. The weights of its ids are rows of tables. */
+/* Counts the dense parameters of a wide block, whose tensors belong to the inputs. The weights of its ids are rows
+ * of tables. */
 static size_t count_wide(const struct graph *g, const struct block *wide)
 {
     size_t n = 0;

@@ -115,8 +115,8 @@ enum status assemble_graph(const struct settings *s, const struct schema *schema
 
 /* ---- a user's file ---- */
 
-/* With its defaults written out, a stored configuration keeps its meaning, and one that spells out
- * a default equals one that does not. */
+/* Writes out the defaults of the blocks' options. A stored configuration then keeps its meaning, and one that spells
+ * out a default equals one that does not. */
 static enum status complete_options(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->model.n_blocks; i++) {
@@ -140,7 +140,8 @@ static enum status warn_unread(struct settings *s, const struct graph *g, struct
     return config_warn(s, err, f->at, "features.%s: no block reads this feature, nor %zu more", f->name, n - 1);
 }
 
-/* An `of` replaces a part's usual input, so it can cut off all that came before that part. */
+/* Warns of a block that leads to no output. An `of` replaces a part's usual input, so it can cut off all that came
+ * before that part. */
 static enum status warn_left_out(struct settings *s, const struct graph *g, struct error *err)
 {
     const struct block *b = g->left_out;

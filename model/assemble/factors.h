@@ -9,13 +9,13 @@
 #include "common/base/mem.h"
 #include "data/feature/fit.h"
 
-#define FACTOR_PREFIX "factor/" /* and the name of a task give the name of an array */
+#define FACTOR_PREFIX "factor/" /* followed by a task's name, it names a stored array */
 
 struct factors {
     const struct settings *settings; /* borrowed */
     double *of_task;                 /* [n_tasks] 1 for a task without a factor */
     bool *exists;                    /* [n_tasks] */
-    struct named_array *arrays;      /* [n_arrays] views of those that exist, to be stored */
+    struct named_array *arrays;      /* [n_arrays] views of the factors that exist, to be stored */
     size_t n_arrays;
     struct named_array *of_all; /* [n_tasks] the view that each task would have */
     struct arena arena;

@@ -5,7 +5,7 @@
 #include "data/feature/schema.h"
 #include "model/blocks/graph.h"
 
-/* Checks task k, and gives the status `refusal` if it fails. */
+/* Returns the status `refusal` if the inputs of task k hold every column of its label. */
 enum status own_label_check(const struct schema *schema, const struct graph *graph, size_t k, enum status refusal,
                             struct error *err) MUST_USE;
 /* Checks those tasks of a new model whose label is just a column. A formula of the features may be meant. */

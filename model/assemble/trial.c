@@ -3,7 +3,8 @@
 #include "model/assemble/calibration.h"
 #include "model/assemble/describe.h"
 
-/* Each number of levels that is tried costs one build of the graph. */
+/* Limits the search for a one_hot feature's number of levels. Each number that is tried costs one build of the
+ * graph. */
 enum { MOST_LEVELS_TRIED = 1024 };
 
 /* The one_hot feature that blocks read, or NULL unless there is exactly one. */
@@ -34,7 +35,8 @@ static enum status try_levels(const struct schema *schema, size_t levels, struct
     return st;
 }
 
-/* A block such as `add` can tie the levels of a one_hot feature to another width. */
+/* Searches for a number of levels with which the blocks fit. A block such as `add` can tie the levels of a one_hot
+ * feature to another width. */
 static enum status find_levels(const struct schema *schema, struct model_trial *t, bool *found, struct error *err)
 {
     const struct schema_feature *f = only_one_hot(schema, t->tables);

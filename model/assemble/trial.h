@@ -8,13 +8,13 @@
 struct model_trial {
     struct model_tables *tables;
     struct fit *fit;
-    /* NULL if the blocks tie the widths of several one_hot features to other widths. Only the rows
-     * show whether their numbers of levels fit. */
+    /* The trial model, or NULL if the blocks tie the widths of several one_hot features to other widths. Only the
+     * rows show whether their numbers of levels fit. */
     struct model *model;
 };
 
-/* The schema and its settings are borrowed. ST_USAGE if no rows could make the model valid. Close
- * the trial also after a failure. */
+/* Builds the trial model. The schema and its settings are borrowed. ST_USAGE if no rows could make the model valid.
+ * Close the trial also after a failure. */
 enum status model_trial_open(const struct schema *schema, struct model_trial *out, struct error *err) MUST_USE;
 void model_trial_close(struct model_trial *t);
 

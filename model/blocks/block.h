@@ -19,7 +19,7 @@ struct shape_field {
     const char *name;
     size_t width;
     size_t feature; /* in graph.features, if the columns stand for a feature; or BLOCK_NONE */
-    bool is_open;   /* as in struct shape */
+    bool is_open;   /* the width is only a lower bound, as in struct shape */
 };
 
 /* A vector of `width` floats, which its fields cover in order. A sequence is up to max_len such
@@ -40,21 +40,21 @@ struct shape {
 
 /* Inputs of a block, with patterns and repeated blocks expanded. */
 struct block_list {
-    struct list_cfg written; /* first, because a row with INPUTS_AT() decodes into it */
+    struct list_cfg written; /* the names as written; first, because a row with INPUTS_AT() decodes into it */
     const struct block *const *v;
     size_t n;
 };
 
 /* A width that is written as a number or as `like NAME`. */
 struct block_width {
-    const char *written; /* first, as above; NULL: not given, and n is 0 */
+    const char *written; /* first, because WIDTH_AT() decodes into it; NULL: not given, and n is 0 */
     size_t n;
     bool is_open;
-    const struct block *like; /* NULL for a number. It is not an input. */
+    const struct block *like; /* the block NAME, which is not an input; NULL for a number */
 };
 
-/* Rows for options of these two types: {"out", WIDTH_AT(mlp_options, out), .help = ...}. They
- * must be in the kind's own group or the one that it shares, not in a nested mapping. */
+/* Declare an option that is a struct block_list or a struct block_width: {"out", WIDTH_AT(mlp_options, out), .help =
+ * ...}. Such rows must be in the kind's own group or the one that it shares, not in a nested mapping. */
 #define INPUTS_AT(type, field) OPTION_STRINGS, AT(type, field), .role = OPTION_ROLE_INPUTS
 #define WIDTH_AT(type, field) OPTION_STRING, AT(type, field), .role = OPTION_ROLE_WIDTH
 
@@ -62,7 +62,7 @@ struct block_width {
  * Features are blocks, too: they have no kind and one field, and read only their attention target. */
 struct block {
     const char *name;              /* NAME[/TASK][/NUMBER], the prefix of its tensors */
-    const char *stem;              /* NAME */
+    const char *stem;              /* NAME, without the task and the number */
     const struct block_kind *kind; /* NULL: a feature */
     size_t index;                  /* in graph.blocks; that of a feature also in graph.features */
     size_t task;                   /* BLOCK_NONE unless the entry has `for` */
@@ -82,16 +82,16 @@ struct block {
 /* ---- kinds ---- */
 
 enum block_flags {
-    BLOCK_JOINS = 1,     /* it reads its inputs side by side, as block.in */
-    BLOCK_SEQUENCES = 2, /* its inputs may be sequences */
-    /* It needs `for: tasks`, and one node computes the blocks of all tasks. */
+    BLOCK_JOINS = 1,     /* the kind reads its inputs side by side, as block.in */
+    BLOCK_SEQUENCES = 2, /* the kind's inputs may be sequences */
+    /* The kind needs `for: tasks`, and one node computes the blocks of all tasks. */
     BLOCK_ALL_TASKS = 4,
-    BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read it */
-    /* It has no bias of its own. If it is a task's logit, the last bias of its first
-     * input starts at the task's base rate instead. */
+    BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read the block */
+    /* The block has no bias of its own. If it is a task's logit, the last bias of its first input starts at the
+     * task's base rate instead. */
     BLOCK_PASSES_BASE = 16,
-    /* Its inputs are features, and it reads a weight for each task instead of an id's embedding:
-     * from the table wide/NAME, or from the feature's own table. */
+    /* The block's inputs are features, and it reads a weight for each task instead of an id's embedding: from the
+     * table wide/NAME, or from the feature's own table. */
     BLOCK_WIDE_WEIGHTS = 32,
     BLOCK_OWN_WEIGHTS = 64,
     BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through it */
@@ -101,8 +101,8 @@ enum block_flags {
 struct shaping {
     struct graph *graph; /* the features, the tasks and the blocks before this one */
     struct block *block;
-    void *options;       /* the block's, in which the function may fill in more */
-    struct arena *arena; /* the graph's */
+    void *options;       /* the block's options, in which the function may fill in more */
+    struct arena *arena; /* the graph's arena */
     struct error *err;
 };
 
@@ -128,37 +128,37 @@ struct block_kind {
 
 /* All kinds, in the order of the reference; ends with NULL. */
 extern const struct block_kind *const block_kinds[];
-/* NULL if there is no such kind. */
+/* Returns the kind with this name, or NULL. */
 const struct block_kind *block_kind_find(const char *name);
 
 /* ---- for shape functions (shape.c) ---- */
 
-/* ST_USAGE with "FILE:LINE:COLUMN: block 'NAME' (KIND): " in front of the text. */
+/* Fails with ST_USAGE, and puts "FILE:LINE:COLUMN: block 'NAME' (KIND): " in front of the text. */
 enum status shape_fail(const struct shaping *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
-/* For messages: "[64]", "[48 in 3 fields]", "[at least 20]", "[50 x 16]". The result lives until
- * the end of the statement: shape_fail(s, "... %s", shape_text(&x->shape).text). */
+/* A shape as text for messages: "[64]", "[48 in 3 fields]", "[at least 20]", "[50 x 16]". The result lives until the
+ * end of the statement: shape_fail(s, "... %s", shape_text(&x->shape).text). */
 struct shape_text {
     char text[80];
 };
 struct shape_text shape_text(const struct shape *shape);
 
-/* The block's value is one field with the block's name. */
+/* Sets the block's shape to one field with the block's name. */
 enum status shape_set_vector(struct shaping *s, size_t width, bool is_open) MUST_USE;
-/* The same, but a width `like NAME` also gives the fields of NAME. */
+/* Sets the block's shape to one field of this width or, for a width `like NAME`, to the fields of NAME. */
 enum status shape_set_width(struct shaping *s, const struct block_width *width) MUST_USE;
-/* Call it before making n fields. ST_USAGE once the graph has too many. */
+/* Counts n new fields against the graph's limit; call it before making them. ST_USAGE once the graph has too many. */
 enum status shape_spend(struct shaping *s, size_t n) MUST_USE;
-/* The vectors of a list side by side. A field whose name is taken becomes INPUT/FIELD. */
+/* Computes the shape of a list's vectors side by side. A field whose name is already in use becomes INPUT/FIELD. */
 enum status shape_join(struct shaping *s, const struct block_list *list, struct shape *out) MUST_USE;
 /* An input as a sequence: it is one, or it is a list feature, which is then not pooled. */
 enum status shape_as_sequence(struct shaping *s, const struct block *input, struct shape *out) MUST_USE;
 
 /* Whether two widths are equal, or can still turn out to be. */
 bool shape_widths_fit(const struct shape *a, const struct shape *b);
-/* ST_USAGE, with both names and shapes, unless their widths fit. */
+/* Fails with ST_USAGE, naming both blocks and their shapes, unless their widths fit. */
 enum status shape_need_same_width(const struct shaping *s, const struct block *a, const struct block *b) MUST_USE;
-/* The same unless the input has this width. */
+/* Fails with ST_USAGE unless the input has this width. */
 enum status shape_need_width(const struct shaping *s, const struct block *input, size_t width) MUST_USE;
 
 #endif

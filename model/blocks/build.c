@@ -39,7 +39,7 @@ static struct sizes_cfg copy_sizes(struct arena *a, struct sizes_cfg sizes)
     return (struct sizes_cfg){v, sizes.n};
 }
 
-/* node_copy() shares the texts, and decoded options point at them. */
+/* Copies a node's texts into the arena. node_copy() shares the texts, and decoded options point at them. */
 static void copy_texts(struct arena *a, struct node *node)
 {
     node->text = copy_text(a, node->text);
@@ -246,7 +246,7 @@ static const char *block_name(const struct builder *b, const struct entry *e, si
     return name && e->cfg->count ? arena_printf(g->arena, "%s/%zu", name, number) : name;
 }
 
-/* before: the entry's block before this one, whose inputs serve again if they are the same. */
+/* Adds one block of an entry. `before` is the entry's previous block, whose inputs serve again if they are the same. */
 static enum status add_block(struct builder *b, struct entry *e, size_t task, size_t number, const struct block *before)
 {
     struct graph *g = b->graph;

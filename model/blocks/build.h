@@ -27,12 +27,12 @@ struct builder {
     struct name_index names;    /* full name -> block */
     struct name_index features; /* name -> feature */
     size_t *by_name;            /* [n_features] features in order of name */
-    size_t *taken;              /* [n_features] the last list that took the feature */
+    size_t *taken;              /* [n_features] the last list of inputs that included the feature */
     size_t n_lists, n_comparisons, n_visits;
     struct error *err;
 };
 
-/* Who asks for a list of inputs. */
+/* The block or task output whose list of inputs is being resolved. */
 struct reader {
     const char *what; /* for messages: "block 'gate' (mlp)" */
     size_t task;
@@ -44,7 +44,7 @@ struct reader {
 enum status graph_preset_features(struct arena *a, const struct graph_spec *spec, struct preset_features *out,
                                   struct error *err) MUST_USE;
 
-/* scope.c */
+/* scope.c: sets up and frees the indexes in which the names of inputs are looked up. */
 enum status scope_open(struct builder *b) MUST_USE;
 void scope_close(struct builder *b);
 /* Lets later entries read the blocks from `first` on, which all come from one entry. */
@@ -52,7 +52,7 @@ enum status scope_publish(struct builder *b, size_t first) MUST_USE;
 /* Replaces list->written by the blocks that it names. */
 enum status scope_resolve(struct builder *b, struct reader *reader, struct block_list *list) MUST_USE;
 
-/* outputs.c */
+/* outputs.c: resolves the tasks' outputs, and drops the blocks that lead to none. */
 enum status outputs_finish(struct builder *b) MUST_USE;
 
 /* retrieval.c: fills graph.retrieval and graph.side_reads of a finished graph. */

@@ -249,7 +249,8 @@ struct plan_value plan_dot(struct plan *p, struct plan_value a, struct plan_valu
 enum { GATE_X, GATE_Z };
 enum { GATE_SCALE = 2 };
 
-/* The candidates of a request often have the same z. Scoring then reuses the row before. */
+/* Computes y = x * 2 sigmoid(z) for n rows. The candidates of a request often have the same z, and scoring then
+ * reuses the previous row's sigmoid. */
 VECTOR_CLONES
 static void gate_rows(size_t n, struct op_rows x, struct op_rows z, struct op_rows y, column_kernel *sigmoid,
                       float *scratch)
@@ -268,7 +269,7 @@ static void gate_forward(const struct op_run *r)
     gate_rows(op_n_rows(r), op_in(r, GATE_X), op_in(r, GATE_Z), op_out(r, 0), sigmoid_kernel(r), op_scratch(r));
 }
 
-/* A row of each array that the way back touches. */
+/* One row of each array that a gate's backward pass touches. */
 struct gate_row {
     const float *dy, *x, *factors;
     float *dx, *dz;
@@ -287,12 +288,12 @@ ALWAYS_INLINE void gate_columns_backward(const bool add, const bool derives, flo
     }
 }
 
-/* Only dy is fresh. The rest has left the cache since the way forward, and often lies between the
- * columns of other tasks, where the processor does not fetch ahead by itself. */
+/* The backward pass of a gate, with prefetching. Only dy is fresh. The rest has left the cache since the forward
+ * pass, and often lies between the columns of other tasks, where the processor does not prefetch by itself. */
 ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives, float relu_scale, size_t n,
                                          const struct op_rows rows[3])
 {
-    enum { AHEAD = 3, LINE = 16 }; /* rows; floats */
+    enum { AHEAD = 3, LINE = 16 }; /* rows to prefetch ahead; floats of a cache line */
     const struct op_rows x = rows[0], z = rows[1], y = rows[2];
     for (size_t i = 0; i < n; i++) {
         const struct gate_row at = {y.grad + i * y.ld, x.act + i * x.ld, z.act + i * z.ld, x.grad + i * x.ld,
@@ -309,7 +310,7 @@ ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives, flo
     }
 }
 
-/* relu_scale is as in struct mix_expert. */
+/* The backward pass of a gate for n rows. relu_scale is as in struct mix_expert. */
 VECTOR_CLONES
 static void gate_rows_backward(size_t n, struct op_rows x, struct op_rows z, struct op_rows y, float relu_scale)
 {

@@ -7,24 +7,24 @@
 enum column_function { COLUMN_RELU, COLUMN_GELU, COLUMN_SILU, COLUMN_TANH, COLUMN_SIGMOID };
 enum column_function column_function_of(enum activation activation);
 
-/* f of each column. */
+/* Plans the function f, applied to each column of x. */
 struct plan_value plan_function(struct plan *p, enum column_function f, struct plan_value x);
 
 /* How the columns of a factor meet those of x. */
 enum factor_spread {
-    FACTOR_BY_COLUMN, /* it is as wide as x */
-    FACTOR_BY_FIELD,  /* it has one column for each field of x */
-    FACTOR_FOR_ALL    /* it has one column */
+    FACTOR_BY_COLUMN, /* the factor is as wide as x */
+    FACTOR_BY_FIELD,  /* the factor has one column for each field of x */
+    FACTOR_FOR_ALL    /* the factor has one column */
 };
 
-/* x * factor * scale. */
+/* Plans the product x * factor * scale. */
 struct plan_value plan_multiply(struct plan *p, struct plan_value x, struct plan_value factor,
                                 enum factor_spread spread, float scale);
 
 /* The dot product of two values of one width. */
 struct plan_value plan_dot(struct plan *p, struct plan_value a, struct plan_value b);
 
-/* The first weights of a gate. */
+/* How the weights of a gate's last layer are initialised. */
 enum gate_start { GATE_GLOROT, GATE_IDENTITY };
 #define GATE_START_ROW(type, field)                                                                                    \
     {                                                                                                                  \
@@ -42,7 +42,7 @@ struct gate_plan {
     enum factor_spread spread; /* by column or by field */
 };
 
-/* x * 2 sigmoid(dense layers of `by`). The 2 makes a gate without an opinion pass x as it is. */
+/* Plans x * 2 sigmoid(dense layers of `by`). The 2 makes a gate whose layers give 0 pass x as it is. */
 struct plan_value plan_gate(struct plan *p, const struct gate_plan *gate, struct plan_value x, struct plan_value by);
 
 #endif

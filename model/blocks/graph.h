@@ -16,30 +16,30 @@ struct graph_feature {
     size_t width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
     bool is_list;
     size_t max_len;         /* of a list; 0: no limit */
-    const char *target;     /* of pool: attention; else NULL */
+    const char *target;     /* the target of pool: attention; else NULL */
     struct mlp_cfg network; /* the hidden layers of that attention */
     bool is_cross;
     bool is_item_bias; /* only its name finds it, and no pattern */
-    const char *table; /* of an id, for hints; may be NULL */
-    struct origin at;  /* may be empty */
+    const char *table; /* an id's embedding table, for hints; may be NULL */
+    struct origin at;  /* its place in the configuration; may be empty */
 };
 
-/* Everything is borrowed while the graph is built. */
+/* The input of graph_build(). Everything is borrowed while the graph is built. */
 struct graph_spec {
     const struct model_cfg *model;
     const struct task_cfg *tasks; /* name, tower, gate, own, output and retrieve are read */
     size_t n_tasks;
     const struct graph_feature *features; /* in config order, without those for training only */
     size_t n_features;
-    size_t default_dim; /* of tables */
+    size_t default_dim; /* of embedding tables */
     size_t most_blocks; /* ST_DATA if there are more, for untrusted settings; 0: the usual limit */
 };
 
-/* How the model reads a feature; none of them if it does not. */
+/* Flags for how the model reads a feature. An unread feature has none. */
 enum feature_use {
     USE_VALUE = 1,        /* its embedding, levels or numbers */
-    USE_WIDE_WEIGHTS = 2, /* see BLOCK_WIDE_WEIGHTS */
-    USE_OWN_WEIGHTS = 4,  /* never together with USE_VALUE for an id */
+    USE_WIDE_WEIGHTS = 2, /* its weights in the table wide/NAME (BLOCK_WIDE_WEIGHTS) */
+    USE_OWN_WEIGHTS = 4,  /* weights in its own table; never with USE_VALUE for an id */
 };
 
 struct graph_task {
@@ -51,7 +51,7 @@ struct graph_task {
  * same vector of the item. */
 struct graph_retrieval {
     const struct block *vector[N_SIDES];
-    const struct block *bias; /* or NULL */
+    const struct block *bias; /* the item's bias, or NULL */
 };
 
 struct graph {
@@ -80,12 +80,12 @@ struct graph {
 };
 enum { GRAPH_MOST_LINKS = 1 << 22 };
 
-/* ST_USAGE with the place, the block and the shapes if the graph is wrong. A pattern among a
+/* Builds and checks the graph. ST_USAGE with the place, the block and the shapes if it is wrong. A pattern among a
  * block's inputs gives its features in order of name, so the order of `features` never matters. */
 enum status graph_build(const struct graph_spec *spec, struct graph **out, struct error *err) MUST_USE;
 void graph_destroy(struct graph *g);
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 /* The first block of a kind, or NULL. */
 const struct block *graph_first(const struct graph *g, const struct block_kind *kind);

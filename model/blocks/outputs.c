@@ -21,8 +21,8 @@ static bool leaves_base_to_others(const struct block *term)
     return term->kind->flags & BLOCK_WIDE_WEIGHTS || graph_starts_at_zero(term);
 }
 
-/* The first term that can have a bias starts at the task's base rate, unless it is asked to start
- * at zero. A block that several tasks share has no single base rate. */
+/* Chooses the block whose bias starts at the task's base rate: the first term that can have a bias, unless it is
+ * asked to start at zero. A block that several tasks share has no single base rate. */
 static void give_base(struct builder *b, size_t task)
 {
     const struct block_list *output = &b->graph->tasks[task].output;
@@ -33,8 +33,8 @@ static void give_base(struct builder *b, size_t task)
     if (block->kind && (block->task == task || b->graph->n_tasks == 1)) b->blocks[block->index]->base_task = task;
 }
 
-/* A task may use another task's block as its output only under the full name, NAME/TASK. With NAME
- * alone, a task that lacks its own copy would silently get that of another. */
+/* Checks that a task uses another task's block as its output only under the full name, NAME/TASK. With NAME alone, a
+ * task that lacks its own copy would silently get that of another. */
 static enum status check_owner(const struct builder *b, const char *what, size_t task, const struct block *block)
 {
     const struct list_cfg *written = &b->definition.outputs[task];
@@ -73,7 +73,7 @@ static enum status add_output(struct builder *b, size_t task, bool *is_used)
     return ST_OK;
 }
 
-/* An entry that nothing reads is most likely a mistake in the wiring. A single task may do without
+/* Refuses an entry that nothing reads, which is most likely a mistake in the wiring. A single task may do without
  * its block, unless one node computes the blocks of all tasks. */
 static enum status check_used(const struct builder *b, size_t entry, const bool *is_used)
 {
@@ -126,7 +126,7 @@ static void note_reads(struct builder *b, const struct block *block)
     }
 }
 
-/* A list that is pooled by attention also reads its target. */
+/* Marks the targets of the lists that are pooled by attention as read, too. */
 static void note_targets(struct builder *b)
 {
     struct graph *g = b->graph;

@@ -47,8 +47,8 @@ enum status shape_set_width(struct shaping *s, const struct block_width *width)
     return ST_OK;
 }
 
-/* Fields name the tensors of a first layer, so no two may have the same name. A field whose name
- * is taken gets that of its input in front, INPUT/FIELD, until it is free. */
+/* Gives a field a unique name, since fields name the tensors of a first layer. A name that is already in use gets
+ * that of its input in front, INPUT/FIELD, until it is free. */
 static enum status name_field(struct shaping *s, const struct block *input, struct text_set *taken,
                               struct shape_field *field)
 {

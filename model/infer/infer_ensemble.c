@@ -24,8 +24,8 @@ enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows
     return arena_status(arena, "the ensemble's scores", err);
 }
 
-/* Pooling is elementwise, so pooling full rows gives each member the bits that it would
- * compute itself. */
+/* Pools the lists of ids once for all members. Pooling is elementwise, so pooling full rows gives each member the
+ * bits that it would compute itself. */
 static void pool_lists(const struct ensemble *e, const struct batch *b, const struct model_rows *rows,
                        struct infer_ensemble_work *w)
 {

@@ -33,7 +33,7 @@ struct side_tasks {
     size_t first, end;
 };
 
-/* Returns the end of what it has written. */
+/* Copies one row's vectors for these tasks to `vectors`, and returns the end of what it has written. */
 static float *copy_vectors(const struct net *net, struct level_chunk *c, size_t row, struct side_tasks tasks,
                            float *vectors)
 {

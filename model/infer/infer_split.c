@@ -14,7 +14,7 @@ static_assert((int)INFER_SPLIT_ROWS <= (int)NET_CHUNK, "a call's rows fit one ch
 /* The work of one member on the inputs of one role. */
 struct pass {
     const struct infer_split *s;
-    const struct infer *f; /* the member's */
+    const struct infer *f; /* the ensemble member's scorer */
     size_t member;
     const struct role_plan *role;
     struct infer_work *w;
@@ -40,7 +40,7 @@ static struct columns buffer_of(const struct pass *p, size_t buf)
     return (struct columns){p->w->chunk->act[buf], p->f->m->net.buffers[buf].width};
 }
 
-/* The tasks' logits stand side by side in a model with direct inputs. */
+/* Returns the columns of the tasks' logits, which stand side by side in a model with direct inputs. */
 static struct columns direct_logits(const struct pass *p)
 {
     const struct net_head *head = &p->f->m->net.heads[0];
@@ -111,7 +111,8 @@ static void before_layer1(const struct pass *p)
     run_steps(p, 0, p->role->n_early_steps);
 }
 
-/* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
+/* Multiplies by layer 1's unpacked weights, an input at a time, with the same chain of sums as packed weights give.
+ * It is faster for one row. */
 static void multiply_in_place(const struct pass *p, struct gemm g)
 {
     g.packed = NULL;
@@ -189,7 +190,8 @@ static void store_direct(const struct pass *p, struct columns to)
     copy_rows(p->n, n_tasks, z, to);
 }
 
-/* The bias goes with the role that has all of layer 1, or else with the user. */
+/* Begins layer 1's sums with the role's terms. The bias goes with the role that has all of layer 1, or else with the
+ * user. */
 static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
 {
     size_t width = p->s->n_sums;
@@ -226,14 +228,13 @@ void infer_split_partials(const struct infer_split *s, enum infer_role role, con
 
 /* ---- logits ---- */
 
-/* The member's share of a row's partial. */
+/* Returns this ensemble member's part of a row's partial. */
 static const float *partial_of(const struct pass *p, const struct infer_partials *row, enum infer_role role)
 {
     return (role == ROLE_USER ? row->user : row->item) + p->member * p->s->roles[role].width;
 }
 
-/* y = a + b for a multiple of 16 floats. Items lie anywhere in memory, so `next` is fetched
- * meanwhile. */
+/* y = a + b for a multiple of 16 floats. Items lie anywhere in memory, so `next` is prefetched meanwhile. */
 VECTOR_CLONES
 static void add_two(size_t n, const float *a, const float *b, const float *next, float *y)
 {

@@ -25,22 +25,22 @@ enum infer_role {
     N_ROLES
 };
 
-enum { INFER_SPLIT_ROWS = 128 }; /* of a call, at most */
+enum { INFER_SPLIT_ROWS = 128 }; /* the most rows of one call */
 
 struct infer_split_spec {
-    /* [n_inputs] A list that attention pools has its target's role, or else ROLE_PAIR. */
+    /* [n_inputs] the role of each input. A list that attention pools has its target's role, or else ROLE_PAIR. */
     const enum infer_role *role;
     const bool *projected; /* [n_inputs] the input comes as projected rows */
     bool many_users;       /* a call may have many users, so their weights are worth packing */
 };
 
-/* Read-only after creation. It borrows f. */
+/* A plan for scoring with the inputs split by role. It is read-only after creation, and borrows f. */
 struct infer_split;
 enum status infer_split_create(const struct infer *f, const struct infer_split_spec *spec, struct infer_split **out,
                                struct error *err) MUST_USE;
 void infer_split_destroy(struct infer_split *s);
 
-/* The floats of a partial: a multiple of 16, and possibly 0. */
+/* Returns the number of floats in a role's partial: a multiple of 16, and possibly 0. */
 size_t infer_split_width(const struct infer_split *s, enum infer_role role);
 
 /* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values. */

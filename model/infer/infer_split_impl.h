@@ -8,10 +8,10 @@
 /* Inputs of the model, in order of name. */
 struct input_list {
     size_t *v, n;
-    size_t width; /* the sum of theirs */
+    size_t width; /* the sum of the inputs' widths */
 };
 
-/* A role's rows of layer 1's weights, for one member. With neither, they are read in place. */
+/* A role's rows of layer 1's weights, for one member. If both pointers are NULL, the weights are read in place. */
 struct role_weights {
     float *packed;
     uint32_t *rounded; /* for products on bf16 */
@@ -32,7 +32,7 @@ struct role_plan {
     struct net_level *steps;  /* the nodes that the role runs, in order */
     struct net_columns *kept; /* its columns that the nodes of pairs read, or that are logits */
     size_t n_gathered, n_steps, n_kept;
-    size_t n_early_steps; /* those before layer 1 */
+    size_t n_early_steps; /* the steps before layer 1 */
     /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
     size_t at_kept, at_logits, width;
 };

@@ -11,7 +11,7 @@ struct sorting {
     uint8_t **columns; /* [n_buffers][width] */
 };
 
-/* A node without inputs runs once, for the user. */
+/* Returns the role of a node whose inputs have this set of roles. A node without inputs runs once, for the user. */
 static enum infer_role role_of(unsigned roles)
 {
     if (roles == 0 || roles == 1U << ROLE_USER) return ROLE_USER;
@@ -76,7 +76,7 @@ static void sort_block(const struct sorting *g, size_t i)
         (struct net_level){.first_block = i, .n_blocks = 1, .first_unit = b->first_unit, .n_units = b->n_units};
 }
 
-/* A mix reads its experts, and then its gate. */
+/* Returns the columns of a mix's input i. A mix reads its experts, and then its gate. */
 static struct net_columns mix_input(const struct net *net, const struct net_mix *m, size_t i)
 {
     if (i == m->n) return columns_at(m->gate_buf, m->gate_col, m->n);
@@ -84,7 +84,8 @@ static struct net_columns mix_input(const struct net *net, const struct net_mix 
     return columns_at(e->buf, e->col, e->width);
 }
 
-/* Neighbouring mixes of a level stay one step, in which they share their experts' rows in the cache. */
+/* Assigns a level's mixes to roles. Neighbouring mixes stay one step, in which they share their experts' rows in the
+ * cache. */
 static void sort_mixes(const struct sorting *g, const struct net_level *level)
 {
     struct net_level *step = NULL;
@@ -105,7 +106,8 @@ static void sort_mixes(const struct sorting *g, const struct net_level *level)
     }
 }
 
-/* The op of a pooled list reads the list from the batch, so its result has been marked before. */
+/* Assigns op i to a role. The op of a pooled list reads the list from the batch, so its result has been marked
+ * before. */
 static void sort_op(const struct sorting *g, size_t i)
 {
     const struct net_op *op = &g->net->ops[i];

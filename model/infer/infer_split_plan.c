@@ -38,7 +38,7 @@ static void add_input(const struct model *m, size_t input, bool projected, struc
 
 /* ---- weights ---- */
 
-/* `rows` is scratch for [k, N]. */
+/* Packs one member's rows of layer 1's weights for these inputs. `rows` is scratch for [k, N]. */
 static void pack_member(struct infer_split *s, const struct infer *member, const struct input_list *inputs, float *rows,
                         struct role_weights *to)
 {
@@ -71,8 +71,8 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p, struct 
 
 /* ---- the whole ---- */
 
-/* Without an input of the item in layer 1, the other inputs' roles decide x_role. The item's partial
- * must not depend on those. The user's sums always have the bias. */
+/* Whether a role's partial holds sums of layer 1. Without an input of the item in layer 1, the other inputs' roles
+ * decide x_role. The item's partial must not depend on those. The user's sums always have the bias. */
 static bool holds_sums(const struct infer_split *s, enum infer_role role)
 {
     const struct role_plan *p = &s->roles[role];

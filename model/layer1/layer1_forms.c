@@ -7,13 +7,13 @@
 
 #include "model/layer1/layer1_impl.h"
 
-/* The three products of each form, for one float of an embedding row. Those of gather skip the
- * zeros that ReLU leaves in dy, and those of project are small. */
+/* The cost of the three products of each form, for one float of an embedding row. Those of gather skip the zeros
+ * that ReLU leaves in dy, and those of project are small. */
 static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
-/* Adding an occurrence's projected row, forward and backward. */
+/* The cost of adding an occurrence's projected row, forward and backward. */
 static const double OCCURRENCE_COST = 6;
-/* With bf16 or BLAS, each run of neighbouring gathered features has products of its own, with
- * their passes over y and dy. The project form as a whole has such passes too. */
+/* The cost of the passes over y and dy. With bf16 or BLAS, each run of neighbouring gathered features has products
+ * of its own, with such passes. The project form as a whole has them too. */
 static const double PASS_COST = 25;
 
 /* The cost that projecting a feature saves. Levels are never multiplied, and so end a run. */

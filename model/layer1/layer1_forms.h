@@ -7,16 +7,16 @@
 
 struct layer1_form_choice {
     enum input_kind kind;
-    /* These four describe an id feature. */
+    /* The next four members describe an id feature. */
     size_t dim;
     bool is_given;
-    double distinct_share; /* U_f / B */
+    double distinct_share; /* distinct ids per row of a batch, U_f / B */
     double mean_per_row;   /* occurrences in an example */
-    bool project;          /* the result */
+    bool project;          /* the result: project the feature, or else gather it */
     double lead;           /* scratch */
 };
 
-/* The features are those of x, in their order. */
+/* Sets `project` of each feature. The features are those of layer 1's input x, in their order. */
 void layer1_choose_forms(struct layer1_form_choice *features, size_t n);
 
 #endif

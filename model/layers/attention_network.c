@@ -44,11 +44,11 @@ struct layer {
 /* The items of one example within a piece. */
 struct segment {
     size_t example;  /* within the block */
-    size_t item;     /* the first one, within its list */
+    size_t item;     /* its first item, as an index in the list */
     size_t first, n; /* within the piece */
 };
 
-/* The first layer has h outputs. */
+/* One thread's scratch for the network, whose first layer has h outputs. */
 struct attention_network {
     const struct attention_mlp *mlp;
     const float *params;
@@ -65,7 +65,7 @@ struct attention_network {
     float *e, *de;       /* [PIECE, ld] */
     float *x;            /* [PIECE, 4 dim] the input of the formula; in training, a packed b */
     struct layer *layers;
-    struct segment segments[BLOCK]; /* the piece */
+    struct segment segments[BLOCK]; /* the segments of the current piece */
     size_t n_segments, n_items;
 };
 

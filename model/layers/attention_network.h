@@ -12,7 +12,7 @@
 #include "model/layers/layers.h"
 #include "model/net.h"
 
-/* Its parameters lie together, from the first layer's weights on. */
+/* Returns the range of the network's parameters, which lie together from the first layer's weights on. */
 static inline struct range attention_mlp_params(const struct attention_mlp *mlp)
 {
     return (struct range){mlp->layers[0].w, mlp->layers[mlp->n_layers - 1].b + 1};
@@ -23,15 +23,15 @@ struct attention_network;
 size_t attention_network_floats(const struct attention_mlp *mlp);
 struct attention_network *attention_network_in(const struct attention_mlp *mlp, float *memory);
 
-/* Takes the weights for the calls that follow. They must not change in between. Unless bf16 is
- * NULL, training multiplies with these kernels where the products are large (list_product.h). */
+/* Sets the weights for the calls that follow. They must not change in between. Unless bf16 is NULL, training
+ * multiplies with these kernels where the products are large (list_product.h). */
 void attention_network_prepare(struct attention_network *t, const float *params, enum product kind,
                                const struct bf16_kernels *bf16, bool backward);
-/* The same for scoring in the order of the formula, which takes about twice as long. Stored models
- * with `pool: attention` need it, because another order moves their scores by more than 1e-6. */
+/* Sets the weights for scoring in the order of the formula, which takes about twice as long. Stored models with
+ * `pool: attention` need it, because another order moves their scores by more than 1e-6. */
 void attention_network_prepare_as_written(struct attention_network *t, const float *params);
 
-/* Up to NET_BLOCK examples. Items and targets have mlp->dim floats. */
+/* The lists of up to NET_BLOCK examples. Items and targets have mlp->dim floats. */
 struct attention_lists {
     size_t n;
     struct attention_list {
@@ -52,9 +52,9 @@ void attention_network_forward(struct attention_network *t, const struct attenti
 struct attention_grads {
     const float *pooled; /* [n, dim] with row stride ld */
     size_t ld;
-    bool adds_to_items; /* otherwise item_grads are overwritten, as the next two always are */
+    bool adds_to_items; /* otherwise item_grads are overwritten, as targets and params always are */
     float *targets;     /* [n, dim] */
-    float *params;      /* those of attention_mlp_params(), summed over the examples */
+    float *params;      /* gradients of attention_mlp_params(), summed over the examples */
 };
 
 void attention_network_backward(struct attention_network *t, const struct attention_lists *lists,

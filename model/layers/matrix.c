@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-enum { PIECE = 4096 }; /* floats that are packed as one unit of a share */
+enum { PIECE = 4096 }; /* floats that a thread packs as one unit of work */
 
 static void *keep(const struct matrix *m, size_t k, size_t n, struct arena *arena)
 {

@@ -11,8 +11,8 @@ struct matrix {
     const struct bf16_kernels *bf16; /* NULL: its products are in f32 */
     size_t in, out;
     size_t w, ldw;            /* its offset and row stride in the parameters */
-    void *forward, *backward; /* NULL: that product reads the parameters themselves */
-    /* Both are NULL unless the matrix consists of rows that are not neighbours. */
+    void *forward, *backward; /* packed copies; NULL: that product reads the parameters themselves */
+    /* `rows` and `gradient` are NULL unless the matrix consists of rows that are not neighbours. */
     const size_t *rows; /* [in] row i is at w + rows[i] * ldw */
     float *gradient;    /* [in, out] where its gradient is summed, and copied from */
 };
@@ -26,7 +26,7 @@ static inline bool matrix_allows_rows(const struct bf16_kernels *bf16)
 /* Allocate the packed copy for one of the products. Failures show in arena_status(). */
 void matrix_keep_forward(struct matrix *m, struct arena *arena);
 void matrix_keep_backward(struct matrix *m, struct arena *arena);
-/* Packs a thread's share of the copies. */
+/* Fills this thread's part of the packed copies. */
 void matrix_pack(const struct matrix *m, const float *params, struct share *share);
 
 /* Run g with w, or with w transposed, as its right operand: g's n, k and b are ignored, as

@@ -11,19 +11,19 @@
 
 enum { AHEAD = 16 }; /* occurrences between a prefetch and its use */
 enum { WIDE = 64 };  /* floats of a row that is worth a prefetch of all its lines */
-/* Floats of gradients that are cleared, summed and checked while they are in the cache. */
+/* So many floats of gradients are cleared, summed and checked at a time, while they are in the cache. */
 enum { PIECE = 32 * 1024 };
 
 struct table_sources {
     struct row_source *v;
     size_t n, capacity;
-    bool is_given; /* it needs no gradients, and has no sources */
+    bool is_given; /* a table of vectors needs no gradients, and has no sources */
 };
 
 struct row_grads {
     struct table_sources *tables;
     size_t n_tables;
-    const struct row_grads *pool; /* NULL: none */
+    const struct row_grads *pool; /* the sources for the negatives; NULL: none */
 };
 
 enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err)
@@ -78,7 +78,8 @@ ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
     for (; i < n; i++) y[i] += a * x[i];
 }
 
-/* With all ids of a feature, the examples are read in order; each row gets the same sum. */
+/* Adds the gradients of a feature that has one id in an example. With all ids of the feature, the examples are read
+ * in order; each row gets the same sum either way. */
 ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s, const struct batch_id *id,
                                struct range distinct, struct row_target to)
 {
@@ -134,7 +135,7 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
         }
 }
 
-/* A source cannot point to clones: with debugging information, ld 2.40 aborts on them. */
+/* Wraps the vector clones, to which a source cannot point: with debugging information, ld 2.40 aborts on them. */
 static void add_pooled(const struct row_source *s, const struct batch_id *id, struct range distinct,
                        struct row_target to)
 {
@@ -149,7 +150,8 @@ struct row_source row_source_pooled(const struct model_input *input, const float
 
 /* ---- items of lists ---- */
 
-/* The occurrences are first listed without a branch, because most belong to other threads. */
+/* Adds the gradients of a list's items to their rows. The occurrences are first listed without a branch, because
+ * most belong to other threads. */
 VECTOR_CLONES
 static void add_items_clones(const struct row_source *s, const struct batch_id *id, struct range distinct,
                              struct row_target to)
@@ -267,7 +269,8 @@ static uint64_t cost_before(const void *arg, size_t row)
     return cost;
 }
 
-/* Other sources walk through all occurrences, however few of the ids they are asked for. */
+/* Whether all sources of the table are pooled inputs. Other sources walk through all occurrences, however few of the
+ * ids they are asked for. */
 static bool all_are_pooled(const struct table_job *job)
 {
     for (size_t i = 0; i < job->n_sources; i++) {

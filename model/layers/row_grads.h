@@ -8,7 +8,7 @@
 #include "common/base/share.h"
 #include "model/model.h"
 
-/* The gradient of row u of a table begins at rows + u * ld. */
+/* Where the gradients of a table's rows go: that of row u begins at rows + u * ld. */
 struct row_target {
     float *rows;
     size_t ld;
@@ -19,7 +19,7 @@ struct row_source {
     /* Adds the gradients of some of the feature's distinct ids. */
     void (*add)(const struct row_source *s, const struct batch_id *id, struct range distinct, struct row_target to);
     uint64_t id_cost, occurrence_cost; /* in cycles, roughly */
-    /* The rest is for `add`. */
+    /* The remaining members are the arguments of `add`. */
     const float *d;
     size_t ld, which;
     const void *owner;
@@ -40,12 +40,12 @@ struct row_grads;
 enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err) MUST_USE;
 void row_grads_destroy(struct row_grads *g);
 enum status row_grads_add(struct row_grads *g, struct row_source source, struct error *err) MUST_USE;
-/* The sources of `pool` read the negatives of a batch (batch.pool), and come after those of g. It is
+/* Appends the sources of `pool`, which read the negatives of a batch (batch.pool), to those of g. `pool` is
  * borrowed. */
 void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool);
 
-/* Overwrites a thread's share of the first `dim` floats of a table's rows. Returns false
- * unless all of them pass vec_is_moderate(). */
+/* Computes the gradients of this thread's part of a table's rows, and overwrites their first `dim` floats. Returns
+ * false unless all of them pass vec_is_moderate(). */
 bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table, size_t dim,
                         struct row_target to, struct share *share);
 

@@ -9,8 +9,8 @@
 #include "common/math/vec.h"
 #include "data/feature/batch.h"
 
-/* A unit of a product is GROUP rows of a stripe of dw. Stripes are wide, because products skip
- * zeros faster then. */
+/* Threads divide a product into units of GROUP rows of a stripe of dw. Stripes are wide, because products skip zeros
+ * faster then. */
 enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, STRIPE = 2 * PANEL, LINE = 16 };
 /* The cycles to fetch a cache line that follows the last one, and one that lies a row apart. */
 enum { FETCH = 3, FETCH_STRIDED = 24 };
@@ -62,8 +62,8 @@ ALWAYS_INLINE void add_band(size_t rows, size_t n, const float *dy, size_t ldy, 
     }
 }
 
-/* Wide rows go through in bands, so that memory is read as a few streams, which the processor
- * fetches ahead by itself. */
+/* Wide rows are added a few at a time, so that memory is read as a few streams, which the processor prefetches by
+ * itself. */
 VECTOR_CLONES
 void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *sum)
 {
@@ -175,7 +175,8 @@ static void multiply(struct sums *s, const struct product_sum *p, struct range i
     if (in.first == 0 && p->b != SUMS_NO_BIAS) add_columns(s, p->b, p->rows, out, p->dy);
 }
 
-/* The weights of a single output lie side by side, so they are computed as a row. */
+/* Sums the weight gradients of a layer with a single output. Its weights lie side by side, so they are computed as a
+ * row. */
 static void sum_single_output(struct sums *s, const struct product_sum *p)
 {
     size_t lines = pieces(smaller(p->w->in, PANEL), LINE);

@@ -11,14 +11,14 @@
 
 enum {
     SUMS_ROUND = GEMM_TERMS,        /* a round before the last has a multiple of so many rows */
-    SUMS_SCRATCH = SUMS_ROUND * 512 /* words */
+    SUMS_SCRATCH = SUMS_ROUND * 512 /* 32-bit words of a thread's scratch */
 };
 
-/* One thread's walk through the sums. Costs are in cycles, roughly. */
+/* One thread's state while it computes its part of the gradients. Costs are in cycles, roughly. */
 struct sums {
     struct share share;
     size_t thread, n_threads;
-    float *grad;       /* the whole vector */
+    float *grad;       /* the gradient of all dense parameters */
     bool resume;       /* grad holds the sums of earlier rounds */
     bool last;         /* no round follows */
     bool moderate;     /* cleared if a finished sum fails vec_is_moderate() */
@@ -38,8 +38,8 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
 /* The sums of the columns of dy[rows, n], at grad + at. */
 void sums_columns(struct sums *s, size_t at, size_t rows, size_t n, struct sums_rows dy);
 
-/* The rows of dy[rows, n] summed by level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The
- * caller has taken this job from the share, and gives all rows of the lane. */
+/* Sums the rows of dy[rows, n] by level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The caller has taken
+ * this job from s->share, and gives all rows of the lane. */
 void sums_levels(struct sums *s, size_t at, size_t ld, size_t n_levels, const uint32_t *level, size_t rows, size_t n,
                  const float *dy, size_t ldy);
 

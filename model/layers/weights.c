@@ -7,7 +7,7 @@ struct weights {
     struct arena arena;
     const struct bf16_kernels *bf16;
     size_t n;
-    struct matrix *matrices; /* [n] all that follow; `in` is 0 where none is needed */
+    struct matrix *matrices; /* [n] holds the four arrays below; `in` is 0 where none is needed */
     struct matrix *blocks, *blocks_backward, *layers, *ops;
     bool *narrow; /* [n_layers] the layer's output is stored as bf16 */
 };
@@ -44,7 +44,8 @@ static struct matrix layer_matrix(const struct net_layer *l)
     return (struct matrix){.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
 }
 
-/* The first layers of units are multiplied by their blocks, or by layer 1. */
+/* Describes each matrix, and chooses f32 or bf16 for it. The first layers of units are multiplied by their blocks,
+ * or by layer 1. */
 static void choose_products(const struct net *net, const struct bf16_kernels *bf16, bool trains, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {
@@ -80,8 +81,8 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
     }
 }
 
-/* One product writes the first layers of all units of a block, so either all of their
- * outputs are bf16 or none is. Gradient surgery (surgery.h) needs f32 gradients of a block
+/* Chooses the blocks whose outputs are stored as bf16. One product writes the first layers of all units of a block,
+ * so either all of their outputs are bf16 or none is. Gradient surgery (surgery.h) needs f32 gradients of a block
  * that several tasks' towers share. */
 static void choose_narrow_blocks(const struct net *net, struct weights *r)
 {

@@ -12,11 +12,12 @@ struct weights;
 /* Tells whether a block may run in bf16. It may not if one of its units outputs logits. */
 bool weights_allow_bf16(const struct net *net, size_t block);
 
-/* With bf16 NULL, all products are in f32. Without `backward`, the weights are for scoring. */
+/* Allocates the packed weights. With bf16 NULL, all products are in f32. Without `backward`, the weights are for
+ * scoring. */
 enum status weights_create(const struct net *net, const struct bf16_kernels *bf16, bool backward, struct weights **out,
                            struct error *err) MUST_USE;
 void weights_destroy(struct weights *r);
-/* Packs a thread's share of the matrices. Do it whenever the parameters have changed. */
+/* Packs this thread's part of the matrices. Do it whenever the parameters have changed. */
 void weights_pack(const struct weights *r, const float *params, struct share *share);
 
 /* The functions below accept r == NULL, which means f32 without packing. */
@@ -26,7 +27,7 @@ struct matrix weights_of_block(const struct weights *r, const struct net *net, s
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i);
 /* The rows of a block's matrix that belong to net_block.learns. */
 struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i);
-/* net->matrices[i]. */
+/* Returns the matrix of net->matrices[i], which belongs to an op. */
 struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i);
 /* The kernels for an op that packs its own weights; NULL means f32. */
 const struct bf16_kernels *weights_bf16(const struct weights *r);

@@ -12,7 +12,7 @@
 
 #include "model/metrics/metric_top.h"
 
-/* Of one query, or of several queries of one user. */
+/* The hits of one query, or of several queries of one user. */
 struct list_hits {
     double targets;
     double found, gain; /* the recall and the nDCG, each times `targets` */
@@ -21,7 +21,7 @@ struct list_hits {
 struct judged_list {
     const bool *is_target; /* [n] for each item of the list, the best first */
     size_t n;
-    size_t n_targets; /* of the query, listed or not */
+    size_t n_targets; /* all targets of the query, listed or not */
 };
 struct list_hits list_hits_of(struct judged_list list, size_t k);
 void list_hits_add(struct list_hits *sum, struct list_hits more);
@@ -33,7 +33,7 @@ struct user_mean {
 };
 void user_mean_add(struct user_mean *m, double value);
 void user_mean_merge(struct user_mean *m, struct user_mean other);
-/* NaN without users. */
+/* Returns the mean, or NaN without users. */
 double user_mean_value(struct user_mean m);
 /* The standard error, which is NaN with fewer than two users. */
 double user_mean_error(struct user_mean m);
@@ -41,7 +41,7 @@ double user_mean_error(struct user_mean m);
 struct list_means {
     struct user_mean recall, ndcg;
 };
-/* A user without targets is left out. */
+/* Adds one user's hits to the means. A user without targets is left out. */
 void list_means_add(struct list_means *m, struct list_hits user);
 void list_means_merge(struct list_means *m, const struct list_means *other);
 struct metric_top list_means_value(const struct list_means *m, size_t k);

@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
-/* Rounding can take a variance of 0 below it. */
+/* The square root of a variance, which rounding can take from 0 to below it. */
 static double root(double variance)
 {
     return variance < 0 ? 0 : sqrt(variance);
@@ -40,7 +40,8 @@ double metric_mean_error(struct metric_moments m, double sum, double weight)
     return root(shifted(m, -sum / weight).square * correction(m.weight, weight)) / weight;
 }
 
-/* The derivative by the member *of of *totals. It is numerical, so that a new metric need not give one. */
+/* Returns a metric's derivative by the member *of of *totals. It is numerical, so that a new metric need not give
+ * one. */
 static double slope(size_t metric, struct metric_totals *totals, double *of)
 {
     const double at = *of, step = 1e-5 * at;
@@ -159,10 +160,10 @@ double metric_auc_error(struct metric_placements all, double auc)
 
 /* ---- XAUC ---- */
 
-enum { SAMPLED_ROWS = 512 }; /* with the label 0, and as many others */
+enum { SAMPLED_ROWS = 512 }; /* sampled examples with the label 0, and as many others */
 
 struct xauc_sample {
-    double stands_for[2]; /* examples, by has_zero_label() */
+    double stands_for[2]; /* examples that a sampled one stands for, by has_zero_label() */
     struct metric_part part;
     /* [part.n] Each example's pairs with other labels: their weight, and that of the right minus the wrong ones. */
     double *pairs, *lead;
@@ -250,7 +251,7 @@ static enum status measure_sample(struct xauc_sample *x, const struct buffer *ro
 
 struct drawing {
     const struct metric_share *share;
-    uint64_t limits[2];   /* of a hash of 63 bits, by has_zero_label() */
+    uint64_t limits[2];   /* the sampling thresholds for a 63-bit hash, by has_zero_label() */
     struct buffer *drawn; /* [threads] */
 };
 
@@ -264,7 +265,7 @@ static void draw_rows(void *drawing, size_t thread)
             buffer_add(&d->drawn[thread], &s->rows[i], sizeof *s->rows);
 }
 
-/* A failure shows in `out`. */
+/* Appends a sample of this member's examples to `out`, in which a failure shows. */
 static void draw_sample(const struct metric_share *s, const double stands_for[2], struct buffer *out)
 {
     struct drawing d = {s,

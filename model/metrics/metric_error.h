@@ -41,22 +41,23 @@ struct metric_tie {
     double p, n, pp, pn, nn;
 };
 
-/* Examples in ascending order of their scores. Below each lie negatives of weight x and positives of
- * weight y, where ties count half. */
+/* Running sums for the AUC's error, over examples in ascending order of their scores. Below each example lie
+ * negatives of weight x and positives of weight y, where ties count half. */
 struct metric_placements {
-    struct metric_tie last; /* may still grow, and is not yet in the sums below */
+    struct metric_tie last; /* the highest tie so far; it may still grow, and is not yet in the sums below */
     double p, n;
     struct metric_moments x, y;   /* weighted by pp, and by nn */
     double pn, pn_x, pn_y, pn_xy; /* are 0 unless a label is a fraction */
 };
 
-/* A part of that order. Its first tie may continue the last one of the part before it. */
+/* The sums of one part of the examples in order of score. Its first tie may continue the last one of the part before
+ * it. */
 struct metric_placed_part {
     struct metric_tie first;
     struct metric_placements rest;
 };
 
-/* rows[n], n > 0, are sorted by score. */
+/* Computes the sums of one part. rows[n], n > 0, are sorted by score. */
 struct metric_placed_part metric_place(const struct metric_row *rows, size_t n);
 void metric_placements_join(struct metric_placements *all, const struct metric_placed_part *next);
 double metric_auc_error(struct metric_placements all, double auc);

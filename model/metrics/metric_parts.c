@@ -79,7 +79,7 @@ static void add_samples(const struct metric_share *s, enum metric_word major, en
     }
 }
 
-/* Part p > 0 begins at lowest[p]. The first search has no branches and compares only the
+/* Finds the part of a row; part p > 0 begins at lowest[p]. The first search has no branches and compares only the
  * keys, which decides unless the key is that of a splitter. */
 static size_t part_of(const struct splitter *lowest, size_t n_parts, struct splitter row)
 {
@@ -182,11 +182,11 @@ void metric_sort(struct metric_part *p, enum metric_word by)
 /* What the members add up before the first round. */
 struct team_sizes {
     uint64_t most_threads;
-    uint64_t begins[METRIC_MOST_PARTS + 1]; /* of each part, among the examples of all members */
+    uint64_t begins[METRIC_MOST_PARTS + 1]; /* where each part begins among the examples of all members */
 };
 
 struct reducing_thread {
-    /* Its examples in each part, and then their next places in share->order. */
+    /* The thread's number of examples in each part, and then their next places in share->order. */
     uint32_t next[METRIC_MOST_PARTS + 1];
     struct buffer spare;
 };
@@ -199,7 +199,7 @@ struct reduction {
     struct team_sizes all;
     struct reducing_thread *threads;
     struct buffer *out; /* [members] the sizes of at_once parts, then their examples */
-    size_t first;       /* part of the current round */
+    size_t first;       /* the first part of the current round */
     struct buffer parts[MOST_AT_ONCE], summaries;
 };
 
@@ -221,7 +221,7 @@ static void place_rows(void *reduction, size_t thread)
     for (size_t i = rows.first; i < rows.end; i++) s->order[next[s->part[i]]++] = (uint32_t)i;
 }
 
-/* A stable counting sort. The examples that are in no part come last. */
+/* Orders the examples by part, with a stable counting sort. Those that are in no part come last. */
 static void order_by_part(struct reduction *r)
 {
     const size_t n_threads = metric_n_threads(r->share);
@@ -247,7 +247,8 @@ static void add_own_sizes(void *arg, void *state)
     for (size_t p = 0; p <= r->n_parts; p++) all->begins[p] += r->own[p];
 }
 
-/* Each thread gets a part. Larger rounds save messages, of which one process has none. */
+/* Chooses how many parts a member receives in a round. Each thread gets a part. Larger rounds save messages, of
+ * which one process has none. */
 static size_t choose_at_once(const struct reduction *r)
 {
     const size_t members = team_size(r->share->team);
@@ -261,7 +262,7 @@ static uint64_t own_before(const struct reduction *r, size_t part)
     return r->own[smaller(part, r->n_parts)];
 }
 
-/* Leaves room for the examples. */
+/* Begins a message with the sizes of its parts, and leaves room for their examples. */
 static void begin_message(const struct reduction *r, size_t first, struct buffer *out)
 {
     buffer_clear(out);
@@ -298,7 +299,8 @@ static void fill_messages(void *reduction, size_t thread)
     }
 }
 
-/* A member's message to itself stays empty. A failure shows in the messages, and team_swap() reports it. */
+/* Packs this round's examples into a message for each member. A member's message to itself stays empty. A failure
+ * shows in the messages, and team_swap() reports it. */
 static void pack_parts(struct reduction *r)
 {
     const struct team *team = r->share->team;
@@ -349,7 +351,7 @@ static enum status take_parts(void *arg, size_t from, struct text bytes, struct 
 
 struct summarizing {
     struct reduction *reduction;
-    size_t parts[MOST_AT_ONCE], n; /* the places in the round of those that have examples */
+    size_t parts[MOST_AT_ONCE], n; /* the round's parts that have examples, by their place in it */
 };
 
 static void summarize_own_parts(void *summarizing, size_t thread)
@@ -371,7 +373,7 @@ static void summarize_own_parts(void *summarizing, size_t thread)
     }
 }
 
-/* A failure shows in r->summaries, which team_gather() reports. */
+/* Summarises the parts that this member has received. A failure shows in r->summaries, which team_gather() reports. */
 static void summarize_parts(struct reduction *r)
 {
     struct summarizing x = {.reduction = r};
@@ -390,7 +392,7 @@ static enum status join_summaries(void *arg, UNUSED size_t from, struct text byt
     return ST_OK;
 }
 
-/* In each round, the members receive consecutive runs of at_once parts. */
+/* Exchanges and reduces all parts. In each round, the members receive consecutive runs of at_once parts. */
 static enum status run_rounds(struct reduction *r, struct error *err)
 {
     const struct team *team = r->share->team;

@@ -15,19 +15,19 @@
 #include "common/base/threads.h"
 
 enum {
-    METRIC_PART_ROWS = 8192, /* are sorted within a core's cache */
+    METRIC_PART_ROWS = 8192, /* so many rows can be sorted within a core's cache */
     METRIC_MOST_PARTS = 1024
 };
 
 /* The 32-bit words by which examples are sorted. */
 enum metric_word {
     WORD_SCORE, /* from metric_word_of() */
-    WORD_LABEL, /* the same */
+    WORD_LABEL, /* from metric_word_of() too */
     WORD_GROUP,
     WORD_GROUP_HIGH,
     WORD_RANK, /* position in another order, for counting reversed pairs */
     METRIC_WORDS,
-    WORD_SCORE_LOW = WORD_RANK /* of a wide score, until it is narrowed */
+    WORD_SCORE_LOW = WORD_RANK /* the low word of a wide score, until it is narrowed */
 };
 
 struct metric_row {
@@ -67,35 +67,36 @@ static inline uint64_t metric_key(const struct metric_row *row, enum metric_word
     return (uint64_t)row->word[major] << 32 | row->word[minor];
 }
 
-/* One member's examples, which follow those of the member before it. */
+/* The examples that one member of the team holds, which follow those of the member before it. */
 struct metric_share {
     const struct team *team;
     struct metric_row *rows; /* [n] */
     size_t n;
     uint64_t first, total;   /* examples of the members before it, and of all */
-    uint16_t *part;          /* [n] set by the two functions below */
+    uint16_t *part;          /* [n] each example's part, set by metric_split_by_key() or _by_group() */
     uint32_t *order;         /* [n] scratch */
     struct threads *threads; /* NULL: the caller works alone */
 };
 
-/* The bytes that a share has for each example. */
+/* The bytes that a struct metric_share has for each example. */
 enum { METRIC_SORTED_ROW_BYTES = sizeof(struct metric_row) + sizeof(uint16_t) + sizeof(uint32_t) };
 
 size_t metric_n_threads(const struct metric_share *s);
-/* Calls `work` on each of these threads, and waits for all. */
+/* Calls `work` on each of the threads of s, and waits for all. */
 void metric_run(const struct metric_share *s, void (*work)(void *arg, size_t thread), void *arg);
 
 size_t metric_n_parts(const struct metric_share *s);
-/* Splits by ranges of metric_key(). Equal keys are ordered by position and may span parts,
+/* Splits the examples into parts by ranges of metric_key(). Equal keys are ordered by position and may span parts,
  * so ties do not unbalance them. Collective. */
 enum status metric_split_by_key(struct metric_share *s, enum metric_word major, enum metric_word minor,
                                 struct error *err) MUST_USE;
-/* Keeps each group in one part. Examples of the group *skipped (or NULL) are in no part. */
+/* Splits the examples into parts, with each group in one part. Examples of the group *skipped (or NULL) are in no
+ * part. */
 void metric_split_by_group(struct metric_share *s, const uint64_t *skipped);
 
 struct metric_part {
     struct metric_row *rows; /* [n] in their original order at first */
-    void *spare;             /* as many bytes; metric_sort() overwrites them */
+    void *spare;             /* as many bytes as `rows`; metric_sort() overwrites them */
     size_t n;                /* at least 1 */
     uint64_t first;          /* examples in the parts before it */
 };
@@ -104,9 +105,9 @@ void metric_sort(struct metric_part *p, enum metric_word by);
 
 struct metric_reducer {
     size_t summary_bytes; /* a multiple of 8 */
-    /* Runs at the member that received the part, on any of its threads. The summary is zeroed. */
+    /* Summarises a part, at the member that received it, on any of its threads. The summary is zeroed beforehand. */
     void (*summarize)(const void *arg, struct metric_part *p, void *summary);
-    /* Runs at the leader, in the order of the parts. */
+    /* Adds a summary to the total. It runs at the leader, in the order of the parts. */
     void (*join)(void *arg, const void *summary);
     void *arg;
 };

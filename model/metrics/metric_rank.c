@@ -134,7 +134,8 @@ static double xauc_of(struct xauc_total t)
     return ratio(all - t.reversed - 0.5 * tied, all);
 }
 
-/* The rows are sorted by (score, label), and receive their ranks in that order. */
+/* Counts the pairs with equal scores, and with equal scores and labels. The rows are sorted by (score, label), and
+ * receive their ranks in that order. */
 static void count_by_score(struct metric_row *rows, size_t n, struct xauc_summary *s)
 {
     s->scores = metric_stretch_of(rows, n, WORD_SCORE, WORD_SCORE, PAIR_ALL);
@@ -161,7 +162,8 @@ static void join_score_part(void *arg, const void *summary)
     total->reversed += s->reversed;
 }
 
-/* An example's rank is the index of its score part. */
+/* Counts the tied and the reversed pairs in a part that was split by label. An example's rank is the index of its
+ * score part. */
 static void summarize_label_part(const void *arg, struct metric_part *p, void *summary)
 {
     const struct xauc_pass *pass = arg;
@@ -228,7 +230,7 @@ struct group_pass {
     const struct metric_grouping *which;
     const struct metric_result *result;
     struct group_summary total;
-    struct metric_at entries[N_METRICS * MOST_TOP_K]; /* those with `of_group` */
+    struct metric_at entries[N_METRICS * MOST_TOP_K]; /* the metrics that have `of_group` */
     size_t n_entries;
 };
 
@@ -274,7 +276,7 @@ static size_t group_size(const struct metric_part *p, size_t first)
     return end - first;
 }
 
-/* The rows are sorted by score. */
+/* Returns the AUC of one group, whose rows are sorted by score. */
 static double group_auc(const struct metric_row *rows, size_t n)
 {
     struct metric_pairs pairs = {0};
@@ -290,7 +292,7 @@ static bool has_equal_labels(const struct metric_part *group)
     return true;
 }
 
-/* The metrics with `of_group`. The rows are sorted by score, so the best is the last. */
+/* Adds a group to the metrics with `of_group`. The rows are sorted by score, so the best is the last. */
 static void add_group_entries(struct group_summary *s, const struct group_pass *pass, const struct metric_part *group)
 {
     static_assert(sizeof(struct metric_example) <= sizeof(struct metric_row), "fits spare");
@@ -319,7 +321,7 @@ static void choose_entries(struct group_pass *pass)
     }
 }
 
-/* The rows are sorted by score. */
+/* Adds a group's AUC to the means. The rows are sorted by score. */
 static void add_group_auc(struct group_summary *s, const struct metric_row *rows, size_t n)
 {
     double auc = group_auc(rows, n);
@@ -336,7 +338,7 @@ static struct metric_lists lists_of(const struct group_summary *s)
                                  .mrr = (double)NAN};
 }
 
-/* Most groups are too small to repay the tables of a radix sort. */
+/* Sorts a group by one word. Most groups are too small to repay the tables of a radix sort. */
 static void sort_group(struct metric_part *group, enum metric_word by)
 {
     enum { FEW_ROWS = 192 };
@@ -353,7 +355,8 @@ static void sort_group(struct metric_part *group, enum metric_word by)
     }
 }
 
-/* The rows are sorted by their wide scores. Each distinct one gets the next float. */
+/* Replaces wide scores by floats in the same order: each distinct one gets the next float. The rows are sorted by
+ * their wide scores. */
 static void narrow_scores(struct metric_row *rows, size_t n)
 {
     uint32_t word = metric_word_of(FLT_MIN);
@@ -374,7 +377,7 @@ static bool is_sorted_wide(const struct metric_row *rows, size_t n)
     return true;
 }
 
-/* The rows are sorted by (score, label) at first. */
+/* Adds a group's XAUC to the mean. The rows are sorted by (score, label) at first. */
 static void add_group_xauc(struct group_mean *mean, struct metric_part group)
 {
     struct xauc_summary s;

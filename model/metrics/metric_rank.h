@@ -1,5 +1,5 @@
-/* The metrics of metric.h that depend on the order of the scores. Calls with a share are
- * collective, and only the leader's result is set. No score may be NaN. */
+/* The metrics of metric.h that depend on the order of the scores. Calls with a struct metric_share are collective,
+ * and only the leader's result is set. No score may be NaN. */
 #ifndef MTPS_MODEL_METRICS_METRIC_RANK_H
 #define MTPS_MODEL_METRICS_METRIC_RANK_H
 

@@ -9,7 +9,8 @@
 
 #define FIELD(name) (1 + offsetof(struct metric_result, name))
 
-/* Warnings and the guard read these metrics by name. A new metric needs no field. */
+/* The members of a result that hold these metrics, which warnings and the guard read by name. A new metric needs no
+ * member. */
 static const size_t fields[N_METRICS] = {
     [METRIC_auc] = FIELD(auc),
     [METRIC_logloss] = FIELD(logloss),

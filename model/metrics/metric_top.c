@@ -8,7 +8,7 @@
 #include "common/config/settings.h"
 #include "common/math/fmath.h"
 
-/* Ties get a fixed order too, so that the sums do not depend on the qsort in use. */
+/* Compares rows by descending score. Ties get a fixed order too, so that the sums do not depend on the qsort in use. */
 static int by_descending_score(const void *left, const void *right)
 {
     const struct metric_top_row *a = left, *b = right;
@@ -19,7 +19,7 @@ static int by_descending_score(const void *left, const void *right)
 
 enum { FEW_ROWS = 32, KNOWN_RANKS = 128 };
 
-/* Most groups are too small to repay the calls of qsort(). */
+/* Sorts rows by descending score. Most groups are too small to repay the calls of qsort(). */
 static void sort_rows(struct metric_top_row *rows, size_t n)
 {
     if (n > FEW_ROWS) {

@@ -36,7 +36,7 @@ struct waiting_row {
 struct task_sums {
     struct totals totals;
     struct bin *bins;            /* [N_BINS] of a binary task, else NULL */
-    struct waiting_row *waiting; /* [MOST_WAITING] likewise */
+    struct waiting_row *waiting; /* [MOST_WAITING] rows not yet in the bins; NULL without bins */
     size_t n_waiting;
     size_t entries[N_METRICS], n_entries; /* the metrics that are summed row by row */
 };

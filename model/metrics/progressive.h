@@ -10,14 +10,14 @@
 #include "model/metrics/metric.h"
 
 struct progressive;
-/* The tasks are borrowed. */
+/* Creates empty sums for the tasks, which are borrowed. */
 enum status progressive_create(const struct task_cfg *tasks, size_t n_tasks, struct progressive **out,
                                struct error *err) MUST_USE;
 void progressive_destroy(struct progressive *p);
 
-/* The arrays are [n, n_tasks], as in a batch; durations may be NULL, and so may factors[n_tasks], by
- * which the predictions are multiplied. Rows without a label, with weight 0 or with a logit that is not
- * finite do not count. */
+/* Adds n scored rows. The arrays are [n, n_tasks], as in a batch; durations may be NULL, and so may
+ * factors[n_tasks], by which the predictions are multiplied. Rows without a label, with weight 0 or with a logit
+ * that is not finite do not count. */
 void progressive_add(struct progressive *p, size_t n, const float *logits, const float *labels, const float *weights,
                      const float *durations, const double *factors);
 

@@ -4,10 +4,10 @@
 
 #include "model/ops/op.h"
 
-/* Copies its inputs side by side. */
+/* The op that copies its inputs side by side. */
 extern const struct op_kind op_join;
-/* Column k of its result is the sum of task k's terms, in order. Its spec is size_t[n_in]: the task
- * of each term. The gradient of its result stays as the loss wrote it. */
+/* The op that sums the logits: column k of its result is the sum of task k's terms, in order. Its spec is
+ * size_t[n_in]: the task of each term. The gradient of its result stays as the loss wrote it. */
 extern const struct op_kind op_logits;
 
 #endif

@@ -32,7 +32,7 @@ struct pairs {
     size_t narrowest, widest, padded_width;
 };
 
-/* The pair (i, j) with j < i is column pairs_count(i) + j of the result. */
+/* Returns the number of pairs. The pair (i, j) with j < i is column pairs_count(i) + j of the result. */
 static inline size_t pairs_count(size_t n_fields)
 {
     return n_fields * (n_fields - 1) / 2;
@@ -41,13 +41,13 @@ static inline size_t pairs_count(size_t n_fields)
 /* Completes p, whose caller has allocated both arrays and set the width of each field. */
 void pairs_lay_out(struct pairs *p);
 
-/* x has the fields and y the pairs of `rows` examples. `scratch` has p->padded_width floats. */
+/* A pass over `rows` examples, of which x has the fields and y the pairs. `scratch` has p->padded_width floats. */
 typedef void pairs_kernel(const struct pairs *p, size_t rows, struct op_rows x, struct op_rows y, float *scratch);
 
 struct pairs_kernels {
-    /* Each pair gets the bits of vec_dot(). */
+    /* Computes the pairs, each with the bits of vec_dot(). */
     pairs_kernel *forward;
-    /* A field's gradient gets the bits of one vec_axpy() for each other field, in their order. */
+    /* Computes the fields' gradients. Each gets the bits of one vec_axpy() for each other field, in their order. */
     pairs_kernel *backward;
 };
 

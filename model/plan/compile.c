@@ -4,7 +4,7 @@
 #include "common/config/rules/rules.h"
 #include "model/blocks/graph.h"
 
-/* The only features that read something are the lists that attention pools. */
+/* Plans the lists that attention pools, which are the only features that read something. */
 static void plan_attentions(struct plan *p)
 {
     const struct graph *g = p->m->graph;
@@ -19,7 +19,7 @@ static void plan_attentions(struct plan *p)
     p->n_early_nodes = p->n_nodes;
 }
 
-/* only[n_blocks] marks the blocks to plan; NULL stands for all. */
+/* Calls the plan functions of the blocks that only[n_blocks] marks; NULL stands for all. */
 static enum status plan_blocks(struct plan *p, const bool *only)
 {
     const struct graph *g = p->m->graph;
@@ -36,8 +36,8 @@ static enum status plan_blocks(struct plan *p, const bool *only)
     return ST_OK;
 }
 
-/* A mix overwrites its gate's output with the weights. That is safe only for a linear layer without
- * other readers, so any other gate is copied. */
+/* Copies the gates that a mix must not overwrite. A mix replaces its gate's output with the weights, which is safe
+ * only for a linear layer without other readers. */
 static void separate_gates(struct plan *p)
 {
     for (size_t i = 0; i < p->n_nodes && p->status == ST_OK; i++) {
@@ -67,7 +67,7 @@ static void schedule(struct plan *p)
     schedule_layer1(p);
 }
 
-/* The parameters that belong to no node. */
+/* Places the parameters that belong to no node. */
 static void place_other_params(struct plan *p)
 {
     const struct model *m = p->m;
@@ -87,8 +87,7 @@ static enum status find_meetings(struct plan *p)
     return rules_check(RULES_COMPILING, NULL, &facts, p->err);
 }
 
-/* The flow of gradients is worked out column by column, so a model that no machine could run is
- * refused before that. */
+/* Refuses a model that is too wide for any machine, before the flow of gradients is worked out column by column. */
 static enum status check_width(const struct plan *p)
 {
     enum { MOST_COLUMNS = 1 << 26 };

@@ -16,12 +16,12 @@
 
 /* Fills m->net, m->tensors and the inputs of x from m->graph. */
 enum status compile_model(struct model *m, struct error *err) MUST_USE;
-/* The same for one side of the graph's retrieval task, in a model without tasks (retrieval/sides.h). */
+/* Compiles one side of the graph's retrieval task into m, a model without tasks (retrieval/sides.h). */
 enum status compile_side(struct model *m, enum model_side side, struct error *err) MUST_USE;
 
 /* Columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
-    size_t input;  /* NET_NONE: it is of an output, as are all pieces that nodes read */
+    size_t input;  /* the feature; NET_NONE for a piece of an output, as are all that nodes read */
     size_t output; /* in plan.outputs */
     size_t col, width;
     bool stops; /* no gradient goes back through it */
@@ -31,7 +31,7 @@ struct plan_output {
     size_t node, width;
     struct range learns; /* the columns whose gradient its node needs */
     size_t n_reads;
-    struct net_head at; /* from layout.c on */
+    struct net_head at; /* its place in the buffers, from layout.c on */
 };
 
 enum node_sort { NODE_PART, NODE_STACK, NODE_MIX, NODE_OP };
@@ -41,7 +41,7 @@ struct plan_node {
     const char *name;
     const char *block; /* as in struct model_tensor */
     size_t task;       /* NET_NONE: it works for several */
-    /* What it reads. A part reads features, and a mix its gate and then its experts. */
+    /* The node's inputs. A part reads features, and a mix its gate and then its experts. */
     struct plan_piece *in;
     size_t n_in;
     const size_t *in_task; /* [n_in] where each is read for another task; else NULL */
@@ -51,7 +51,7 @@ struct plan_node {
 
     struct net_items items; /* of a part */
 
-    /* Of a stack. */
+    /* The members for a stack of dense layers. */
     struct plan_stack stack;
     struct plan_value source; /* its fields name the first layer's tensors */
     enum unit_role role;
@@ -60,7 +60,7 @@ struct plan_node {
     size_t logit;
     size_t unit; /* in net.units; NET_NONE until it is placed */
 
-    /* Of an op. */
+    /* The members for an op. */
     const struct op_kind *kind;
     const void *spec;
     const char *text;
@@ -76,12 +76,12 @@ struct plan {
     struct plan_value *values; /* [graph.n_blocks] */
     struct plan_node *nodes;
     struct plan_output *outputs;
-    struct model_tensor *tensors; /* of ops */
+    struct model_tensor *tensors; /* the ops' tensors */
     struct net_matrix *matrices;
     size_t n_nodes, n_outputs, n_tensors, n_matrices;
     size_t max_nodes, max_outputs, max_tensors, max_matrices;
     size_t n_layers;
-    size_t n_early_nodes;      /* the first ones make up the early level (net.h) */
+    size_t n_early_nodes;      /* so many of the first nodes make up the early level (net.h) */
     size_t *order;             /* [n_nodes] each node after those that it reads */
     struct plan_piece *logits; /* [K] */
     bool *has_own_term;        /* [K] own_term_take() has been called; or NULL */
@@ -89,7 +89,7 @@ struct plan {
     size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
-    } * retrieval; /* [net.n_retrieval] they become net.retrieval */
+    } * retrieval; /* [net.n_retrieval] the pieces that become net.retrieval */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -120,7 +120,7 @@ static inline size_t stack_width(const struct plan_stack *s, size_t layer)
 /* ---- nodes.c ---- */
 
 void plan_fail_memory(struct plan *p);
-/* As plan_take(), but it lives only as long as the plan. */
+/* Allocates like plan_take(), but the memory lives only as long as the plan. */
 void *plan_scratch(struct plan *p, size_t n, size_t size) MUST_USE;
 /* Adds a node that reads a copy of node.in, and has outputs of these widths. It gives NULL after a
  * failure, and otherwise a pointer that holds until the next node is added. */
@@ -129,7 +129,7 @@ struct plan_node *node_add(struct plan *p, struct plan_node node, const size_t *
 struct plan_piece node_piece(const struct plan *p, const struct plan_node *node, size_t i);
 /* Makes a node read something else in the place of its input i. */
 void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece);
-/* A new copy of some pieces side by side. */
+/* Adds a node that copies some pieces side by side, and returns its output. */
 struct plan_piece node_join(struct plan *p, struct plan_piece *pieces, size_t n);
 /* A value as one run of columns, which is gathered or copied if it must be. */
 struct plan_piece node_source(struct plan *p, struct plan_value v);
@@ -141,7 +141,8 @@ struct plan_value value_of_piece(struct plan *p, struct plan_piece piece, const 
 
 /* ---- own_term.c ---- */
 
-/* The term of a task's own embeddings. It is empty if there are none, and from the second call on. */
+/* Returns the term that a task's own embeddings add to its logit. It is empty if there are none, and from the second
+ * call on. */
 struct plan_value own_term_take(struct plan *p, size_t task);
 
 /* ---- the passes ---- */
@@ -154,7 +155,7 @@ void outputs_add_bias_tower(struct plan *p);
 void sharing_find_tasks(struct plan *p);
 /* Adds a fork where tasks read one value in a way that no block and no level of mixes balances. */
 void sharing_add_forks(struct plan *p);
-/* Sets `meeting` in the net. Tells whether tasks meet anywhere. */
+/* Marks where the gradients of several tasks meet (`meeting` in the net), and tells whether they do anywhere. */
 bool sharing_mark_meetings(struct plan *p);
 /* Whether one task's loss trains another's blocks, so that no gradient is one task's alone. */
 bool sharing_couples_tasks(const struct graph *g);
@@ -170,7 +171,7 @@ void flow_dependencies(struct plan *p);
 enum status tensors_build(struct plan *p) MUST_USE;
 /* The error for a model that has more than most_tensors. */
 enum status tensors_too_many(struct error *err);
-/* Adds one to the model; name NULL: out of memory, as arena_printf says. */
+/* Adds a tensor to the model. A NULL name means out of memory, as from arena_printf(). */
 enum status tensors_add(struct model *m, const char *name, struct model_tensor t, struct error *err) MUST_USE;
 
 #endif

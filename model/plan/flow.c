@@ -4,11 +4,11 @@
 
 /* ---- gradients ---- */
 
-/* The gradient of a column, at some point of the way back. */
+/* The state of a column's gradient at some point of the backward pass. */
 enum column_state { UNWRITTEN, WRITTEN, CLEARED };
 
-/* Notes a reader, and tells whether it must add. If only some of its columns have been written,
- * the others are cleared beforehand. */
+/* Notes that a reader writes the gradient of these columns, and tells whether it must add to it. If only some of the
+ * columns have been written, the others are cleared beforehand. */
 static bool write_gradient(uint8_t *const *state, size_t buf, size_t col, size_t width)
 {
     uint8_t *own = state[buf] + col;
@@ -19,7 +19,8 @@ static bool write_gradient(uint8_t *const *state, size_t buf, size_t col, size_t
     return add;
 }
 
-/* The order is that of level_backward(). */
+/* Decides for each reader in a level whether it adds to a gradient or overwrites it, in the order of
+ * level_backward(). */
 static void follow_level(struct net *net, const struct net_level *level, uint8_t *const *state)
 {
     for (size_t i = level->n_ops; i-- > 0;) {
@@ -42,8 +43,8 @@ static void follow_level(struct net *net, const struct net_level *level, uint8_t
     }
 }
 
-/* A node reads the gradient of its result even if nobody has written it. An op's further outputs
- * are its own memory unless another node reads them. */
+/* Marks the gradients that nobody writes as cleared, since a node reads that of its result all the same. An op's
+ * further outputs are its own memory unless another node reads them. */
 static void clear_unread(const struct plan *p, uint8_t *const *state)
 {
     for (size_t i = 0; i < p->n_outputs; i++) {

@@ -110,8 +110,8 @@ static struct net_unit *add_unit(struct net *net, struct plan_node *node)
     return u;
 }
 
-/* Layers after a unit's first have weights and a buffer of their own. A logit goes into the
- * buffer that has those of all tasks. */
+/* Gives the layers after a unit's first their weights and a buffer of their own. A logit goes into the buffer that
+ * has those of all tasks. */
 static void place_later_layers(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
@@ -156,7 +156,8 @@ static void place_unit(struct plan *p, const struct net_block *b, const struct p
 
 /* ---- blocks ---- */
 
-/* Gates and towers stand close together. Other units are aligned and padded, as mixes need it. */
+/* Returns the alignment of a unit's columns. Gates and towers stand close together. Other units are aligned and
+ * padded, as mixes need it. */
 static size_t slot_pad(const struct net_unit *u)
 {
     return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;
@@ -187,7 +188,7 @@ static struct net_block empty_block(const struct plan *p, const struct plan_node
                               .first_unit = p->m->net.n_units};
 }
 
-/* The block of all stacks that read what this one reads. */
+/* Places one fused block for all stacks that read the same input as `first`. */
 static void place_block(struct plan *p, const struct plan_node *first)
 {
     struct net *net = &p->m->net;

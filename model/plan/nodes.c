@@ -153,7 +153,7 @@ static struct plan_piece part_of(struct plan *p, struct plan_piece *features, si
     return find_or_add(p, (struct plan_node){.sort = NODE_PART, .in = features, .n_in = n});
 }
 
-/* Some columns of a feature are those of a part that holds all of it. */
+/* Returns some columns of a feature, as columns of a part that holds all of it. */
 static struct plan_piece cut_feature(struct plan *p, struct plan_piece piece)
 {
     struct plan_piece all = piece;
@@ -197,7 +197,8 @@ struct plan_piece node_source(struct plan *p, struct plan_value v)
     return n == 1 ? pieces[0] : find_or_add(p, join_of(pieces, n));
 }
 
-/* Ops and mixes always write a gradient, so where it stops they read a copy. */
+/* Returns a value as one run of columns whose gradient may be written. Ops and mixes always write a gradient, so
+ * where it stops they read a copy. */
 static struct plan_piece writable_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = node_source(p, v);
@@ -257,7 +258,8 @@ struct plan_value plan_stack(struct plan *p, const struct plan_stack *s, struct 
     return add_result(p, node, &(size_t){stack_width(s, n - 1)});
 }
 
-/* Mixes read aligned rows that are padded with zeros, as the whole output of a node is. */
+/* Returns a value as an expert of a mix. Mixes read aligned rows that are padded with zeros, as the whole output of
+ * a node is. */
 static struct plan_piece expert_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = writable_source(p, v);

@@ -29,7 +29,8 @@ static struct terms list_terms(struct plan *p)
     return t;
 }
 
-/* A linear layer's backward pass does not read its output, but an op's may. */
+/* Whether a piece can serve as a logit in place. A linear layer's backward pass does not read its output, but an
+ * op's may. */
 static bool can_be_logit(const struct plan *p, struct plan_piece piece)
 {
     const struct plan_node *node = node_of(p, piece);
@@ -39,7 +40,8 @@ static bool can_be_logit(const struct plan *p, struct plan_piece piece)
     return node->sort == NODE_OP && !is_added_to;
 }
 
-/* Deep towers write into one buffer, and so do single layers that follow each other in a block. */
+/* Whether the logits of two stacks will be neighbours. Deep towers write into one buffer, and so do single layers
+ * that follow each other in a block. */
 static bool are_side_by_side(const struct plan_node *a, const struct plan_node *b)
 {
     if (stack_n_layers(&a->stack) > 1) return stack_n_layers(&b->stack) > 1;
@@ -96,7 +98,7 @@ void outputs_add_logits(struct plan *p)
 
 /* ---- the retrieval task ---- */
 
-/* The softmax reads these columns and writes their gradients. */
+/* Returns a block's columns as an input of the softmax, which reads them and writes their gradients. */
 static struct plan_piece softmax_input(struct plan *p, const struct block *b)
 {
     const struct plan_piece piece = node_source(p, plan_of(p, b));
@@ -104,7 +106,7 @@ static struct plan_piece softmax_input(struct plan *p, const struct block *b)
     return piece;
 }
 
-/* Nothing is added to their logits, which therefore stay where the graph leaves them. */
+/* Plans the logits of the retrieval tasks. Nothing is added to them, so they stay where the graph leaves them. */
 void outputs_add_retrieval(struct plan *p)
 {
     const struct graph *g = p->m->graph;
@@ -131,7 +133,7 @@ void outputs_add_side(struct plan *p, enum model_side side)
 
 /* ---- the bias tower ---- */
 
-/* Its inputs are in no list of the model's, so the tower gathers them itself. */
+/* Returns the inputs of the bias tower. They are in no list of the model's, so the tower gathers them itself. */
 static struct plan_value bias_inputs(struct plan *p)
 {
     const struct model *m = p->m;

@@ -8,7 +8,8 @@
 
 enum { HIDDEN_UNITS = 32 };
 
-/* Each field stands for its feature, so a hot start treats the weights as that feature's. */
+/* Returns a task's own embeddings side by side. Each field stands for its feature, so a hot start treats the weights
+ * as that feature's. */
 static struct plan_value own_inputs(struct plan *p, size_t task)
 {
     const struct model *m = p->m;

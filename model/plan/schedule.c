@@ -5,8 +5,9 @@
 
 /* ---- levels ---- */
 
-/* A level runs stacks, then mixes, then ops one by one. An op still waits for the level after a
- * mix, so that the gradients of a level's mixes are complete before its backward pass begins. */
+/* Returns the first level at which `reader` can use the output of `maker`. A level runs stacks, then mixes, then ops
+ * one by one. An op still waits for the level after a mix, so that the gradients of a level's mixes are complete
+ * before its backward pass begins. */
 static size_t earliest_level(const struct plan_node *reader, const struct plan_node *maker)
 {
     if (maker->sort == NODE_PART) return 0;
@@ -15,7 +16,8 @@ static size_t earliest_level(const struct plan_node *reader, const struct plan_n
     return after_stack || both_ops ? maker->level : maker->level + 1;
 }
 
-/* Only nodes that a pass has put in between come before their inputs, so this is never deep. */
+/* Gives node i its level, after those of its inputs. Only nodes that a pass has put in between come before their
+ * inputs, so the recursion is never deep. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static void visit(struct plan *p, size_t i, size_t *n_ordered)
 {
@@ -31,7 +33,7 @@ static void visit(struct plan *p, size_t i, size_t *n_ordered)
     p->order[(*n_ordered)++] = i;
 }
 
-/* Each node runs as early as it can, so all stacks that read one value share a level. */
+/* Gives each node the earliest level that it can have, so all stacks that read one value share a level. */
 void schedule_levels(struct plan *p)
 {
     size_t n_ordered = 0, last = 0;
@@ -49,8 +51,8 @@ void schedule_levels(struct plan *p)
 
 /* ---- layer 1 ---- */
 
-/* Layer 1 has one place for each feature, and trains all of them. A stack can use it if the
- * features are its fields, too, because they then find their weights in any order. */
+/* Whether a stack can use layer 1, which has one place for each feature and trains all of them. The features must be
+ * the stack's fields too, because they then find their weights in any order. */
 static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;
@@ -94,8 +96,8 @@ static int compare_sizes(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* In the order of the configuration, numbers that are neighbours in a batch are copied together. A
- * list that is a part as well keeps its order. */
+/* Lays out the features of layer 1's input x. In the order of the configuration, numbers that are neighbours in a
+ * batch are copied together. A list that is a part as well keeps its order. */
 static void place_x(struct plan *p, const struct plan_node *part)
 {
     struct model *m = p->m;
@@ -108,7 +110,8 @@ static void place_x(struct plan *p, const struct plan_node *part)
     }
 }
 
-/* Each of two towers runs alone for its vectors, so neither gets layer 1. */
+/* Chooses the stacks whose first layers layer 1 computes. Each of two towers runs alone for its vectors, so neither
+ * gets layer 1. */
 void schedule_layer1(struct plan *p)
 {
     const struct plan_node *part = p->m->net.vectors.width == 0 ? best_part(p) : NULL;

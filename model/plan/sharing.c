@@ -42,13 +42,13 @@ bool sharing_couples_tasks(const struct graph *g)
 
 /* ---- forks ---- */
 
-/* Those that give a gradient to some columns. */
+/* The nodes that give a gradient to some columns. */
 struct readers {
-    size_t *reads; /* [K] of each task */
+    size_t *reads; /* [K] reads by each task */
     size_t n, n_tasks;
-    size_t n_stacks, n_mixes; /* the mixes of the first one's level */
+    size_t n_stacks, n_mixes; /* only mixes of the first mix's level count */
     size_t mix_level;
-    bool is_shared; /* one works for several tasks */
+    bool is_shared; /* some reader works for several tasks */
 };
 
 static void find_readers(const struct plan *p, struct plan_piece piece, struct readers *r)
@@ -68,7 +68,8 @@ static void find_readers(const struct plan *p, struct plan_piece piece, struct r
         }
 }
 
-/* A fork belongs where the tasks part. If a shared node reads the value too, they part later. */
+/* Whether a value with these readers needs a fork, which belongs where the tasks part. If a shared node reads the
+ * value too, they part later. */
 static bool needs_fork(const struct readers *r)
 {
     bool one_stack_each = r->n_stacks == r->n && r->n_tasks == r->n;

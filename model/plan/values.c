@@ -27,7 +27,7 @@ static void add_field(struct builder *b, struct plan_field field)
     b->v.width += field.width;
 }
 
-/* Neighbours of one source become one piece again. */
+/* Appends a piece to the value. Neighbouring pieces of one source become one again. */
 static void add_piece(struct builder *b, struct plan_piece piece)
 {
     if (b->v.n_pieces > 0) {

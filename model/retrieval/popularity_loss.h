@@ -8,15 +8,16 @@
 
 #include "model/retrieval/sides.h"
 
-/* Of one lane in one step. The pointers are borrowed. */
+/* The popularity loss of one lane in one step. The pointers are borrowed. */
 struct popularity_loss {
     const struct side *side;
     const struct batch_pool *pool;
-    double n_items; /* that the pool stands for */
-    double factor;  /* of all gradients */
+    double n_items; /* items that the pool stands for */
+    double factor;  /* multiplies all gradients */
 };
 
-/* The pool is not empty. All lanes have the same one, so each takes its `share` of the loss. */
+/* Sets up a lane's loss on a pool that is not empty. All lanes have the same pool, so each takes the fraction
+ * `share` of the loss. */
 struct popularity_loss popularity_loss_of(const struct side *side, const struct batch_pool *pool, double share);
 /* Sets the whole gradient of the side's parameters to that of the penalty. */
 void popularity_loss_penalty(const struct popularity_loss *l, const float *params, float *grad);

@@ -19,7 +19,7 @@ void sides_close(struct model *m);
 
 /* Copies the side's parameters out of those of the whole model. */
 void side_take_params(const struct side *s, const float *whole, float *own);
-/* Adds a thread's share of the side's gradients to sums->grad, which has the whole model's. */
+/* Adds this thread's part of the side's gradients to sums->grad, which has the whole model's. */
 void side_add_gradients(const struct side *s, const float *own, struct sums *sums);
 
 /* Computes rows [first, first + c->n) of the batch. The results stand where s->m.net.retrieval

@@ -23,7 +23,7 @@ struct item_thread {
 
 /* What each retrieval task has of its own. */
 struct task {
-    size_t k;                /* among all tasks */
+    size_t k;                /* its index among all tasks */
     struct net_columns user; /* the vector, in the whole model */
     struct net_columns bias; /* in the item's side */
     float *offset;           /* [M] what is added to a score: the bias, less log_q */
@@ -40,7 +40,7 @@ struct softmax {
     const struct side *side;
     float *params, *grad; /* in the side's layout */
     struct weights *weights;
-    struct level_chunk *items; /* all of them */
+    struct level_chunk *items; /* the activations of all negatives */
     struct item_thread *thread;
     struct row_grads *row_grads;
 
@@ -60,7 +60,8 @@ struct softmax {
 
 /* ---- memory ---- */
 
-/* An odd number of cache lines, so that a column does not fall into a few sets of the cache. */
+/* Returns the row stride of the scores: an odd number of cache lines, so that a column does not fall into a few sets
+ * of the cache. */
 static size_t stride_of_scores(size_t items)
 {
     return (net_round(items, LINE) / LINE | 1) * LINE;
@@ -194,7 +195,7 @@ void softmax_pack_weights(const struct softmax *s, struct share *share)
     weights_pack(s->weights, s->params, share);
 }
 
-/* A thread has whole blocks of negatives, as it has of examples. */
+/* Returns a thread's range of the negatives. It consists of whole blocks, as a thread's examples do. */
 static struct range own_items(const struct softmax *s, size_t thread)
 {
     const size_t n = s->v.in;
@@ -214,7 +215,7 @@ static struct level_chunk *chunk_of(const struct softmax *s, size_t thread, stru
     return t->view;
 }
 
-/* The chunk has the negatives from `first` on. */
+/* Computes t->offset for the chunk's negatives, which begin at `first`. */
 static void take_offsets(const struct softmax *s, const struct task *t, size_t first, const struct level_chunk *c)
 {
     for (size_t i = 0; i < c->n; i++) {
@@ -296,8 +297,8 @@ static void compute_scores(const struct softmax *s, const struct task *t, size_t
     multiply(s, true, scores);
 }
 
-/* The product gives the positive rows one after the other. They then move to their places, from
- * the last one on. */
+/* Computes dU = P V for a chunk. The product gives the positive rows one after the other. They then move to their
+ * places, from the last one on. */
 static void compute_user_gradients(const struct softmax *s, const struct task *t, size_t first, struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
@@ -346,7 +347,7 @@ void softmax_losses(const struct softmax *s, size_t first, const double *scale, 
 
 /* ---- the negatives, backward ---- */
 
-/* The sums of a walk, but into another vector and over all rows at once. */
+/* Returns a copy of `sums` that writes into another vector, and sums all rows at once. */
 static struct sums sums_into(const struct sums *sums, float *grad)
 {
     struct sums own = *sums;

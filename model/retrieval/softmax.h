@@ -19,8 +19,8 @@
 
 struct softmax;
 
-/* The memory for lanes of up to max_rows rows and pools of up to max_items. It makes the negatives
- * a source of `row_grads`, in place of any earlier ones. */
+/* Allocates the memory for lanes of up to max_rows rows and pools of up to max_items. It makes the negatives a
+ * source of `row_grads`, in place of any earlier ones. */
 enum status softmax_create(const struct model *m, size_t max_rows, size_t max_items, size_t n_threads,
                            struct row_grads *row_grads, struct softmax **out, struct error *err) MUST_USE;
 void softmax_destroy(struct softmax *s);
@@ -28,14 +28,15 @@ size_t softmax_max_items(const struct softmax *s);
 /* Roughly the floats that softmax_create() takes. */
 uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items);
 
-/* 1. On one thread. The arguments are borrowed until the step ends. scale[K] is as in 5. */
+/* 1. Begins a step, on one thread. The arguments are borrowed until the step ends. scale[K] is as for
+ * softmax_losses(). */
 void softmax_begin(struct softmax *s, const float *params, const struct batch *b, const struct model_rows *rows,
                    const double *scale);
 /* 2. Packs the weights of the item's side. */
 void softmax_pack_weights(const struct softmax *s, struct share *share);
 /* 3. Computes the vectors of a thread's negatives. */
 void softmax_items_forward(const struct softmax *s, size_t thread);
-/* 4. Packs them for the products. */
+/* 4. Packs the negatives' vectors for the products. */
 void softmax_pack_items(const struct softmax *s, struct share *share);
 
 /* 5. For the chunk whose first row is row `first` of the lane: writes the gradients of the tasks'
@@ -44,13 +45,13 @@ void softmax_pack_items(const struct softmax *s, struct share *share);
 void softmax_losses(const struct softmax *s, size_t first, const double *scale, const double *factor,
                     struct level_chunk *c, double *loss);
 
-/* 6. The gradients of the negatives' vectors and biases. */
+/* 6. Sums the gradients of the negatives' vectors and biases. */
 void softmax_item_sums(const struct softmax *s, struct sums *sums);
-/* 7. Takes those of a thread's negatives back through the item's side. */
+/* 7. Takes the gradients of a thread's negatives back through the item's side. */
 void softmax_items_backward(const struct softmax *s, size_t thread);
-/* 8. The gradients of the side's parameters. The source of row gradients is ready, too. */
+/* 8. Sums the gradients of the side's parameters. The source of row gradients is then ready, too. */
 void softmax_weight_sums(const struct softmax *s, struct sums *sums);
-/* 9. Adds them to those of the model, which must be complete. */
+/* 9. Adds the side's gradients to those of the model, which must be complete. */
 void softmax_add_gradients(const struct softmax *s, struct sums *sums);
 
 #endif

@@ -39,7 +39,7 @@ VECTOR_CLONES static void transpose(size_t rows, size_t n, const float *from, si
 /* A group of queries. Its matrices have a column for each, and then zeros up to `ld`. */
 struct group {
     size_t first, n, ld;
-    size_t first_key, n_keys; /* the keys that any of them sees */
+    size_t first_key, n_keys; /* the keys that any of the queries sees */
     size_t dim;               /* the columns of a head */
     float scale;
     float *q, *dq, *result; /* [width, ld]; q is scaled, and result may hold its gradient */

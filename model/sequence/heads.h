@@ -26,7 +26,7 @@ size_t heads_scratch(size_t width, size_t n_keys);
 /* Computes result[n_queries, width]. */
 void heads_forward(const struct heads *h, float *result);
 
-/* Each has the shape and the row stride of what it is the gradient of. */
+/* The gradients of the result and of q, k and v. Each has the shape and the row stride of its value. */
 struct heads_grads {
     const float *result;
     float *q, *k, *v;

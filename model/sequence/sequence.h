@@ -19,7 +19,7 @@ struct sequence {
     size_t max_len, width;
 };
 
-/* The columns of its value. */
+/* Returns the floats of a row of the sequence, with its length. */
 static inline size_t sequence_columns(struct sequence s)
 {
     return s.max_len * s.width + 1;
@@ -27,11 +27,11 @@ static inline size_t sequence_columns(struct sequence s)
 
 /* ---- for shape functions ---- */
 
-/* An input as a sequence that has a max_len. `max_len` cuts it, unless that is 0. */
+/* Finds the shape of an input as a sequence that has a max_len. `max_len` cuts it, unless that is 0. */
 enum status sequence_shape_of(struct shaping *s, const struct block *input, size_t max_len, struct shape *out) MUST_USE;
-/* ST_USAGE unless its rows have at most SEQUENCE_MOST_FLOATS. */
+/* Fails with ST_USAGE if a row of this shape has more than SEQUENCE_MOST_FLOATS. */
 enum status sequence_check_size(const struct shaping *s, const struct shape *shape) MUST_USE;
-/* ST_USAGE unless so many heads divide the items of the block's first input. */
+/* Fails with ST_USAGE unless `heads` divides the width of the items of the block's first input. */
 enum status sequence_check_heads(const struct shaping *s, const struct shape *shape, size_t heads) MUST_USE;
 
 /* ---- for plan functions ---- */

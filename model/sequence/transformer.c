@@ -21,7 +21,7 @@ struct layer {
     struct transformer_cfg cfg;
     struct sequence in, result;
     struct op_matrix query, key_value, out, hidden, back;
-    size_t norm[N_SUBLAYERS]; /* its gain, and then its bias */
+    size_t norm[N_SUBLAYERS]; /* where each norm's gain lies, followed by its bias */
     struct dropout dropout[N_SUBLAYERS];
     struct range params;
     size_t packed_words; /* the most that a product in bf16 packs its dy into */
@@ -29,14 +29,14 @@ struct layer {
 
 /* ---- an example's memory ---- */
 
-/* The example has n items, of which the first m are computed. */
+/* One example on its way through the layer. It has n items, of which the first m are computed. */
 struct example {
     const struct op_run *r;
     const struct layer *l;
     size_t row, n, m, width;
     const float *x;  /* [n, width] the layer's input */
     float *attended; /* [m, width] the result of the heads */
-    float *grads;    /* its block's share of the parameters' gradients */
+    float *grads;    /* its block's partial sums of the parameters' gradients */
 
     float *normed[N_SUBLAYERS]; /* [n, width] with the norm before, a sublayer's input */
     float *norm[N_SUBLAYERS];   /* the memory of norm.h */
@@ -149,7 +149,7 @@ static void dense_backward(const struct example *e, const struct op_matrix *w, c
     matrix_backward(&packed, e->r->params, g, (struct bf16_operands){0});
 }
 
-/* It keeps what backward needs only once there is a place for gradients. */
+/* Applies a sublayer's norm to y. It keeps what the backward pass needs only once there is a place for gradients. */
 static void normalise(const struct example *e, enum sublayer s, size_t rows, float *y)
 {
     const float *gain = e->r->params + e->l->norm[s];
@@ -220,7 +220,7 @@ static void before_heads(const struct example *e)
     dense(e, &e->l->key_value, x, (struct gemm){.m = e->n, .c = e->kv});
 }
 
-/* Goes as far as the hidden units. */
+/* Computes the layer from the result of the heads as far as the hidden units. */
 static void after_heads(const struct example *e)
 {
     const struct transformer_cfg *cfg = &e->l->cfg;
@@ -366,7 +366,7 @@ static struct op_matrix plan_dense(struct plan *p, struct layer *l, const char *
     return m;
 }
 
-/* Keys and values come from one product, but have tensors of their own. */
+/* Plans the matrix of keys and values. They come from one product, but have tensors of their own. */
 static struct op_matrix plan_key_value(struct plan *p, struct layer *l, const char *name, size_t width)
 {
     static const char *const parts[] = {"key", "value"};

@@ -34,7 +34,7 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
     }
 }
 
-/* dt[n] holds g(z), and becomes the gradient of t. */
+/* Computes the gradient of the tower's output t for a block of rows, in dt[n], which holds g(z) at first. */
 static void block_gradient(size_t n, struct head_column g, struct head_column dt)
 {
     float change[NET_BLOCK], sum = 0;

@@ -12,15 +12,14 @@
 
 #include "model/level.h"
 
-/* All functions need a model with such a tower, and work on a chunk whose first row is row
- * `first` of the batch.
+/* All functions need a model with such a tower, and work on a chunk whose first row is row `first` of the batch.
  *
- * Before this call the heads hold z and g(z). Afterwards they hold z + t. */
+ * Runs the tower forward. Before this call the heads hold z and g(z). Afterwards they hold z + t. */
 void bias_tower_forward(const struct model *m, const float *params, const struct batch *b, size_t first,
                         struct level_chunk *c);
-/* The heads hold g(z + t). */
+/* Runs the tower backward, once the heads hold the loss's slope g(z + t). */
 void bias_tower_backward(const struct model *m, const float *params, struct level_chunk *c);
-/* As level_sums(). */
+/* Sums the gradients of the tower's parameters, as level_sums() does for a level. */
 void bias_tower_sums(const struct model *m, const struct level_chunk *round, struct sums *s);
 
 #endif

@@ -32,7 +32,7 @@ static struct loss_rows task_rows(const struct loss_block *k, size_t task)
                               .ld = m->n_tasks};
 }
 
-/* With a transfer block, a step is not more likely than the one before. */
+/* Adds a transfer block's penalty on a funnel step that is likelier than the step before it. */
 static void add_constraints(const struct loss_block *k, const double *scale, const double *factor, double *loss)
 {
     const struct model_cfg *cfg = &k->m->cfg;

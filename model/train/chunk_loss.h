@@ -4,9 +4,8 @@
 
 #include "model/level.h"
 
-/* For rows [first, first + c->n) of the batch, whose logits are in the chunk. loss[blocks, K]
- * gets the sums of each NET_BLOCK rows, times scale[K]. The logits' gradients go to the chunk,
- * times factor[K] too. */
+/* Computes the losses of rows [first, first + c->n) of the batch, whose logits are in the chunk. loss[blocks, K]
+ * gets the sums of each NET_BLOCK rows, times scale[K]. The logits' gradients go to the chunk, times factor[K] too. */
 void chunk_losses(const struct model *m, const struct batch *b, size_t first, const double *scale, const double *factor,
                   struct level_chunk *c, double *loss);
 

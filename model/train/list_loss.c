@@ -43,7 +43,8 @@ static bool read_targets(const struct list_loss_lane *lane, const struct list *l
     return low < high;
 }
 
-/* The largest logit is subtracted, so nothing overflows, and at least one value is 1. */
+/* Sets each row's value to exp(z). The largest logit is subtracted, so nothing overflows, and at least one value is
+ * 1. */
 static void exponentiate(const struct list_loss_lane *lane, const struct list *list)
 {
     const struct net_head head = lane->m->net.heads[list->task];
@@ -56,7 +57,7 @@ static void exponentiate(const struct list_loss_lane *lane, const struct list *l
     vec_exp(list->n, list->value, list->value);
 }
 
-/* u_i exp(z_i) */
+/* Returns row i's term of the softmax, u_i exp(z_i). */
 static double softmax_term(const struct list *list, size_t i, double negative_weight)
 {
     const double term = (double)list->weight[i] * (double)list->value[i];
@@ -68,7 +69,7 @@ static double weighted_target(const struct list *list, size_t i)
     return (double)list->weight[i] * (double)list->target[i];
 }
 
-/* The derivative by z_i is p_i sum_j w_j y_j - w_i y_i. */
+/* Computes the loss's derivative by each logit z_i: p_i sum_j w_j y_j - w_i y_i. */
 static void differentiate(const struct list_loss_lane *lane, const struct list *list)
 {
     const struct model_list_loss *cfg = &lane->m->tasks[list->task].list;

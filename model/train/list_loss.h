@@ -23,8 +23,8 @@ bool list_loss_is_used(const struct model *m);
 struct list_loss_lane {
     const struct model *m;
     const struct batch *b;
-    /* All rows of the lane. The heads hold the logits, with the bias tower's share, and the
-     * gradients of the tasks' own losses. */
+    /* All rows of the lane. The heads hold the logits, with the bias tower's output added, and the gradients of the
+     * tasks' own losses. */
     const struct level_chunk *rows;
     const double *scale, *factor; /* [K] as for chunk_losses() */
     float *scratch;               /* [LIST_LOSS_SCRATCH * B], which all threads share */

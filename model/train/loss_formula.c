@@ -33,7 +33,7 @@ static struct dual exact_sum(double a, double b, double slope)
     return (struct dual){v, isfinite(v) ? (a - (v - of_b)) + (b - of_b) : 0, slope};
 }
 
-/* Zero times infinity is zero, as in label * log(label) or in the slope of a constant. */
+/* Multiplies so that zero times infinity is zero, as in label * log(label) or in the slope of a constant. */
 static double times(double a, double b)
 {
     bool vanishes = (a == 0 && isinf(b)) || (b == 0 && isinf(a));
@@ -89,7 +89,7 @@ static struct dual modulo(double a, double b)
     return constant(r != 0 && (r < 0) != (b < 0) ? r + b : r);
 }
 
-/* At a tie, the first of the values gives the derivative. */
+/* Returns the minimum or the maximum of a[n]. At a tie, the first of the values gives the derivative. */
 static struct dual extreme(enum expr_op op, const struct dual *a, size_t n)
 {
     struct dual best = a[0];
@@ -110,7 +110,7 @@ static struct dual absolute(struct dual a)
     return a.v < 0 ? negated(a) : a;
 }
 
-/* The operations whose results are constant in pieces. */
+/* Computes an operation that is piecewise constant. */
 static double stepwise(enum expr_op op, const struct dual *a)
 {
     switch (op) {

@@ -23,7 +23,7 @@ struct loss_formula {
     size_t n_constants;
 };
 
-/* A copy in the arena, in which a failure shows. NULL stays NULL. */
+/* Copies a formula into the arena, in which a failure shows. NULL stays NULL. */
 const struct loss_formula *loss_formula_copy(struct arena *a, const struct loss_formula *f);
 
 /* The loss of a row with logit z, and its derivative in *dz. `kind` gives the link. The label is

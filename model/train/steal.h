@@ -15,9 +15,9 @@
 
 struct steal {
     size_t n_threads;
-    size_t victims; /* neighbours that a thread takes from */
+    size_t victims; /* how many neighbours a thread steals from */
     struct steal_range {
-        /* The units that are gone from its front, and in the upper half from its back. */
+        /* The number of units taken from the range's front, and in the upper 32 bits from its back. */
         _Alignas(64) _Atomic uint64_t taken;
     } * ranges; /* [n_threads] */
 };
@@ -28,14 +28,14 @@ struct steal_job {
     size_t most;  /* units of a piece, at least `grain` */
 };
 
-/* Without `steals`, every thread keeps to its own range. Failures show in arena_status(). */
+/* Sets up the threads' ranges. Without `steals`, every thread keeps to its own. Failures show in arena_status(). */
 void steal_init(struct steal *s, size_t n_threads, bool steals, struct arena *arena);
 
 /* Gives the thread its next piece, or returns false if none is left for it. All threads pass the
  * same job, and call this until it returns false. */
 bool steal_next(const struct steal *s, size_t thread, struct steal_job job, struct range *piece);
 
-/* Every thread calls this between two jobs, with a barrier before and after it. */
+/* Resets the thread's range. Every thread calls this between two jobs, with a barrier before and after it. */
 void steal_reset(const struct steal *s, size_t thread);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "model/train/work.h"
 
-enum { MOST_EXTRA_BYTES = 200 << 20 }; /* beyond those of one lane on all threads */
+enum { MOST_EXTRA_BYTES = 200 << 20 }; /* bytes allowed beyond those of one lane on all threads */
 
 /* The time of a wave, in blocks of examples of its busiest thread. Passing the barriers and fetching
  * the weights takes about as long as another block. */

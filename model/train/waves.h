@@ -9,14 +9,14 @@
 
 struct waves {
     size_t full; /* the lanes of a wave */
-    size_t rest; /* those of a last, smaller wave, which has its own buffers; 0: none */
+    size_t rest; /* the lanes of a last, smaller wave, which has its own buffers; 0: none */
 };
 
 /* The fastest waves that fit into a limit of memory. Each lane of a wave takes buffers and a dense
  * gradient, so a large model gets smaller waves. */
 struct waves waves_choose(const struct model *m, const struct model_caps *caps, size_t n_lanes, size_t n_threads);
 
-/* As work_bytes(), for the buffers of both sizes. */
+/* Estimates the bytes of the buffers for both sizes of wave, as work_bytes() does for one. */
 uint64_t waves_bytes(const struct model *m, const struct model_caps *caps, struct waves waves, size_t n_threads,
                      size_t negatives);
 

@@ -13,16 +13,17 @@
 
 static const char WHAT[] = "a lane's buffers";
 
-/* A thread's rows of a round. Fewer cost more barriers and more passes over the gradients of
- * the weights; more cost only memory. */
+/* A thread's rows in a round. Fewer cost more barriers and more passes over the gradients of the weights; more cost
+ * only memory. */
 enum { THREAD_ROWS = 2 * SUMS_ROUND };
 /* A model with more weights than this does not fit into the second-level cache. It gets long chunks, so
  * that the weights are fetched less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
-/* A model without weights gains nothing from long chunks. */
+/* The rows of a chunk in a model without weights, which gains nothing from long chunks. */
 enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
-/* Surgery compares the gradients of a whole lane, and a list may be as long as one. */
+/* Whether a round must be the whole lane. Surgery compares the gradients of a whole lane, and a list may be as long
+ * as one. */
 static bool needs_whole_lane(const struct model *m)
 {
     return model_has_surgery(m) || list_loss_is_used(m);
@@ -41,7 +42,7 @@ static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
     return needs_whole_lane(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
 }
 
-/* With surgery, each thread has one chunk of that round. */
+/* Chooses the rows of a round and of a chunk. With surgery, each thread has one chunk of the round. */
 static void choose_rows(struct lane_work *w)
 {
     w->round_rows = round_rows(w->m, w->max_rows, w->group.n);
@@ -70,8 +71,8 @@ static bool y_has_norm(const struct net *net)
     return false;
 }
 
-/* Layer 1's output and its gradient, as bf16 where its products are. A norm reads floats: it
- * subtracts the mean, which would magnify the rounding. */
+/* Allocates layer 1's output and its gradient, as bf16 where its products are. A norm reads floats: it subtracts the
+ * mean, which would magnify the rounding. */
 static void make_y(struct lane_work *w)
 {
     const struct model *m = w->m;
@@ -155,7 +156,8 @@ static enum status make_results(struct lane_work *w, struct error *err)
     return arena_status(&w->arena, WHAT, err);
 }
 
-/* Each list that attention pools is a source of the gradients of its embedding rows. */
+/* Allocates the items' gradients of each list that attention pools, and makes them a source of the gradients of its
+ * embedding rows. */
 static enum status make_item_grads(struct lane_work *w, const struct model_caps *caps, struct error *err)
 {
     const struct net *net = &w->m->net;
@@ -206,8 +208,8 @@ static size_t count_groups(size_t threads, size_t lanes)
     return n;
 }
 
-/* Barriers wait for the whole pool, so the threads that are left over join the first groups. Groups of
- * one thread pass no barriers, and so cannot be mixed with larger ones. */
+/* Returns group i of the pool's threads. Barriers wait for the whole pool, so the threads that are left over join
+ * the first groups. Groups of one thread pass no barriers, and so cannot be mixed with larger ones. */
 static struct thread_group group_of(struct threads *pool, size_t i, size_t n_groups)
 {
     const size_t size = threads_size(pool) / n_groups;

@@ -14,9 +14,9 @@ struct work_thread {
     _Alignas(64) struct level_chunk *view; /* of the rows that it works on */
     uint64_t *keys;                        /* [chunk_rows] of dropout */
     double *factor;                        /* [K] what multiplies a task's gradient */
-    uint32_t *scratch;                     /* of struct sums; NULL in f32 */
+    uint32_t *scratch;                     /* for struct sums; NULL in f32 */
     float *gemm_scratch;                   /* NULL: the products are small */
-    bool moderate;                         /* all gradients that it wrote in this step are */
+    bool moderate;                         /* all its gradients of this step pass vec_is_moderate() */
 };
 
 /* The memory of one lane at a time, which a group of threads shares. */
@@ -26,19 +26,19 @@ struct lane_work {
     struct thread_group group;
     struct work_thread *thread;              /* [group.n] */
     struct steal tiles, examples, by_id;     /* the jobs in which threads help each other */
-    size_t max_rows, round_rows, chunk_rows; /* the most of a lane, a round and a chunk */
+    size_t max_rows, round_rows, chunk_rows; /* the most rows of a lane, a round and a chunk */
     /* Activations and their gradients are kept for one round. The gradients that reach the
      * model's inputs are kept for the whole lane, and take their place. So is the output of
      * layer 1 if the project form begins it. */
     struct level_chunk *round, *lane;
-    /* Without dense parameters, nothing reads the activations after their chunk. The round is then
-     * the whole lane, and `round` has one chunk for each thread, which stays in its cache. */
+    /* Whether `round` has just one chunk for each thread, which stays in its cache. That holds without dense
+     * parameters, when nothing reads the activations after their chunk. The round is then the whole lane. */
     bool reuses_chunks;
     struct weights *weights;
     struct layer1_work *layer1;    /* NULL: none */
     struct item_grads *item_grads; /* [net.n_attentions] */
     struct row_grads *row_grads;
-    struct surgery_lane *surgery; /* NULL: balance does without */
+    struct surgery_lane *surgery; /* NULL: loss balancing needs no gradient surgery */
     struct softmax *softmax;      /* of the retrieval task, from model_work_reserve() on */
     float *list_scratch;          /* of list_loss.h; NULL: no task has that loss */
     double *block_loss;           /* [blocks of a lane, K] */
@@ -57,7 +57,7 @@ struct member_step {
     const double *scale, *weight;
     float *grad;
     const struct batch *b;
-    struct model_rows rows; /* the member's part of the lane's */
+    struct model_rows rows; /* the member's columns of the lane's embedding rows */
     size_t rounds;
     bool packs; /* the packed weights are out of date */
 };

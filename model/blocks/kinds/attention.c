@@ -57,7 +57,7 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, in.width, false);
 }
 
-/* The op of a list feature has only the target. */
+/* The op's inputs. The op of a list feature has only the target. */
 enum { ITEMS, TARGET, N_INPUTS };
 enum { RESULT, PARTIALS };
 
@@ -65,8 +65,8 @@ struct attending {
     struct sequence is;
     size_t heads;                   /* of dot products */
     struct attention_mlp mlp;       /* of the network */
-    const struct model_input *list; /* of `pool: attention`; else NULL */
-    size_t input, number;           /* its places in model.inputs and net.attentions */
+    const struct model_input *list; /* the feature with `pool: attention`; else NULL */
+    size_t input, number;           /* the list's indexes in model.inputs and net.attentions */
 };
 
 static size_t target_input(const struct net_op *op)
@@ -74,7 +74,8 @@ static size_t target_input(const struct net_op *op)
     return op->n_in - 1;
 }
 
-/* The gradients of some targets, which are given after those of the items: a target may be an item. */
+/* Passes the gradients d of n targets to the op's input. This follows the items' gradients, since a target may be an
+ * item. */
 static void give_target_gradients(const struct op_run *r, size_t first, size_t n, float *d)
 {
     struct op_rows target = op_in(r, target_input(r->op));
@@ -321,8 +322,8 @@ static struct plan_value target_value(struct plan *p, const struct block *b)
                       target);
 }
 
-/* The last bias starts at 1, so a fresh model pools by sum. With weights near 0, the items would
- * get hardly any gradient. */
+/* Plans the network that weights the items. Its last bias starts at 1, so a fresh model pools by sum. With weights
+ * near 0, the items would get hardly any gradient. */
 static struct attention_mlp plan_mlp(struct plan *p, const char *name, size_t dim, const struct mlp_cfg *hidden)
 {
     const size_t n = hidden->layers.n + 1;
@@ -340,7 +341,7 @@ static struct attention_mlp plan_mlp(struct plan *p, const char *name, size_t di
     return (struct attention_mlp){dim, hidden->activation, layers, n};
 }
 
-/* `op` has its inputs, and `a` its network. */
+/* Plans the op that pools by an attention network. `op` already has its inputs, and `a` its network. */
 static struct plan_value plan_network(struct plan *p, const struct attending *a, struct plan_op op)
 {
     if (a->mlp.layers == NULL) return (struct plan_value){0};

@@ -52,8 +52,8 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op of one layer, before its activation ---- */
 
-/* Rows of w and of the factors belong to the columns of x. A row of the factors has all levels
- * side by side, and so have the offsets. */
+/* The parameters of one layer. Rows of w and of the factors belong to the columns of x. A row of the factors has all
+ * levels side by side, and so have the offsets. */
 struct chosen_layer {
     size_t in, out, n_levels;
     size_t w, factors; /* [in, out] and [in, n_levels * out] */
@@ -101,7 +101,7 @@ static void forward(const struct op_run *r)
         if (has_level) vec_add(l->out, r->params + l->offsets + level * l->out, to);
         for (size_t i = 0; i < l->in; i++) {
             const float a = x.act[row * x.ld + i], *w = r->params + l->w + i * l->out;
-            if (a == 0) continue; /* as half of a relu's outputs are */
+            if (a == 0) continue; /* half of a relu's outputs are 0 */
             if (has_level)
                 add_weighted(l->out, a, w, r->params + factors_at(l, i, level), to);
             else
@@ -131,8 +131,8 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* Until the last round, the gradient of each level's factors holds the sum of x_i dy over the rows
- * of that level, and that of w the sum over the rows without a level. This applies the chain rule. */
+/* Applies the chain rule to the summed gradients of row i. Until the last round, the gradient of each level's
+ * factors holds the sum of x_i dy over the rows of that level, and that of w the sum over the rows without a level. */
 static void finish_sums(const struct op_run *r, size_t i, struct sums *s)
 {
     const struct chosen_layer *l = r->op->spec;
@@ -152,7 +152,8 @@ static void finish_sums(const struct op_run *r, size_t i, struct sums *s)
     sums_check(s, l->n_levels, l->out, own, l->out);
 }
 
-/* Threads divide the rows of w. The bias is one more such row, of a column that is always 1. */
+/* Sums the gradients of the parameters. Threads divide the rows of w. The bias is one more such row, of a column
+ * that is always 1. */
 static void parameter_sums(const struct op_run *r, struct sums *s)
 {
     const struct chosen_layer *l = r->op->spec;
@@ -175,7 +176,7 @@ static void parameter_sums(const struct op_run *r, struct sums *s)
     }
 }
 
-/* Every level's layer is computed, and the one-hot columns pick one of them. */
+/* Traces the op for export: every level's layer is computed, and the one-hot columns pick one of them. */
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct chosen_layer *l = op->spec;
@@ -197,8 +198,8 @@ static const struct op_kind op_chosen = {"chosen", forward, backward, parameter_
 
 /* ---- the plan ---- */
 
-/* The factors start at 1 and the offsets at 0, so all levels begin as the shared layer. Factors get
- * no weight decay, which would pull them to 0. */
+/* Declares a layer's tensors. The factors start at 1 and the offsets at 0, so all levels begin as the shared layer.
+ * Factors get no weight decay, which would pull them to 0. */
 static void plan_layer_tensors(struct plan *p, const char *name, const struct chosen_layer *l,
                                const struct plan_value in[2], double bias)
 {

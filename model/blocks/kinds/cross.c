@@ -30,7 +30,7 @@ static enum status shape(struct shaping *s)
 
 /* ---- one layer ---- */
 
-/* With full weights only `w` is used; else x goes through `v` and then through `w`, which is U. */
+/* One cross layer. With full weights only `w` is used; else x goes through `v` and then through `w`, which is U. */
 struct cross_layer {
     bool has_factors;
     struct op_matrix v, w;
@@ -135,8 +135,8 @@ static const struct op_kind op_cross = {"cross", forward, backward, sums, trace}
 
 /* ---- the plan ---- */
 
-/* Rows of W and V and columns of W, U and b belong to fields, so each is one tensor per field, and W
- * one per pair of fields. Neither the order nor the number of the other fields moves them. */
+/* Declares a layer's tensors. Rows of W and V and columns of W, U and b belong to fields, so each is one tensor per
+ * field, and W one per pair of fields. Neither the order nor the number of the other fields moves them. */
 static void add_tensors(struct plan *p, const struct cross_layer *s, const char *name, struct plan_value x)
 {
     for (size_t i = 0; i < x.n_fields; i++) {

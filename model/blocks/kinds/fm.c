@@ -24,7 +24,7 @@ static const struct option rows[] = {
 };
 static const struct option_group options = {ROWS(rows), .size = sizeof(struct fm_options)};
 
-/* Numbers and levels get learned vectors, and any other field is a vector itself. */
+/* Whether the field is a vector itself. Numbers and levels are not, and get learned vectors. */
 static bool is_vector(const struct graph *g, const struct shape_field *field)
 {
     return field->feature == BLOCK_NONE || g->features[field->feature].kind == FEATURE_ID;
@@ -64,7 +64,7 @@ static enum status shape(struct shaping *s)
 
 /* Where a field's vector stands in a row. */
 struct fm_vector {
-    bool made; /* in the op's memory; else in x */
+    bool made; /* the vector is in the op's memory; else in x */
     size_t at;
 };
 
@@ -87,7 +87,7 @@ struct fm_spec {
 enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* results; s and p; vectors of numbers and levels */
 enum { TILE = 8 };                  /* floats that are summed in a register */
 
-/* s_j and p_j of one row; base[made] + at is a vector. */
+/* Computes one row's sums s_j and pair terms p_j. A field's vector begins at base[made] + at. */
 VECTOR_CLONES
 static void sum_all(const struct fm_spec *f, const float *const base[2], float *restrict s, float *restrict p)
 {
@@ -137,7 +137,7 @@ static void forward(const struct op_run *r)
     }
 }
 
-/* dp of one row. */
+/* Computes dp, the gradient of one row's pair terms, from that of its logits. */
 static void logits_backward(const struct fm_spec *f, const float *params, const float *dz, float *dp)
 {
     for (size_t j = 0; j < f->d; j++) {

@@ -13,8 +13,8 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-/* Its spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k. Its memory
- * holds the slopes of the steps, and then their carries. */
+/* The op's spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k. Its memory holds the
+ * slopes of the steps, and then their carries. */
 enum { OUT_Z, OUT_SLOPES, N_OUT };
 
 static void forward(const struct op_run *r)
@@ -28,7 +28,7 @@ static void forward(const struct op_run *r)
         for (size_t i = 0; i < steps->n; i++) {
             size_t k = steps->v[i];
             f = funnel_next(f, (double)z[k]);
-            if (i > 0) z[k] = (float)funnel_logit(f); /* the first keeps its bits */
+            if (i > 0) z[k] = (float)funnel_logit(f); /* the first step's logit stays exactly as it is */
             slope[i] = (float)f.slope;
             slope[steps->n + i] = (float)f.carry;
         }
@@ -52,7 +52,7 @@ static void backward(const struct op_run *r)
     for (size_t k = 0; k < out.width; k++) op_copy_backward(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
 }
 
-/* log P - log(1 - P): where P is near 0 or 1 as a float, so is what users see of it. */
+/* Traces the joint logits as log P - log(1 - P). Where P is near 0 or 1 as a float, so is what users see of it. */
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct sizes_cfg *steps = op->spec;

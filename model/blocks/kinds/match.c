@@ -34,7 +34,7 @@ static enum status shape(struct shaping *s)
 
 static const float EPSILON = 1e-12f; /* norms below 1e-6 count as small */
 
-/* Input N_SIDES k + side is the vector of task k on that side. */
+/* The settings of a match op, whose input N_SIDES k + side is the vector of task k on that side. */
 struct match_spec {
     size_t K, width;
     size_t ld;     /* from one task's vector to the next in OUT_USER and OUT_ITEM */
@@ -42,7 +42,7 @@ struct match_spec {
     size_t bias;   /* [K] */
 };
 
-/* The logits; the vectors of unit length; and for each task 1 / |u|, 1 / |v| and <a, b>. */
+/* The op's outputs: the logits; the vectors of unit length; and for each task 1 / |u|, 1 / |v| and <a, b>. */
 enum { OUT_Z, OUT_USER, OUT_ITEM, OUT_SUMS, N_OUT };
 enum { SUM_USER, SUM_ITEM, SUM_DOT, N_SUMS };
 
@@ -94,7 +94,7 @@ static void forward(const struct op_run *r)
     }
 }
 
-/* With da = d b: du = d (b - <a, b> a) / |u|. */
+/* Takes the gradient da = d b of a unit vector back to u: du = d (b - <a, b> a) / |u|. */
 VECTOR_CLONES
 static void vector_backward(bool add, size_t n, float d, float dot, const float *a, const float *b, float *du)
 {

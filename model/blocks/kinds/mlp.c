@@ -75,7 +75,7 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, layers->v[layers->n - 1], false);
 }
 
-/* A base rate is a logit, which only a linear layer gives. */
+/* Returns the initial value of the last layer's bias. A base rate is a logit, which only a linear layer gives. */
 static double first_bias(const struct plan *p, const struct block *b)
 {
     const struct mlp_options *o = b->options;

@@ -32,7 +32,7 @@ static enum status shape(struct shaping *s)
 /* Columns that are normalised together. */
 struct norm_group {
     size_t col, width;
-    size_t gain, bias; /* in the parameters */
+    size_t gain, bias; /* offsets in the parameters */
     size_t memory;     /* its first column in OUT_MEMORY */
 };
 
@@ -96,7 +96,8 @@ static const struct op_kind op_norm = {"norm", forward, backward, parameter_sums
 
 /* ---- the plan ---- */
 
-/* Each field has tensors of its own, so that a hot start which adds a feature keeps the others. */
+/* Declares a group's gains and biases. Each field has tensors of its own, so that a hot start which adds a feature
+ * keeps the others. */
 static void plan_group_tensors(struct plan *p, const struct block *b, const struct norm_group *g,
                                const struct plan_field *fields, size_t n_fields, bool is_only_field)
 {

@@ -35,12 +35,12 @@ static enum status shape(struct shaping *s)
 
 static const float EPSILON = 1e-12f; /* lengths below 1e-6 count as small */
 
-/* The value, and the number by which each row was multiplied. */
+/* The op's outputs: the value, and the number by which each row was multiplied. */
 enum { OUT_Y, OUT_FACTOR, N_OUT };
 
 typedef float v8 LOOSE_VECTOR_OF(32);
 
-/* to = a x + b y. It may be x or y. */
+/* Computes to = a x + b y. `to` may be x or y. */
 ALWAYS_INLINE void combine(size_t n, float a, const float *x, float b, const float *y, float *to)
 {
     size_t i = 0;

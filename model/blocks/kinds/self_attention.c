@@ -51,7 +51,7 @@ static enum status shape(struct shaping *s)
 
 /* ---- positions ---- */
 
-static const double POSITION_START = 0.05; /* the bound of their first values */
+static const double POSITION_START = 0.05; /* bounds the positions' initial values */
 
 struct positions {
     struct sequence is;
@@ -88,7 +88,8 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* Most lists are short, so the first positions cost the most. */
+/* Estimates the cost of summing the gradients of the first n positions. Most lists are short, so the first positions
+ * cost the most. */
 static uint64_t cost_of_positions(const void *n_rows, size_t n)
 {
     return (*(const size_t *)n_rows + 1) * (uint64_t)(64 * __builtin_sqrt((double)n));

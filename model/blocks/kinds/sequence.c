@@ -69,7 +69,7 @@ static enum status shape(struct shaping *s)
 struct zip {
     const struct sequence *lists;
     size_t n_lists;
-    size_t appended; /* items: 0 or 1 */
+    size_t appended; /* items after the lists (the target): 0 or 1 */
     struct sequence result;
 };
 
@@ -147,7 +147,7 @@ static const struct op_kind op_zip = {"sequence", forward, backward, NULL, trace
 
 /* ---- the plan ---- */
 
-/* A list feature is gathered only as far as it is kept. */
+/* Returns a list as a sequence. Of a list feature, only the items in `kept` are gathered. */
 static struct sequence_value list_value(struct plan *p, const struct block *list, struct net_items kept)
 {
     if (list->kind != NULL) return sequence_value_of(p, list);

@@ -56,7 +56,7 @@ static void attend(size_t n, size_t dim, size_t ld, const float *u, float *out, 
     }
 }
 
-/* d: gradient of out -> du: gradients of the parts. */
+/* The backward pass of attend(): from d, the gradient of `out`, to du, that of the values, queries and keys. */
 VECTOR_CLONES
 static void attend_backward(size_t n, size_t dim, size_t ld, const float *u, const float *a, size_t lda, const float *d,
                             float *du)
@@ -66,7 +66,7 @@ static void attend_backward(size_t n, size_t dim, size_t ld, const float *u, con
         const float *g = u + 3 * ld;
         float *dg = du + 3 * ld;
         float change = vec_dot(dim, d, u) - vec_dot(dim, d, g);
-        float s = a[0] * a[1] * change / root; /* of <query, key> of u; of g: -s */
+        float s = a[0] * a[1] * change / root; /* gradient of u's <query, key>; g's is -s */
         for (size_t j = 0; j < ld; j++) {
             du[j] = a[0] * d[j];
             dg[j] = a[1] * d[j];
@@ -89,10 +89,10 @@ struct transfer_step {
 };
 
 enum { IN_OWN, IN_BEFORE, N_IN };
-/* The result; u beside g; value, query and key of u beside those of g; the two weights. */
+/* The op's outputs: the result; u beside g; value, query and key of u beside those of g; the two weights. */
 enum { OUT_TOLD, OUT_PAIR, OUT_PARTS, OUT_WEIGHTS, N_OUT };
 
-/* u and g share their weights, so they are multiplied as 2 n rows of one matrix. */
+/* Views n rows of u beside g as 2 n rows of one matrix. They share their weights, so one product serves both. */
 static struct op_rows halves(struct op_rows x)
 {
     x.width = x.ld /= 2;
