@@ -5,8 +5,8 @@
 #include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
-enum { ROWS_AHEAD = 3 };   /* between the prefetch of a wide row and its update */
-enum { SLOTS_AHEAD = 12 }; /* between the prefetch of a slot and its new key */
+enum { ROWS_AHEAD = 3 };   /* rows between the prefetch of a wide row and its update */
+enum { SLOTS_AHEAD = 12 }; /* keys between the prefetch of a slot and the insertion into it */
 
 /* The work on one table in a step. */
 struct update {
@@ -87,7 +87,8 @@ static bool are_likely_new(const struct update *u, const struct missing *m)
     return true;
 }
 
-/* A key that had no row at its pull may have got one since. */
+/* Looks up the keys in m, and keeps there those without a row. A key that had no row at its pull may have got one
+ * since. */
 static void find_rows(struct update *u, struct missing *m)
 {
     uint64_t keys[JOIN_KEYS];
@@ -125,7 +126,7 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
     return ST_OK;
 }
 
-/* initial[k]: the weights of new row k, from its pull or else drawn here. */
+/* Points initial[k] at the weights of new row k, from its pull or else drawn here. */
 static void initial_weights(const struct update *u, const struct missing *m, const float **initial)
 {
     if (!table_starts_at_random(u->table)) {
@@ -167,7 +168,7 @@ static enum status make_rows(struct update *u, struct missing *m, struct error *
 
 /* ---- learning ---- */
 
-/* One row with all that a table may ask for: bf16 weights, L2, a frozen or scaled rate. */
+/* Updates one row with all that a table may ask for: bf16 weights, L2, a frozen or scaled rate. */
 static void learn_row(const struct update *u, struct row *r, const float *grad, uint32_t count)
 {
     const struct server_table *info = u->info;
@@ -225,7 +226,7 @@ static enum status apply_group(struct update *u, struct error *err)
     return ST_OK;
 }
 
-/* Turns to a table of the chain that begins with `first`. */
+/* Points the update at a table of the chain (join.h) that begins with table `first`. */
 static void turn_to(struct update *u, size_t first, size_t table)
 {
     const struct server *s = u->server;
@@ -239,7 +240,8 @@ static void turn_to(struct update *u, size_t first, size_t table)
         h->recalled[i] = pulls_recall_later(h->recalled_first[i], table - first);
 }
 
-/* The tables of a chain take turns, so the processor does not see that each reads its arrays in order. */
+/* Prefetches for the tables of a chain. They take turns, so the processor does not see that each reads its arrays in
+ * order. */
 ALWAYS_INLINE void prefetch_chain(const struct update *u, size_t first)
 {
     enum { LINE = 64 };

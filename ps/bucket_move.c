@@ -24,7 +24,8 @@ static size_t float_bytes(const struct server *s)
     return s->spec.bf16 ? sizeof(uint16_t) : sizeof(float);
 }
 
-/* Every pulled row is pushed a step later, so a pull counts for both directions. */
+/* Adds a pull's keys to the traffic of their buckets. Every pulled row is pushed a step later, so a pull counts for
+ * both directions. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
 {
     size_t bytes = WIRE_KEY_BYTES + 2 * s->tables[table].dim * float_bytes(s);

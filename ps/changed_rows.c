@@ -19,8 +19,8 @@
 #include "ps/table/changes.h"
 
 enum {
-    PARALLEL_ROWS = 2048,   /* fewer are not worth waking threads */
-    PARALLEL_KEYS = 1 << 15 /* fewer are not worth starting threads */
+    PARALLEL_ROWS = 2048,   /* fewer rows are not worth waking threads */
+    PARALLEL_KEYS = 1 << 15 /* fewer keys are not worth starting threads */
 };
 
 void changed_rows_close(struct server *s)
@@ -38,7 +38,7 @@ static uint64_t mixed_hash_of(const uint64_t *key)
 }
 KEY_SORT_DEFINE(sort_by_mixed_hash, uint64_t, mixed_hash_of)
 
-/* Returns the number of distinct keys, which are left at the front. */
+/* Sorts the keys, and returns the number of distinct ones, which are left at the front. */
 static size_t sort_distinct(uint64_t *keys, uint64_t *scratch, size_t n)
 {
     size_t kept = 0;

@@ -55,7 +55,7 @@ static enum status set_decay(struct server *s, struct range piece, const uint8_t
     return ST_OK;
 }
 
-/* The server now has the state of a checkpoint, or of the start. */
+/* Ends a put after its last piece. The server now has the state of a checkpoint, or of the start. */
 static void finish_put(struct server *s, const struct wire_dense *d)
 {
     s->step = d->step;

@@ -18,7 +18,7 @@ bool each_epoch_restores(const struct server *s, size_t table)
     return s->tables[table].copies && epoch_start_of(s, table) != EPOCH_EMPTIES;
 }
 
-/* An incremental checkpoint finds a changed row by its last step. */
+/* Sets a row's last step to the current one, by which an incremental checkpoint finds changed rows. */
 static enum status stamp(const struct server *s, struct shard *h, size_t table, struct table *store, struct row *row,
                          struct error *err)
 {
@@ -69,7 +69,8 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     return ST_OK;
 }
 
-/* Keys are looked up together, so that their cache misses overlap. */
+/* Restores the rows of these keys from their copies. Keys are looked up together, so that their cache misses
+ * overlap. */
 static enum status restore_keys(const struct server *s, struct shard *h, size_t table, const uint64_t *keys, size_t n,
                                 struct error *err)
 {
@@ -101,8 +102,8 @@ static enum status empty(struct shard *h, size_t table, struct error *err)
     return table_evict_all(h->tables[table], err);
 }
 
-/* This comes with the first step of an epoch, skipped or not, so that evaluations and checkpoints
- * between two epochs have the learnt rows. */
+/* Makes the shard's tables forget the last epoch. This comes with the first step of an epoch, skipped or not, so
+ * that evaluations and checkpoints between two epochs have the learnt rows. */
 enum status each_epoch_begin(const struct server *s, struct shard *h, struct error *err)
 {
     if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;

@@ -14,7 +14,7 @@
 #include "common/math/tiny.h"
 #include "ps/server_impl.h"
 
-/* A rate of 0 freezes a weight too. */
+/* Whether weights with this rate are frozen. A rate of 0 freezes them too. */
 static bool is_frozen(struct rate_now rate, const struct optimizer_cfg *o)
 {
     if (rate.kind == RATE_SET) return false;

@@ -1,5 +1,5 @@
-/* Keys are looked up in groups that run across tables: a shard among many has only a few keys
- * of each table, and their cache misses should still overlap. */
+/* Answers pulls and remembers them (pulls.h). Keys are looked up in groups that run across tables: a shard among
+ * many has only a few keys of each table, and their cache misses should still overlap. */
 #include "ps/pulls.h"
 
 #include <string.h>
@@ -20,7 +20,7 @@ void pulls_close(struct pulls *p)
     for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
 }
 
-/* Lets table t take the numbers of its rows from an earlier twin with the same keys, if there is
+/* Lets table t take the numbers of its rows from an earlier twin (table_is_twin()) with the same keys, if there is
  * one. `room` has space for them. */
 static void follow_twin(struct pulled_table *pulled, struct table *const *tables, size_t t, uint32_t *room)
 {
@@ -69,7 +69,7 @@ static enum status begin_pull(struct pull *pull, size_t n_tables, struct table *
         bytes += requests[t].n * key_bytes;
         if (SPARE_KEYS * key_bytes > spare) spare = SPARE_KEYS * key_bytes;
     }
-    /* A shard's share varies from step to step, and steps should not allocate. */
+    /* A shard's number of keys varies from step to step, and steps should not allocate. */
     if (bytes >= pull->memory.capacity) bytes += bytes / 2 + spare;
     uint64_t *keys = wire_scratch(&pull->memory, bytes);
     if (!keys) {

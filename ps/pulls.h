@@ -15,17 +15,17 @@ struct pulled_table {
     size_t n;
     uint64_t *keys;    /* [n] a copy, which tables with the same keys share */
     struct row **rows; /* [n]; NULL: the key had no row */
-    /* [n] weights; set only if they are random and the key had no row */
+    /* [n] each key's initial weights; set only if they are random and the key had no row */
     const float **initial;
     uint64_t moves;    /* table_moves() at the pull */
     size_t earlier;    /* the last table before it with the same keys, or itself */
-    uint32_t *numbers; /* [n] or NULL; these two are as in struct table_search */
+    uint32_t *numbers; /* [n] or NULL; row numbers, as in struct table_search */
     bool has_numbers;
 };
 
 struct pull {
     struct pulled_table *tables; /* [n_tables] */
-    struct buffer memory;        /* of their arrays */
+    struct buffer memory;        /* holds the tables' arrays */
 };
 
 /* The newest pulls, in a ring. */
@@ -34,8 +34,8 @@ struct pulls {
     size_t depth, n_tables, oldest;
 };
 
-/* depth: the number of pulls that may wait for their push. The arena owns the ring and
- * remembers a failure; pulls_close() frees the rest. */
+/* Makes a ring for `depth` pulls that wait for their push. The arena owns the ring and remembers a failure;
+ * pulls_close() frees the rest. */
 void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p);
 void pulls_close(struct pulls *p);
 
@@ -57,7 +57,8 @@ void pulls_prefetch(const struct pulls *p, struct table *const *tables);
 /* The record of the pull that had exactly these keys in this table, or NULL. */
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n, const uint64_t *keys);
 
-/* The record so many tables after p in its pull. NULL if p is NULL, or has other keys. */
+/* Returns the record of the table that lies `tables` places after p in the same pull. NULL if p is NULL, or has
+ * other keys. */
 static inline const struct pulled_table *pulls_recall_later(const struct pulled_table *p, size_t tables)
 {
     return p && p[tables].n == p->n && p[tables].keys == p->keys ? p + tables : NULL;

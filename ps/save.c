@@ -17,10 +17,10 @@
 #include "ps/server_impl.h"
 
 enum {
-    CHUNK_ROWS = 2048,         /* stay in the cache until they are written */
-    THREAD_ROWS = 1 << 14,     /* fewer are not worth starting a thread */
-    COPY_BUDGET_DIVISOR = 4,   /* copies may take a quarter of the tables' memory, */
-    MIN_COPY_BUDGET = 16 << 20 /* but at least this many bytes */
+    CHUNK_ROWS = 2048,         /* so many rows stay in the cache until they are written */
+    THREAD_ROWS = 1 << 14,     /* fewer rows are not worth starting a thread */
+    COPY_BUDGET_DIVISOR = 4,   /* copied rows may take a quarter of the tables' memory */
+    MIN_COPY_BUDGET = 16 << 20 /* bytes that copied rows may always take */
 };
 
 /* Rows of one table, in columns. */
@@ -39,11 +39,11 @@ struct source {
 struct writer {
     struct save *save;
     size_t file;         /* being written */
-    size_t shard;        /* that the table's next rows come from */
-    struct source *held; /* that shard's, or NULL */
+    size_t shard;        /* the shard that the table's next rows come from */
+    struct source *held; /* that shard's source, or NULL */
     uint64_t *removed;   /* the removed keys of the current table */
     struct chunk chunk;
-    struct chunk given; /* the chunk before it, which the helpers still read */
+    struct chunk given; /* the previous chunk, which the helpers still read */
 };
 
 struct save {
@@ -70,7 +70,7 @@ struct save {
     struct error err;
 };
 
-/* Fills out[STORES_PER_TABLE * n_tables] and gives the number of entries. */
+/* Describes the checkpoint's tables in out[STORES_PER_TABLE * n_tables], and returns their number. */
 static size_t describe_tables(const struct server *s, struct ckpt_table *out)
 {
     size_t n = s->spec.n_tables;
@@ -123,7 +123,7 @@ struct gathering {
     const struct ckpt_table *columns;
     const struct table *table; /* of the current shard */
     struct chunk *chunk;
-    bool is_given; /* when a vector arrived is no part of the model */
+    bool is_given; /* a table of vectors: when one arrived is no part of the model */
 };
 
 static void copy_floats(float *to, const float *from, size_t n)
@@ -195,7 +195,8 @@ static enum status count_rows(void *arg, size_t table, uint64_t *rows, struct er
     return ST_OK;
 }
 
-/* Shards are visited in order and each is sorted, so the order is that of the whole server. */
+/* Fills the writer's chunk with the table's next rows. Shards are visited in order and each is sorted, so the order
+ * is that of the whole server. */
 static enum status fill_chunk(struct writer *w, size_t table, struct error *err)
 {
     const struct server *s = w->save->server;
@@ -268,7 +269,7 @@ static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *ou
     return ST_OK;
 }
 
-/* The first failure stops the other writers, and is the one that is reported. */
+/* Writes run i of the files. The first failure stops the other writers, and is the one that is reported. */
 static enum status write_run(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct save *save = arg;
@@ -380,7 +381,8 @@ static enum status start(struct save *save, const char *temp, struct error *err)
                             err);
 }
 
-/* This also removes the rows that were evicted during the save. After an epoch, these may be all. */
+/* Ends a shard's snapshots, which also removes the rows that were evicted during the save. After an epoch, these may
+ * be all. */
 static enum status end_snapshots(void *arg, UNUSED size_t thread, size_t shard, UNUSED struct error *err)
 {
     const struct save *save = arg;

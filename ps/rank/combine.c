@@ -1,6 +1,6 @@
-/* Threads split the dense gradient by range and every table by buckets; the order of additions
- * depends on neither. A thread learns the size of its share of a table only by merging it. So
- * it merges into a stretch of a staging array, and after a barrier copies that to its place. */
+/* Combines the step messages of several workers (combine.h). Threads split the dense gradient by range and every
+ * table by buckets; the order of additions depends on neither. A thread learns the size of its share of a table only
+ * by merging it. So it merges into a stretch of a staging array, and after a barrier copies that to its place. */
 #include "ps/rank/combine.h"
 
 #include <assert.h>
@@ -12,7 +12,7 @@
 #include "common/net/step_halves.h"
 #include "ps/join.h"
 
-/* The arrays of a run. */
+/* The arrays of a run of keys and their gradients. */
 struct run_arrays {
     uint64_t *keys;
     uint32_t *counts;
@@ -35,7 +35,7 @@ struct combiner {
     struct join_work work;
     struct staged *shares;  /* [n_tables, n_subtrees + 1]; the last is of the pull */
     struct range *keys;     /* [n_tables, n_workers] its part of each worker's pull */
-    struct key_merge merge; /* of these */
+    struct key_merge merge; /* merges those parts of the pulls */
 };
 
 /* A maximal aligned subtree of the lanes, with the sum of its gradients. */
@@ -146,7 +146,7 @@ static enum status reserve_sum(struct subtree *s, size_t table, size_t dim, stru
     return ST_OK;
 }
 
-/* The memory has first[], the united keys, as many staged keys, and the indices. */
+/* Reserves the memory of a table's combined pull: first[], the united keys, as many staged keys, and the indices. */
 static enum status reserve_pull(struct combine *c, size_t table, struct error *err)
 {
     struct combine_pull *p = &c->pulls[table];
@@ -161,7 +161,8 @@ static enum status reserve_pull(struct combine *c, size_t table, struct error *e
     return ST_OK;
 }
 
-/* The first thread's share is at its place from the start, and needs no staging. */
+/* Returns the array into which a thread merges its keys of a pull. The first thread's keys are at their place from
+ * the start, and need no staging. */
 static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 {
     const struct combine_pull *p = &c->pulls[table];
@@ -173,7 +174,7 @@ static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 
 static const struct range all_buckets = {0, N_BUCKETS};
 
-/* which: a subtree, or n_subtrees for the pull. */
+/* Returns a thread's staged part of a table. `which` is a subtree, or n_subtrees for the pull. */
 static struct staged *staged_by(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
@@ -228,7 +229,7 @@ static void place_rows(const struct combine *c, size_t thread, size_t table, siz
     if (thread + 1 == c->n_threads) s->runs[table] = (struct wire_run){at + share->n, to->keys, to->counts, to->grads};
 }
 
-/* The indices count from the start of the thread's share. */
+/* Merges a thread's part of the workers' pulls from one table. The indices count from the start of that part. */
 static void unite_keys(const struct combine *c, size_t thread, size_t table)
 {
     const struct combine_pull *p = &c->pulls[table];
@@ -313,7 +314,7 @@ static enum status plan(struct combine *c, uint32_t *flags, struct error *err)
     return ST_OK;
 }
 
-/* Tables that came with one list of keys also go on with one. */
+/* Lets tables that came with one list of keys share one in the combined message, too. */
 static void share_runs(const struct combine *c, const struct subtree *s)
 {
     join_plan_chains(&s->plan, c->spec.n_tables, c->chains);

@@ -25,7 +25,7 @@ struct relay {
     struct sender *workers;     /* [n_workers] */
     struct wire_step *messages; /* [n_workers]; the first n_messages have arrived */
     struct combine *combine;    /* NULL before the first step */
-    struct range lanes;         /* that it was made for */
+    struct range lanes;         /* the lanes that `combine` was made for */
     struct link_spec link_spec;
     struct link *links; /* [n_servers]; the first n_answers have replied */
     size_t n_messages, n_answers;
@@ -140,7 +140,8 @@ static struct range pushed_lanes(const struct relay *r)
     return all.first < all.end ? all : r->lanes;
 }
 
-/* Only workers have the table of lanes, which may change at any step. */
+/* Remakes r->combine if the pushed lanes have changed. Only workers have the table of lanes, which may change at any
+ * step. */
 static enum status fit_combine(struct relay *r, struct error *err)
 {
     const struct server_spec *s = r->spec.server;
@@ -200,7 +201,8 @@ static struct wire_answer common_answer(struct relay *r)
     return all;
 }
 
-/* Indices ascend and count over the concatenated replies, so one pass finds all rows. */
+/* Copies one worker's rows of a table out of the servers' replies. Indices ascend and count over the concatenated
+ * replies, so one pass finds all rows. */
 static void pick_rows(const struct relay *r, size_t table, const uint32_t *indices, size_t n, float *out)
 {
     const struct link *l = r->links;

@@ -12,7 +12,7 @@
 
 #include "ps/server.h"
 
-struct relay_spec { /* all borrowed */
+struct relay_spec { /* the relay borrows all of it */
     const struct server_spec *server;
     const struct topology *topology;
     struct range workers;
@@ -29,8 +29,7 @@ void relay_destroy(struct relay *r);
 /* Lists the inboxes from which the relay can take a message, and gives their number. */
 enum { RELAY_INBOXES = 2 };
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES]);
-/* Takes the message that has arrived in one of them, and forwards whatever it
- * completes. */
+/* Receives the message that has arrived in one of the relay's inboxes, and forwards whatever it completes. */
 enum status relay_take(struct relay *r, struct inbox from, struct error *err) MUST_USE;
 
 #endif

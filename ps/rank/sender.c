@@ -1,4 +1,5 @@
-/* Relays use channels of their own, because one rank may be both a server and a relay. */
+/* The server's end of one rank's step messages (sender.h). Relays use channels of their own, because one rank may be
+ * both a server and a relay. */
 #include "ps/rank/sender.h"
 
 enum status sender_open(struct sender *s, const struct server_spec *spec, struct error *err)

@@ -7,7 +7,7 @@
 #include "ps/server.h"
 
 struct sender {
-    struct threads *threads; /* that share the copying of messages */
+    struct threads *threads; /* they share the copying of messages */
     struct transport *net;
     int rank;
     bool is_relay;
@@ -21,8 +21,7 @@ struct sender {
     struct wire_pieces pieces;
 };
 
-/* The caller sets the first five fields and zeroes the rest. Close the sender even if
- * opening fails. */
+/* Opens a sender. The caller sets the first five fields and zeroes the rest. Close the sender even if opening fails. */
 enum status sender_open(struct sender *s, const struct server_spec *spec, struct error *err) MUST_USE;
 void sender_close(struct sender *s);
 
@@ -34,7 +33,7 @@ enum channel sender_answer_channel(const struct sender *s);
 enum status sender_receive(struct sender *s, size_t n_dense, struct wire_step *out, struct error *err) MUST_USE;
 void sender_release(struct sender *s);
 enum status sender_answer(struct sender *s, const struct wire_answer *a, struct error *err) MUST_USE;
-/* The same in two halves, between which the caller finishes the copies of all its replies. */
+/* These two do sender_answer() in two halves, between which the caller finishes the copies of all its replies. */
 enum status sender_pack(struct sender *s, const struct wire_answer *a, struct copies *c, struct error *err) MUST_USE;
 enum status sender_send(struct sender *s, struct error *err) MUST_USE;
 

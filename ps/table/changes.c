@@ -1,5 +1,5 @@
-/* A row is listed at its first update after changes_take(), which shows in its last_step.
- * The cost for a step is therefore one comparison a row. */
+/* Tracks changed keys (changes.h). A row is listed at its first update after changes_take(), which shows in its
+ * last_step. The cost for a step is therefore one comparison a row. */
 #include "ps/table/changes.h"
 
 #include <string.h>

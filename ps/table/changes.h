@@ -14,8 +14,8 @@ struct changed_keys {
     struct row_filter filter;
 };
 
-/* Called by the table, only while it tracks. It stops tracking when memory is short, or
- * when the list would be much longer than the table. */
+/* Lists a key as changed. The table calls it only while it tracks. Tracking stops when memory is short, or when the
+ * list would be much longer than the table. */
 void changes_add(struct table *t, uint64_t key);
 /* Adds those of rows[n] that are not listed yet, before their update. Some may be NULL. */
 void changes_add_rows(struct table *t, size_t n, struct row *const *rows);

@@ -70,8 +70,8 @@ static struct heap_block *find_free(const struct heap *h, size_t size)
     return NULL;
 }
 
-/* Gives the new chunk's one free block. Chunks grow with the heap; their pages take memory
- * only once they are used. */
+/* Adds a chunk, and returns its one free block. Chunks grow with the heap; their pages take memory only once they
+ * are used. */
 static struct heap_block *add_chunk(struct heap *h, size_t size)
 {
     size_t bytes = h->bytes / 4 < MIN_CHUNK ? MIN_CHUNK : h->bytes / 4;
@@ -112,7 +112,7 @@ void *heap_alloc(struct heap *h, size_t bytes)
     return memory;
 }
 
-/* Returns the free block that the memory has become part of. */
+/* Frees a block and merges it with its free neighbours. Returns the merged block. */
 static struct heap_block *merge_free(struct heap *h, void *memory)
 {
     struct heap_block *b = block_at(memory, -HEAD), *after = block_after(b);
@@ -168,7 +168,7 @@ void heap_close(struct heap *h)
         }
 }
 
-/* The huge pages around them are given up too, or the kernel would fill the gaps again. */
+/* The huge pages around the released pages are given up too, or the kernel would fill the gaps again. */
 void heap_release(void *memory, size_t bytes)
 {
     const size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)memory % page;

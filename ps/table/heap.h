@@ -25,10 +25,10 @@ struct heap {
 
 /* A 64-byte aligned, uninitialised block, or NULL when out of memory. */
 void *heap_alloc(struct heap *h, size_t bytes) MUST_USE;
-/* NULL is fine. */
+/* Frees a block. NULL is fine. */
 void heap_free(struct heap *h, void *memory);
-/* Takes the page faults now that the next blocks of so many bytes, up to 32 MiB, would cause. It
- * does nothing to a heap without huge pages, and stops when memory is short. */
+/* Faults in the pages for the next blocks of so many bytes, up to 32 MiB, ahead of their use. It does nothing to a
+ * heap without huge pages, and stops when memory is short. */
 void heap_reserve(struct heap *h, size_t bytes);
 /* Frees the reserve of a heap that has no block in use. */
 void heap_close(struct heap *h);

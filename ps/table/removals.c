@@ -1,4 +1,4 @@
-/* Removals are appended in the order of time, so the obsolete ones are always a
+/* Tracks removed keys (removals.h). Removals are appended in the order of time, so the obsolete ones are always a
  * prefix. */
 #include "ps/table/removals.h"
 

@@ -1,5 +1,5 @@
-/* The owner and the reader meet on a row's tag without a lock. They take the budget's
- * lock only to exchange a batch of free copies. */
+/* Copy-on-write snapshots (snapshot.h). The owner and the reader meet on a row's tag without a lock. They take the
+ * budget's lock only to exchange a batch of free copies. */
 #include "ps/table/snapshot.h"
 
 #include <assert.h>
@@ -31,7 +31,7 @@ enum row_state { UNTOUCHED, BUSY, DONE, COPIED };
 struct keyed_row {
     uint64_t key;
     uint32_t number;
-    uint32_t copy; /* its index + 1, once the reader has taken it from the list */
+    uint32_t copy; /* its copy's index + 1, once the reader has taken that from the list */
 };
 
 struct snapshot {
@@ -89,14 +89,14 @@ void snapshot_budget_close(struct snapshot_budget *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-/* True if the row was untouched, and now has this state. */
+/* Gives an untouched row this state, and returns whether the row was untouched. */
 static bool claim(struct snapshot *s, size_t number, enum row_state state)
 {
     uint8_t untouched = UNTOUCHED;
     return atomic_compare_exchange_strong(&s->tags[number], &untouched, (uint8_t)state);
 }
 
-/* Waits while the other thread copies the row. */
+/* Returns a row's state, after waiting while the other thread copies the row. */
 static enum row_state settled_state(const struct snapshot *s, size_t number)
 {
     for (;; sched_yield()) {
@@ -250,7 +250,8 @@ static void preserve_row(struct snapshot *s, const struct row *r, uint32_t numbe
     }
 }
 
-/* The tags of a batch are prefetched together, since each costs a cache miss. */
+/* Copies those of a batch of rows that the snapshot still needs. Their tags are prefetched together, since each
+ * costs a cache miss. */
 static void preserve_batch(struct snapshot *s, size_t n, struct row *const *rows)
 {
     const size_t finished = atomic_load_explicit(&s->finished, memory_order_acquire);
@@ -444,7 +445,7 @@ static bool next_bucket(struct snapshot *s)
     return true;
 }
 
-/* Requests a row that is read soon, and its tag. */
+/* Prefetches a row that is read soon, and its tag. */
 ALWAYS_INLINE void prefetch_row(const struct snapshot *s)
 {
     enum { LINE = 64 };

@@ -24,19 +24,19 @@ struct snapshot_budget {
     bool cancelled;           /* the reader has stopped, so no copies are needed */
 };
 void snapshot_budget_init(struct snapshot_budget *r, size_t limit);
-/* Called when the reader finishes or gives up. It wakes owners that wait for memory. */
+/* Cancels the budget when the reader finishes or gives up. It wakes owners that wait for memory. */
 void snapshot_budget_cancel(struct snapshot_budget *r);
 void snapshot_budget_close(struct snapshot_budget *r);
 
 struct snapshot;
-/* Called by the table's owner, as is snapshot_end(). A table has one snapshot at a time.
- * The budget is borrowed. */
+/* Takes a snapshot of the table, which has one at a time. The table's owner calls this and snapshot_end(). The
+ * budget is borrowed. */
 enum status snapshot_begin(struct table *t, struct snapshot_budget *budget, struct snapshot **out,
                            struct error *err) MUST_USE;
 /* Restricts the snapshot to the rows changed and the keys removed since
  * table_mark(since). Call it right after snapshot_begin(). */
 enum status snapshot_only_changes(struct snapshot *s, uint64_t since, struct error *err) MUST_USE;
-/* Call it after the reader has stopped. It does nothing without a snapshot. */
+/* Ends the table's snapshot, if it has one. Call it after the reader has stopped. */
 void snapshot_end(struct table *t);
 /* The number of rows that the table had at the snapshot, changed or not. */
 size_t snapshot_table_rows(const struct snapshot *s);

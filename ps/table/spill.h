@@ -7,7 +7,7 @@
 
 #include "ps/table/table.h"
 
-/* A zeroed struct is empty. */
+/* The usages that do not fit their rows' headers. A zeroed struct is empty. */
 struct spill {
     struct row_usage *usages;
     size_t n, capacity;

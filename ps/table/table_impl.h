@@ -31,7 +31,7 @@ struct index_part {
     uint32_t n_slots, n_rows;
 };
 
-/* The fields that every step reads come first, and fill two cache lines. */
+/* One shard of an embedding table. The fields that every step reads come first, and fill two cache lines. */
 struct table {
     size_t dim, n_state;
     size_t n_values; /* floats that weights and state take */
@@ -68,8 +68,8 @@ struct table {
     struct heap own_heap[]; /* one, if the table was given none */
 };
 
-/* The growing blocks 0 .. b-1 hold 2^(b+k) - 2^k rows, where k is FIRST_BLOCK_LOG2, so
- * the top bit of number + 2^k gives the block. All later blocks have the largest size. */
+/* Returns the row with this number in a slab. The growing blocks 0 .. b-1 hold 2^(b+k) - 2^k rows, where k is
+ * FIRST_BLOCK_LOG2, so the top bit of number + 2^k gives the block. All later blocks have the largest size. */
 static inline struct row *block_row(unsigned char *const *blocks, size_t stride, size_t number)
 {
     size_t x = number + ((size_t)1 << FIRST_BLOCK_LOG2);
@@ -99,7 +99,7 @@ enum status table_add_parts(struct table *t, struct range buckets, struct error 
  * slab. */
 enum status table_shrink(struct table *t, struct index_part *p, struct error *err) MUST_USE;
 
-/* Takes all rows out, keeps their memory, and notes no key. No snapshot may be at work. */
+/* Removes all rows but keeps their memory, without noting their keys as removed. No snapshot may be active. */
 void table_drop_rows(struct table *t);
 
 /* Fills the gaps left by the rows that were removed during a snapshot. */
@@ -108,8 +108,8 @@ void table_fill_removed(struct table *t);
 /* The number of a row that is in the index. */
 uint32_t table_row_number(const struct table *t, const struct row *r);
 
-/* Called by the owner before it changes rows[n], which may be NULL. It copies those that the
- * snapshot still needs. */
+/* Copies those of rows[n] that the snapshot still needs; some may be NULL. The owner calls it before it changes
+ * them. */
 void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows);
 
 #endif

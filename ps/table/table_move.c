@@ -1,5 +1,5 @@
-/* A table's range of buckets only ever widens, so rows that have yet to leave can still
- * be found. */
+/* Moves rows between shards (table_move.h). A table's range of buckets only ever widens, so rows that have yet to
+ * leave can still be found. */
 #include "ps/table/table_move.h"
 
 #include <assert.h>
