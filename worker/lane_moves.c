@@ -1,5 +1,5 @@
-/* Each worker keeps samples of its busy time. At a check the leader gathers them, decides
- * (deal/choice.h), and tells all the table and when the next check is. Samples and checks are
+/* Moves lanes between workers (lane_moves.h). Each worker keeps samples of its busy time. At a check the leader
+ * gathers them, decides (deal/choice.h), and tells all the table and when the next check is. Samples and checks are
  * counted in steps, so the workers need no message in between. */
 #include "worker/lane_moves.h"
 
@@ -17,20 +17,20 @@ enum { FIRST_CHECK = 4 }; /* steps */
 
 struct order {
     uint64_t next_check, sample_steps;
-    size_t before[]; /* as in struct lane_table */
+    size_t before[]; /* each worker's first lane, as in struct lane_table */
 };
 
 struct lane_moves {
     const struct crew *crew;
     struct order *order;
     size_t order_bytes, table_bytes;
-    size_t *before; /* of the table in use */
+    size_t *before; /* each worker's first lane in the table in use */
     /* The samples since the last check, in a ring, and the one that is being taken. */
     double busy_s[DEAL_MOST_SAMPLES], seconds[DEAL_MOST_SAMPLES];
     uint64_t n_samples, steps;
-    double busy_before_s, train_before_s; /* the totals at its start */
-    /* The rest is the leader's. */
-    const char *script;         /* or NULL */
+    double busy_before_s, train_before_s; /* the totals at the start of the current sample */
+    /* Only the leader uses the members below. */
+    const char *script;         /* fixed shares of lanes (deal/script.h), or NULL */
     struct deal_choice *choice; /* NULL if speeds decide nothing */
     double *all_busy_s;         /* [DEAL_MOST_SAMPLES, n_workers] */
     struct arena arena;
@@ -136,7 +136,8 @@ void lane_moves_close(struct lane_moves *m)
     mem_free(m);
 }
 
-/* Waits for rows do not count: in one pass, all workers wait for the slowest reader. */
+/* Returns this worker's busy seconds. Waits for rows do not count: in one pass, all workers wait for the slowest
+ * reader. */
 static double total_busy_s(const struct train_run *r)
 {
     struct stage_times t;

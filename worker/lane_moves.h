@@ -7,7 +7,7 @@
 
 /* Sets r->moves and r->lane_table. */
 enum status lane_moves_open(struct train_run *r, struct error *err) MUST_USE;
-/* Comes last after each step. */
+/* Samples this worker's busy time, and moves lanes if that is due. Call it last after each step. */
 enum status lane_moves_after_step(struct train_run *r, struct error *err) MUST_USE;
 void lane_moves_close(struct lane_moves *m);
 

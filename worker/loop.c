@@ -21,8 +21,8 @@ enum { FIRST_EARLY_REPORT = 8, LAST_EARLY_REPORT = 1024 }; /* steps */
 
 /* ---- periods of time ---- */
 
-/* Before a first period of time has ended, reports come at steps 8, 16, 32 and so on: short runs
- * have curves, too, and as many on any machine. */
+/* Whether an early report is due. Before a first period of time has ended, reports come at steps 8, 16, 32 and so
+ * on: short runs have curves, too, and as many on any machine. */
 static bool is_early_report(const struct every_cfg *e, uint64_t step)
 {
     bool by_time = e->seconds > 0;
@@ -67,7 +67,7 @@ static void count_skipped(struct train_run *r)
                now.task ? now.text : "a loss or gradient is NaN, infinite or larger than 2^50");
 }
 
-/* *flags gets the requests of all workers. */
+/* Takes one step. *flags gets the requests of all workers. */
 static enum status take_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
@@ -102,7 +102,7 @@ static enum status rebalance_servers(struct train_run *r, struct error *err)
     return rebalance_move(r->spec->client, r->spec->crew, &plan, err);
 }
 
-/* What comes after a step with any feed. */
+/* Does the work that follows a step with any feed. */
 static enum status maintain(struct train_run *r, uint32_t flags, struct error *err)
 {
     const struct every_cfg *reports = &r->settings->log.every;
@@ -130,7 +130,7 @@ static enum status add_largest(void *arg, size_t worker, const struct message *m
     return ST_OK;
 }
 
-/* What a server needs to hold: one step message of every worker. */
+/* Logs what a server needs to hold: one step message of every worker. */
 static enum status say_messages(const struct train_run *r, struct error *err)
 {
     const struct crew *c = r->spec->crew;
@@ -161,7 +161,7 @@ enum status loop_open(struct train_run *r, const struct loop_feed *feed, struct 
     return trainer_create(&spec, &r->trainer, err);
 }
 
-/* Comes once, before the first step of a run. */
+/* Prepares a run, once, before its first step. */
 static enum status begin_run(struct train_run *r, struct error *err)
 {
     const struct crew *crew = r->spec->crew;
@@ -171,9 +171,9 @@ static enum status begin_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Averaged weights lag by a tenth of this many updates. The limit follows the size of the data, so that
- * the lag stays about one night however long a chain of hot starts gets. The epoch of a followed job
- * is a pass, which may be too short to average over. */
+/* Returns the limit of the running mean: averaged weights lag by a tenth of this many updates. The limit follows the
+ * size of the data, so that the lag stays about one night however long a chain of hot starts gets. The epoch of a
+ * followed job is a pass, which may be too short to average over. */
 static uint64_t mean_limit(const struct session *s)
 {
     enum { EPOCHS = 12, LEAST_WHEN_FOLLOWING = 100 };

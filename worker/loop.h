@@ -18,13 +18,14 @@
 enum { LOOP_DIVERGED = 10 };
 
 struct loop_feed {
-    /* These three are as in struct trainer_spec. */
+    /* The next three members are passed on to struct trainer_spec. */
     uint64_t end_step;
     const struct pass_position *position;
     struct stale_state *restored;
 
     enum status (*advance)(void *arg, struct error *err);
-    /* `requests` are the wire_flags that any worker has raised, the same on all. */
+    /* Validates, saves or stops after a step. `requests` are the wire_flags that any worker has raised, the same on
+     * all. */
     enum status (*serve)(void *arg, uint32_t requests, struct error *err);
     void *arg;
 };

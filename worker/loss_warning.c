@@ -74,7 +74,7 @@ static bool take_sample(struct sample *sample, const struct session *s, struct d
     return true;
 }
 
-/* From the least likely cause to the most likely one. */
+/* The causes of a poor loss, from the least likely to the most likely. */
 enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSIDE };
 
 struct suspect {
@@ -105,7 +105,7 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     return c;
 }
 
-/* A second epoch can memorize ids that hardly repeat, unless their table restarts. */
+/* Judges an id feature as a cause. A second epoch can memorize ids that hardly repeat, unless their table restarts. */
 static struct suspect judge_ids(const struct session *s, const struct sample *sample, const struct schema_feature *f)
 {
     const size_t id = f->place;
@@ -114,7 +114,7 @@ static struct suspect judge_ids(const struct session *s, const struct sample *sa
     return (struct suspect){.cause = repeated && share > 0.5 ? RARE_IDS : NO_CAUSE, .size = share};
 }
 
-/* The likeliest cause wins, and among equal causes the largest input. */
+/* Finds the feature to blame: the likeliest cause wins, and among equal causes the largest input. */
 static struct suspect find_suspect(const struct session *s, const struct sample *sample)
 {
     struct suspect worst = {.cause = s->spec.settings->data.one_pass ? SORTED : NO_CAUSE};
@@ -176,7 +176,8 @@ static void describe(const struct suspect *c, const struct settings *s, char *ou
 
 /* ---- the verdict ---- */
 
-/* The cause is looked for once, when the first task needs it, and is told once. */
+/* The state of the warnings about one model. The cause is looked for once, when the first task needs it, and is told
+ * once. */
 struct warning {
     const struct settings *settings;
     const struct session *session; /* NULL if the cause is given */
@@ -200,7 +201,7 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
     snprintf(w->cause, sizeof w->cause, "see above");
 }
 
-/* NaN is absurd, too. */
+/* Whether a log loss is far above the constant's, or is NaN. */
 static bool is_absurd_logloss(double loss, double constant)
 {
     return !(loss < 2 * constant + 0.1);
@@ -228,8 +229,8 @@ static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r, d
     return seen + luck < gain - Z * sqrt(2 * gain);
 }
 
-/* Of the losses for numbers only mse aims at the mean, so a good model with another loss
- * can have a higher RMSE than the mean has. */
+/* Whether a loss is absurd, or no better than the constant's. Of the losses for numbers only mse aims at the mean,
+ * so a good model with another loss can have a higher RMSE than the mean has. */
 static bool is_poor(enum loss_kind kind, const struct metric_result *r, double constant, bool trained)
 {
     const bool can_tell = trained && rules_out_gain(kind, r, constant);
@@ -276,8 +277,8 @@ static void judge(struct warning *w, const struct metric_result *results, uint64
     for (size_t k = 0; k < w->settings->n_tasks; k++) judge_task(w, k, &results[k], steps);
 }
 
-/* A weight decay that was chosen for a small log acts far more often in an epoch of a large one.
- * A task with weak gradients then never starts to learn (tests/bench/studies.md). */
+/* Warns of too strong a weight decay. One that was chosen for a small log acts far more often in an epoch of a large
+ * one. A task with weak gradients then never starts to learn (tests/bench/studies.md). */
 static void warn_of_decay(const struct settings *s, const char *what, const struct metric_result *results,
                           uint64_t steps)
 {
@@ -304,8 +305,8 @@ void loss_warn_held_out(const struct session *s, struct dataset *data, const cha
     warn_of_decay(w.settings, what, results, steps);
 }
 
-/* On the rows that it was fitted on, a calibration brings even a useless task just below the
- * constant's loss. Such a task is therefore judged without it. */
+/* Warns of poor validation losses. On the rows that it was fitted on, a calibration brings even a useless task just
+ * below the constant's loss. Such a task is therefore judged without it. */
 void loss_warn_calibrated(const struct session *s, const struct metric_result *before,
                           const struct metric_result *after, uint64_t steps)
 {
@@ -328,7 +329,7 @@ void loss_warn_bundle(const struct settings *settings, const char *what, const s
     judge(&w, results, steps);
 }
 
-/* The last rows can differ from the rest by chance, so only an absurd loss counts. */
+/* Warns only of an absurd loss, because the last rows can differ from the rest by chance. */
 void loss_warn_training(const struct session *s, const double *loss, uint64_t rows)
 {
     const struct settings *settings = s->spec.settings;

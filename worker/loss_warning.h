@@ -7,20 +7,21 @@
 #include "model/metrics/metric.h"
 #include "worker/session/session.h"
 
-/* results[n_scores] are the metrics on held-out data, which `what` names. steps is how
- * long the model has been trained. */
+/* Warns of a poor loss in results[n_scores], the metrics on held-out data, which `what` names. steps is how long the
+ * model has been trained. */
 void loss_warn_held_out(const struct session *s, struct dataset *data, const char *what,
                         const struct metric_result *results, uint64_t steps);
 
-/* The same for the validation rows, before and after the calibration that was fitted on them. */
+/* Warns of a poor loss on the validation rows, from the metrics before and after the calibration that was fitted on
+ * them. */
 void loss_warn_calibrated(const struct session *s, const struct metric_result *before,
                           const struct metric_result *after, uint64_t steps);
 
-/* The same for the scores of a bundle. It reads no rows, and names no feature. */
+/* Warns of a poor loss of a bundle's scores. It reads no rows, and names no feature. */
 void loss_warn_bundle(const struct settings *settings, const char *what, const struct metric_result *results,
                       uint64_t steps);
 
-/* For a run without held-out data. loss[n_tasks] are the means over its last rows. */
+/* Warns of an absurd training loss, for a run without held-out data. loss[n_tasks] are the means over its last rows. */
 void loss_warn_training(const struct session *s, const double *loss, uint64_t rows);
 
 #endif

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Answers. Any other number is the step of the next pause; 0: train to the end. */
+/* The parent's special answers. Any other number is the step of the next pause; 0: train to the end. */
 #define PAUSE_SAVE UINT64_MAX       /* stop after a checkpoint */
 #define PAUSE_DROP (UINT64_MAX - 1) /* stop without one */
 
@@ -23,13 +23,13 @@ uint64_t pause_wait(int fd);
 
 /* ---- its parent ---- */
 
-/* Both ends close on exec. False, with nothing set, when the system has no sockets left. */
+/* Opens the socket pair, whose ends close on exec. False, with nothing set, when the system has no sockets left. */
 bool pause_open(int *parent, int *child);
 
 /* For a readable socket: true when the training has paused, false when it has ended. */
 bool pause_receive(int fd);
 
-/* False when the training has ended. */
+/* Sends the answer to a paused training. False when the training has ended. */
 bool pause_answer(int fd, uint64_t answer);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* What workers tell the leader; the losses of all tasks follow. */
 struct worker_progress {
-    uint64_t rows, loss_rows; /* trained; that the losses are sums over */
+    uint64_t rows, loss_rows; /* rows trained; rows that the losses are sums over */
     struct stage_times times;
     struct loss_sum loss[];
 };
@@ -136,8 +136,8 @@ enum status progress_report(struct train_run *r, struct error *err)
     return st;
 }
 
-/* A trainer's counts end with it, as after each pass of a followed job. They are kept, so that
- * later reports can add those of the next trainer. */
+/* Keeps a trainer's counts, which end with it, as after each pass of a followed job. Later reports add those of the
+ * next trainer. */
 enum status progress_keep(struct train_run *r, struct error *err)
 {
     struct worker_progress *own = mem_zeroed(1, progress_bytes(r));

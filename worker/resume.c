@@ -111,7 +111,8 @@ static bool moves_weights(const struct settings *a, const struct settings *b)
            misreads_state(a->model.wide_optimizer, b->model.wide_optimizer);
 }
 
-/* A hot start converts the optimiser's state to a new rate, but a resume loads it as it is. */
+/* Warns if a new rate makes FTRL's weights jump. A hot start converts the optimiser's state to the rate, but a
+ * resume loads it as it is. */
 static void warn_of_jump(const struct settings *then, const struct settings *now)
 {
     if (moves_weights(then, now) || moves_weights(now, then))
@@ -136,7 +137,7 @@ static enum status read_facts(const struct settings *then, const struct settings
     char *idle = NULL;
     size_t n_idle = 0;
     if (out->is_finished) TRY(settings_diff_part(then, now, DIFF_NEEDS_STEPS, &idle, &n_idle, err));
-    /* The run has said this for the trainings before its own. */
+    /* The run has already given this warning for the trainings before its own. */
     if (n_idle && !now->split_by && !now->made_of)
         log_line(LOG_WARN, "train",
                  "the run has finished, so this change has no effect: %s; "
@@ -161,7 +162,8 @@ static void warn_of_ignored_source(const char *from)
              from);
 }
 
-/* Two paths may be one place only because a link has changed since the run began. */
+/* Warns if hot_start.from now leads to another model. Two paths may be one place only because a link has changed
+ * since the run began. */
 static void warn_of_changed_link(const struct settings *then, const struct settings *now)
 {
     const char *had = then->hot_start.from, *wanted = now->hot_start.from;
@@ -182,7 +184,8 @@ static void warn_of_hot_start(const struct hot_start_cfg *had, const struct hot_
              n ? diff : "hot_start.relearn");
 }
 
-/* config.yaml and later checkpoints are printed from the tree, and must say how the run began. */
+/* Puts the stored hot_start back into the settings' tree. config.yaml and later checkpoints are printed from that,
+ * and must say how the run began. */
 static enum status restore_hot_start(struct settings *now, const char *config, struct error *err)
 {
     struct node *root = now->tree->root, *stored;
@@ -220,7 +223,7 @@ enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt, s
     return ST_OK;
 }
 
-/* Adds the ways on to the refusal `st`, and gives it back. */
+/* Adds a hint on how to go on to the refusal `st`, and returns it. */
 static enum status hint_at_change(const struct settings *then, const struct settings *now, enum status st,
                                   struct error *err)
 {
@@ -268,7 +271,7 @@ static enum status renew_early_stop(const struct settings *now, const struct ckp
     return ST_OK;
 }
 
-/* Another checkpoint takes the place of a damaged one. */
+/* Opens the checkpoint at `path` in place of a damaged one. */
 static enum status replace(const struct resume_spec *spec, const char *path, struct error *err)
 {
     struct ckpt **ckpt = spec->ckpt, *damaged = *ckpt;
@@ -286,7 +289,7 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     return st;
 }
 
-/* Damage in a large checkpoint shows while it is loaded; then hashes tell which one is valid. */
+/* Loads the resumed checkpoint. Damage in a large one shows while it is loaded; then hashes tell which one is valid. */
 static enum status load_checkpoint(const struct resume_spec *spec, struct train_state *start, struct error *err)
 {
     struct ckpt **ckpt = spec->ckpt;

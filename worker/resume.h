@@ -15,20 +15,21 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
 
 /* How a checkpoint stands to the settings that resume it. */
 struct resume_facts {
-    struct run_shape shape; /* the checkpoint's */
+    struct run_shape shape; /* the checkpoint's batch settings */
     bool is_finished;       /* the settings leave it no step to take */
-    bool keeps_settings;    /* they then also say something that its steps never had */
+    bool keeps_settings;    /* it is finished, and the settings say something that its steps never had */
 };
-/* ST_MISMATCH, with each difference, if the checkpoint has another configuration. Its lists of files
- * are left to the data's digest. Warns of each change that has no effect, and gives the printed
- * configuration the checkpoint's hot_start and weights. */
+/* Checks that the settings can resume the checkpoint: ST_MISMATCH, with each difference, if it has another
+ * configuration. Its lists of files are left to the data's digest. Warns of each change that has no effect, and
+ * gives the printed configuration the checkpoint's hot_start and weights. */
 enum status resume_check_settings(struct settings *now, const char *path, struct resume_facts *out,
                                   struct error *err) MUST_USE;
 
-/* Applies auto_weight_keep(), and warns if the user may have asked for other weights. */
+/* Keeps the task weights of a begun run (auto_weight_keep()), and warns if the user may have asked for others. */
 enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt, struct error *err) MUST_USE;
 
-/* Everything that this points to is borrowed. At most one of *ckpt and hot->plan is set. */
+/* What a training starts from. Everything that this points to is borrowed. At most one of *ckpt and hot->plan is
+ * set. */
 struct resume_spec {
     struct session *session; /* with its model */
     struct client *client;
@@ -44,9 +45,9 @@ struct resume_spec {
 
 /* Every worker. Plans the hot start, and writes nothing. */
 enum status resume_plan_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
-/* Leader. Reports that plan in the log and the run directory, if there is one. */
+/* Leader. Reports the plan of the hot start in the log and the run directory, if there is one. */
 enum status resume_report_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
-/* Collective. Every worker gets the counters that training starts from. */
+/* Collective. Loads the starting state onto the servers. Every worker gets the counters that training starts from. */
 enum status resume_load(const struct resume_spec *spec, struct train_state *start, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
-/* The changes are those against the resumed checkpoint's configuration. So they are applied again after
- * a crash, until the run has a checkpoint with the new one. */
+/* Applies the changes of a resume's settings against the resumed checkpoint's configuration. So they are applied
+ * again after a crash, until the run has a checkpoint with the new one. */
 #include "worker/resume_changes.h"
 
 #include <inttypes.h>
@@ -216,7 +216,7 @@ enum status store_rate_changes(const struct run_parts *state, struct state_array
     return ST_OK;
 }
 
-/* `changes` is NULL if the rates stay. */
+/* Records the checkpoint's changes of rates, followed by the new `changes`, which are NULL if the rates stay. */
 static enum status record_rates(const struct settings *s, struct ckpt *ckpt, const char *changes, struct error *err)
 {
     const struct named_array *stored = ckpt_find_state(ckpt, RATES_ARRAY);

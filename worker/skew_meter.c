@@ -21,7 +21,7 @@ enum {
     MOST_PLACES = 128,
     PLACES_APART = 32 * PAGE_ROWS,
     PLACE_ROWS = PAGE_ROWS,
-    HALF_LIFE_ROWS = 4 * PASS_ROWS /* of the samples of passes */
+    HALF_LIFE_ROWS = 4 * PASS_ROWS /* sampled rows after which earlier passes count half */
 };
 
 /* An estimate of unknown ids from learnt rows is too high, and useless above this share. */
@@ -71,7 +71,8 @@ static void count_feature(struct meter *m, const struct page *page, uint32_t row
     skew_sums_add(&m->profile.sums[feature][SKEW_UNKNOWN], !is_known, weight);
 }
 
-/* A sampled negative row stands for those that were dropped, which requests do have. */
+/* Returns the rows that a row stands for. A sampled negative stands for those that were dropped, which requests do
+ * have. */
 static double weight_of(struct meter *m, const struct page *page, uint32_t row)
 {
     const struct settings *s = m->profile.schema->settings;
@@ -207,8 +208,8 @@ static void meter_destroy(struct meter *m)
 
 /* ---- runs and passes ---- */
 
-/* Evaluation rows are preferred, since they usually come later in time, as requests do. With
- * data.one_pass they are opened only after the last checkpoint. */
+/* Returns the held-out rows, or NULL. Evaluation rows are preferred, since they usually come later in time, as
+ * requests do. With data.one_pass they are opened only after the last checkpoint. */
 static struct dataset *held_out_rows(const struct session *s)
 {
     if (s->eval && dataset_rows(s->eval) && !s->spec.settings->data.one_pass) return s->eval;

@@ -20,7 +20,7 @@
 #include "worker/state/epochs.h"
 #include "worker/validation.h"
 
-enum { MAX_FAILED_SAVES = 3 }; /* in a row, then the run ends */
+enum { MAX_FAILED_SAVES = 3 }; /* so many failed saves in a row end the run */
 
 bool run_is_due(const struct train_run *r, const struct every_cfg *e)
 {
@@ -47,7 +47,7 @@ struct saver_spec run_saver(const struct train_run *r)
                                .parts = r->parts};
 }
 
-/* A failure is a warning until it happens too often, or the run cannot do without. */
+/* Handles a failed save. It is a warning until it happens too often, or the run cannot do without the checkpoint. */
 static enum status note_failed_save(struct train_run *r, enum status st, const struct error *why, bool must,
                                     uint64_t step, struct error *err)
 {
@@ -103,7 +103,7 @@ enum status run_measure_skew(struct train_run *r, struct calibration *maps, stru
     return skew_measure_run(&r->skew, &scorer, err);
 }
 
-/* All workers contribute what only they hold; then the leader begins to write. */
+/* Begins a checkpoint. All workers contribute what only they hold; then the leader begins to write. */
 static enum status commit(struct train_run *r, struct calibration *maps, bool must, struct error *err)
 {
     r->last_commit = r->state.step;
@@ -178,7 +178,7 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* A run that fails still keeps the checkpoint on its way, if all servers are there. */
+/* Finishes or drops the checkpoint on its way. A run that fails still keeps it, if all servers are there. */
 static void leave_saving(struct train_run *r, enum status st)
 {
     struct error why;

@@ -12,26 +12,26 @@ struct train_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct trainer *trainer;
-    struct dwa *dwa;          /* NULL: another balance */
+    struct dwa *dwa;          /* NULL unless the losses are balanced by DWA */
     struct wait_times *waits; /* at the leader of several ranks; else NULL */
     struct lane_table lane_table;
-    struct lane_moves *moves; /* which changes that table; NULL with one worker */
+    struct lane_moves *moves; /* changes lane_table; NULL with one worker */
     struct train_state state;
-    /* Both are TRAINER_NO_END for a followed log. With data.one_pass, the first is a limit until
-     * the end of the data is known, and the second is an estimate. */
+    /* The steps of the run and of an epoch. Both are TRAINER_NO_END for a followed log. With data.one_pass, the
+     * first is a limit until the end of the data is known, and the second is an estimate. */
     uint64_t total_steps, steps_per_epoch;
     int64_t step_shift;       /* of step_shapes_shift() */
     uint64_t expected_end;    /* the step that reports name as the last; 0 = none */
-    uint64_t start_rows;      /* that had been trained on at spec->start */
+    uint64_t start_rows;      /* rows that had been trained on at spec->start */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
     uint64_t until;           /* step of the next pause; 0 = none */
     uint64_t last_commit;     /* step of the newest checkpoint; UINT64_MAX = none */
     char *path;               /* of the newest checkpoint (leader) */
     struct saving *saving;    /* a checkpoint on its way (leader), or NULL */
-    struct train_state saved; /* what it holds */
-    bool must_save;           /* without it the run ends */
-    struct saver_base base;   /* what the next one may build on */
-    struct spares *spares;    /* copies for the next one (worker/ckpt/spares.h), or NULL */
+    struct train_state saved; /* the state that the checkpoint on its way holds */
+    bool must_save;           /* the run ends if that checkpoint fails */
+    struct saver_base base;   /* what the next checkpoint may build on */
+    struct spares *spares;    /* copies for the next checkpoint (worker/ckpt/spares.h), or NULL */
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
@@ -39,7 +39,7 @@ struct train_run {
     struct metric_result *results; /* of the last evaluation: evaluator.h */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
-    uint64_t factor_step; /* at which the leader has last measured the factors of amounts */
+    uint64_t factor_step; /* the step at which the leader last measured the factors of amounts */
     json_t *calibrated;   /* the result before and after calibration, or NULL */
     bool *undefined;      /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
@@ -64,7 +64,7 @@ struct saver_spec run_saver(const struct train_run *r);
 
 /* ---- collective, unless said otherwise ---- */
 
-/* r has its spec, and is zeroed otherwise. Close it also after a failure, with the outcome. */
+/* Opens a run. r has its spec, and is zeroed otherwise. Close it also after a failure, with the outcome. */
 enum status run_open(struct train_run *r, struct error *err) MUST_USE;
 void run_close(struct train_run *r, enum status st);
 

@@ -59,8 +59,8 @@ static bool watches_equal_labels(const struct train_run *r)
     return false;
 }
 
-/* A hot start's rule was written for the old rows, and the new ones may lack the labels that it needs. This gives
- * *s another rule, and says so once. `names` are the watched scores, none of which has a value. */
+/* Gives *s another rule of early stopping, and says so once. A hot start's rule was written for the old rows, and
+ * the new ones may lack the labels that it needs. `names` are the watched scores, none of which has a value. */
 static bool replace_rule(struct train_run *r, struct settings *s, const char *names)
 {
     if (!s->hot_start.from || s->hot_start.mode == HOT_COLD || watches_equal_labels(r)) return false;
@@ -277,8 +277,8 @@ static bool result_is_scored(const struct train_run *r)
            spec->publisher || spec->sequel.run;
 }
 
-/* A result that nothing scores only has to be intact. Servers find that out sooner than the
- * leader would, because each loads only its own rows. */
+/* Loads the run's resulting checkpoint, or only verifies it. One that nothing scores only has to be intact. Servers
+ * find that out sooner than the leader would, because each loads only its own rows. */
 static enum status take_result(const struct train_run *r, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
@@ -288,7 +288,7 @@ static enum status take_result(const struct train_run *r, const char *path, stru
     return ST_OK;
 }
 
-/* Leader. A damaged best checkpoint gives way to the last one, which is loaded again because the
+/* Leader. Loads the best checkpoint. A damaged one gives way to the last one, which is loaded again because the
  * servers may hold a part of the damaged one. */
 static enum status load_best_or_last(struct train_run *r, uint64_t *step, struct error *err)
 {

@@ -22,13 +22,13 @@ enum status validation_look(struct train_run *r, bool *better, struct error *err
  * step of the resulting model. If nothing will score that model, its files may only be checked. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
-/* For a resumed run, before its first step. A damaged best checkpoint gives way to the resumed one,
+/* Verifies the best checkpoint of a resumed run, before its first step. A damaged one gives way to the resumed one,
  * or its value would keep every later model from being saved as the best. */
 enum status validation_check_best(struct train_run *r, struct error *err) MUST_USE;
 
-/* For a run that resumes with another early stopping, before its first step. The resumed model and
- * the checkpoint of `earlier_best` are evaluated, and r->state records the better one. The servers
- * then hold the resumed model again. */
+/* Chooses the best model again, before the first step of a run that resumes with another early stopping. The resumed
+ * model and the checkpoint of `earlier_best` are evaluated, and r->state records the better one. The servers then
+ * hold the resumed model again. */
 enum status validation_rejudge(struct train_run *r, uint64_t earlier_best, struct error *err) MUST_USE;
 
 /* Fits the calibration for a checkpoint of this step. *out is NULL except at the leader, and also
@@ -36,8 +36,8 @@ enum status validation_rejudge(struct train_run *r, uint64_t earlier_best, struc
 enum status validation_calibrate(struct train_run *r, struct calibration **out, struct error *err) MUST_USE;
 /* Gives the session the calibration of the checkpoint that is the run's result. */
 enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
-/* For a run without data.eval, r->calibrated gets its effect on data.valid, and r->results the
- * calibrated metrics. Otherwise validation_measure() gives these on data.eval. */
+/* Measures the calibration of a run without data.eval: r->calibrated gets its effect on data.valid, and r->results
+ * the calibrated metrics. Otherwise validation_measure() gives these on data.eval. */
 enum status validation_compare(struct train_run *r, struct error *err) MUST_USE;
 
 /* Leader, after validation_compare(). Gives the warnings about the metrics on data.valid, unless data.eval has given

@@ -10,7 +10,7 @@
 /* The assumed cost of a barrier, in seconds. */
 #define BENCH_BARRIER_S 5e-6
 
-/* All figures are for one step. */
+/* The times of a step's phases. All figures are for one step. */
 struct step_phases {
     struct threads_account account; /* of `steps` steps */
     size_t steps;
@@ -24,8 +24,8 @@ struct step_phases {
 enum status bench_phases(struct trainer *t, struct threads *threads, size_t rounds, struct step_phases *out,
                          struct error *err) MUST_USE;
 
-/* {"total_us", "critical_path_us", "barriers", "serial_us", "predicted_us", "phases":
- * [{"name", "total_us", "busiest_us", "barriers"}]}, or NULL without memory. */
+/* Returns the times as JSON, or NULL without memory: {"total_us", "critical_path_us", "barriers", "serial_us",
+ * "predicted_us", "phases": [{"name", "total_us", "busiest_us", "barriers"}]}. */
 json_t *bench_phases_json(const struct step_phases *p);
 
 #endif

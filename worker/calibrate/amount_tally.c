@@ -4,7 +4,7 @@
 
 enum {
     OCTAVE_OF_ONE = 48,
-    GAP_OCTAVES = 3, /* that are empty below a stray label */
+    GAP_OCTAVES = 3, /* empty octaves below a stray label */
     STRAY_ONE_IN = 100,
     LEAST_POSITIVE = 20, /* among fewer labels, none is stray */
     HANDFUL = 5

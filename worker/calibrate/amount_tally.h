@@ -15,7 +15,7 @@ struct amount_total {
     double n_positive; /* labels above 0 */
 };
 
-/* A zeroed struct has no rows. */
+/* The sums for each octave (power of 2) of the labels. A zeroed struct has no rows. */
 struct amount_tally {
     struct amount_octave {
         struct amount_total total;
@@ -23,7 +23,7 @@ struct amount_tally {
     } octaves[AMOUNT_OCTAVES];
 };
 
-/* A row without a label, a weight or a finite prediction does not count. */
+/* Adds a row, unless it lacks a label, a weight or a finite prediction. */
 void amount_tally_add(struct amount_tally *t, float label, float prediction, float weight);
 struct amount_total amount_tally_total(const struct amount_tally *t);
 

@@ -28,12 +28,12 @@ void calibrator_add(struct histograms *t, const struct session *s, size_t by, co
     }
 }
 
-/* What one thread has added. */
+/* The histograms that one thread has filled. */
 struct fitting {
     _Alignas(64) const struct session *session;
     size_t by;
     struct histograms histograms;
-    struct histograms *all; /* the worker's */
+    struct histograms *all; /* the whole worker's histograms */
 };
 
 static enum status add_block(void *arg, UNUSED uint64_t block, const struct batch *b, const float *logits,
@@ -44,7 +44,8 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     return ST_OK;
 }
 
-/* With many segments, each thread would otherwise hold nearly all bins. */
+/* Moves a thread's bins to the worker's once they are many. With many segments, each thread would otherwise hold
+ * nearly all bins. */
 static enum status limit_bins(void *arg, UNUSED uint64_t block, UNUSED const struct batch *b,
                               UNUSED const float *logits, UNUSED struct error *err)
 {

@@ -30,8 +30,8 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, s
  * distance between the prediction and the label of these tenths. */
 enum status calibrator_evaluate(const struct scorer_spec *scorer, const char *what, struct metric_result *results,
                                 json_t **out, struct error *err) MUST_USE;
-/* That comparison from results[n_tasks] that are known. `measured`: they have tenths, and are
- * results[n_scores]. */
+/* Builds the comparison of calibrator_evaluate() from results[n_tasks] that are known. With `measured`, they have
+ * tenths, and are results[n_scores]. */
 json_t *calibrator_comparison(const struct calibration *c, const char *what, const struct metric_result *before,
                               const struct metric_result *after, bool measured);
 /* Prints a comparison for people; nothing for NULL. */

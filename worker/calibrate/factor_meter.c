@@ -12,10 +12,10 @@
 #define WHAT "the factors of amounts"
 
 enum {
-    ROUND_BLOCKS = 16, /* are scored at once; a pass gets one round */
-    LEAST_BLOCKS = 32, /* of a run */
+    ROUND_BLOCKS = 16, /* blocks that are scored at once; a pass gets one round */
+    LEAST_BLOCKS = 32, /* the fewest blocks that a run samples */
     MOST_BLOCKS = 512,
-    HALF_LIFE_LABELS = 2000 /* positive ones, after which earlier sums count half */
+    HALF_LIFE_LABELS = 2000 /* positive labels after which earlier sums count half */
 };
 /* The sample is large enough once its factor has this relative standard error. */
 static const double ENOUGH_PRECISION = 0.02;
@@ -81,7 +81,7 @@ static size_t common_divisor(size_t a, size_t b)
     return a;
 }
 
-/* Steps of this length visit each of n blocks once, and any number of them is spread evenly. */
+/* Returns a stride that visits each of n blocks once, and spreads any number of visits evenly. */
 static size_t golden_stride(size_t n)
 {
     size_t stride = (size_t)((double)n * (sqrt(5) - 1) / 2);
@@ -126,7 +126,8 @@ static enum status add_round(struct meter *m, struct range places, struct error 
     return st;
 }
 
-/* The error comes from the spread among the n blocks, since the rows of one block may be alike. */
+/* Whether the first n blocks give precise factors. The error comes from the spread among the blocks, since the rows
+ * of one block may be alike. */
 static bool is_precise(const struct meter *m, size_t n)
 {
     for (size_t k = 0; k < m->session->spec.settings->n_tasks; k++) {

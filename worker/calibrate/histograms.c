@@ -30,7 +30,7 @@ void histograms_close(struct histograms *t)
     *t = (struct histograms){0};
 }
 
-/* NULL when memory is short. */
+/* Finds or adds the bin at a place; NULL when memory is short. */
 static struct exact_bin *bin_at(struct histograms *t, const struct bin_place *p)
 {
     uint32_t segment = p->in_segment ? key_set_add(&t->segments, p->segment) : 0;
@@ -140,7 +140,8 @@ enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks,
     return error_hint(err, ST_NOINPUT, "use the release that wrote the checkpoint");
 }
 
-/* A place occurs at most twice, so the order of equal ones does not change their sum. */
+/* Sorts the bins, and sums those of one place. A place occurs at most twice, so the order of equal ones does not
+ * change their sum. */
 static void unite_places(struct evidence *e)
 {
     size_t n = 0;

@@ -13,20 +13,20 @@
 
 enum { HISTOGRAM_BINS_PER_UNIT = 16, HISTOGRAM_BINS = 2 * CALIBRATION_REACH * HISTOGRAM_BINS_PER_UNIT };
 
-/* Bins are sorted by these members, in this order. */
+/* Identifies a bin. Bins are sorted by these members, in this order. */
 struct bin_place {
     uint64_t in_segment; /* 0: the bin is of all rows, and `segment` is 0 */
     uint64_t segment;
     uint32_t task, bin;
 };
 
-/* Plain data, which checkpoints store. */
+/* The sums of one bin. Plain data, which checkpoints store. */
 struct evidence_bin {
     struct bin_place place;
     double rows, weight, positive, logit; /* the sums of 1, w, w y and w z */
 };
 
-/* A zeroed struct is empty. */
+/* The joined histograms of all workers. A zeroed struct is empty. */
 struct evidence {
     struct evidence_bin *bins; /* [n] sorted by place; each has some weight */
     size_t n;
@@ -34,10 +34,10 @@ struct evidence {
 void evidence_close(struct evidence *e);
 /* Multiplies all sums by a factor up to 1, and drops the bins that have faded away. */
 void evidence_fade(struct evidence *e, double factor);
-/* Replaces it by stored bins. ST_NOINPUT if they are not valid for so many tasks. */
+/* Replaces the evidence by stored bins. ST_NOINPUT if they are not valid for so many tasks. */
 enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks, struct error *err) MUST_USE;
 
-/* A zeroed struct is empty. */
+/* The histograms of one worker or thread. A zeroed struct is empty. */
 struct histograms {
     struct key_set segments, places;
     struct exact_bin *bins; /* [places.n] */
@@ -51,7 +51,7 @@ struct labelled_logit {
     const uint64_t *segment; /* NULL without segments */
     float logit, label, weight;
 };
-/* A row without a label, a weight or a finite logit does not count. */
+/* Adds a row, unless it lacks a label, a weight or a finite logit. */
 void histograms_add(struct histograms *t, const struct labelled_logit *row);
 
 /* Adds the histograms of another thread, and empties them. */

@@ -57,7 +57,7 @@ static double objective(const struct problem *p, const double *x)
 /* ---- Newton's step ---- */
 
 struct derivatives {
-    double gradient[N], hessian[N][N]; /* its lower triangle */
+    double gradient[N], hessian[N][N]; /* only the Hessian's lower triangle */
 };
 
 static void add_prior(const struct map_prior *prior, const double *x, struct derivatives *d)
@@ -125,8 +125,8 @@ static double improve(const struct problem *p, double *x, double *loss)
 
 /* ---- the whole ---- */
 
-/* The centre is the points' mean logit. The bounds keep each slope of the map at MAP_LEAST_SLOPE
- * or more, or at the prior's if that is less. */
+/* Sets up the fit. Its centre is the points' mean logit. The bounds keep each slope of the map at MAP_LEAST_SLOPE or
+ * more, or at the prior's if that is less. */
 static struct problem problem_of(const struct map_point *points, size_t n, const struct map_prior *prior)
 {
     struct problem p = {.points = points, .n = n, .prior = prior};

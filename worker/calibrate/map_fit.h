@@ -18,15 +18,15 @@ struct map_point {
     double logit, weight, positive;
 };
 
-/* The difference d(z) between the map and `map` has these precisions (1 / variance). */
+/* The prior of a fit: the difference d(z) between the fitted map and `map` has these precisions (1 / variance). */
 struct map_prior {
     struct calibration_map map;
-    double level; /* of d at the mean logit of the rows */
-    double slope; /* of the slope of d in each piece */
-    double bend;  /* of the change of that slope from piece to piece */
+    double level; /* precision of d at the mean logit of the rows */
+    double slope; /* precision of the slope of d in each piece */
+    double bend;  /* precision of the change of d's slope from piece to piece */
 };
 
-/* The points must have some weight, and the precisions must be above 0. */
+/* Fits a map to points[n]. They must have some weight, and the precisions must be above 0. */
 struct calibration_map map_fit(const struct map_point *points, size_t n, const struct map_prior *prior);
 
 #endif

@@ -116,7 +116,7 @@ static double level_variance(const struct schema *schema, const struct evidence 
     return fmin(fmax(scale > 0 ? excess / scale : 0, LEAST_VARIANCE), MOST_VARIANCE);
 }
 
-/* The histogram of all rows comes before those of the segments. */
+/* Fits all maps of one task. The histogram of all rows comes before those of the segments. */
 static void fit_task(struct calibration *c, const struct evidence *e, size_t task)
 {
     struct calibration_map *maps = c->maps[task];

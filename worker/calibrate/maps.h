@@ -8,7 +8,7 @@
 
 #include "worker/calibrate/histograms.h"
 
-/* A task whose rows lack positives or negatives gets the identity. */
+/* Fits the maps of all tasks and segments. A task whose rows lack positives or negatives gets the identity. */
 enum status maps_fit(const struct schema *schema, const struct evidence *e, struct calibration **out,
                      struct error *err) MUST_USE;
 

@@ -25,9 +25,9 @@ struct renewal {
     size_t by;
     struct histograms histograms;
     struct progressive *before, *after;
-    struct metric_result *results; /* [2, n_tasks] of these */
+    struct metric_result *results; /* [2, n_tasks] before and after calibration */
     float *calibrated;             /* [SCORE_BLOCK, n_tasks] */
-    /* At the leader. */
+    /* Only the leader uses the members below. */
     struct evidence evidence;
     json_t *comparison;
     bool has_warned; /* of too many segments */

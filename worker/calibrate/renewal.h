@@ -20,8 +20,8 @@
 #include "worker/eval/scorer.h"
 
 struct renewal;
-/* *out is NULL if the configuration has no calibration, and the other functions then do
- * nothing. The scorer needs no data. Not collective. Close the result also after a failure. */
+/* Prepares the renewal of the calibration. *out is NULL if the configuration has none, and the other functions then
+ * do nothing. The scorer needs no data. Not collective. Close the result also after a failure. */
 enum status renewal_open(struct session *session, const struct scorer_spec *scorer, struct renewal **out,
                          struct error *err) MUST_USE;
 void renewal_close(struct renewal *r);
@@ -31,7 +31,7 @@ void renewal_close(struct renewal *r);
 enum status renewal_before_pass(struct renewal *r, struct dataset *pass, uint64_t rows_learnt,
                                 struct error *err) MUST_USE;
 
-/* The rest is for the leader. */
+/* The functions below are for the leader. */
 
 /* How the earlier maps did on the last pass (calibrator_comparison), or NULL. Borrowed. */
 json_t *renewal_comparison(const struct renewal *r);

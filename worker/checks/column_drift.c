@@ -10,8 +10,8 @@
 #define WHAT "the checks of the columns"
 
 enum {
-    FEWEST_ITEMS = 30, /* with earlier rows */
-    ITEMS_OF_LEVEL = 8 /* A value that fewer items end with says nothing about the others. */
+    FEWEST_ITEMS = 30, /* items with earlier rows that a verdict needs */
+    ITEMS_OF_LEVEL = 8 /* a value that fewer items end with says nothing about the others */
 };
 /* Amounts drift if rises outnumber falls, or the reverse, by this share of the rows, and if they
  * move by that share of their spread. */
@@ -20,7 +20,7 @@ static const double LEAST_SHARE = 0.5, LEAST_SHIFT = 0.25;
 static const double LEAST_MOVED = 0.3;
 
 struct sampled_item {
-    uint32_t latest; /* row */
+    uint32_t latest; /* the item's latest row */
     uint32_t n_earlier;
 };
 
@@ -30,7 +30,7 @@ struct level {
 
 struct change {
     struct sampled_value earlier, latest;
-    double weight; /* those of one item add up to 1 */
+    double weight; /* the weights of one item's changes add up to 1 */
 };
 
 struct comparison {

@@ -8,13 +8,13 @@
 
 /* Rows in the order of the log, which decides between equal times. */
 struct drift_sample {
-    const uint64_t *items; /* [n] like the others; 0: missing */
+    const uint64_t *items; /* [n] as are times and values; 0: missing */
     const double *times;
     const struct sampled_value *values;
     size_t n;
 };
 
-/* *drifts is false if the sample is too small to tell. */
+/* Tells whether the sampled column drifts. *drifts is false if the sample is too small to tell. */
 enum status column_drift_find(const struct drift_sample *s, bool *drifts, struct error *err) MUST_USE;
 
 #endif

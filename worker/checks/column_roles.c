@@ -23,7 +23,7 @@ static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
 
-/* A column is read from its kept text, or else from a feature that has it as it is. */
+/* A column under check. It is read from its kept text, or else from a feature that has it as it is. */
 struct checked_column {
     const char *name;
     enum role role;
@@ -61,8 +61,8 @@ static bool is_listed(const struct column_roles *c, const char *name)
     return false;
 }
 
-/* A column of a side table belongs to its key, but a table that is keyed by the row itself may
- * still tell the user's side about the item. */
+/* Whether a column can contradict this role. A column of a side table belongs to its key, but a table that is keyed
+ * by the row itself may still tell the user's side about the item. */
 static bool needs_check(const struct schema *s, const char *name, enum role role)
 {
     const char *user = s->settings->data.user.text;
@@ -95,7 +95,7 @@ static enum status add_item_columns(struct column_roles *c, struct error *err)
     return st;
 }
 
-/* With the feature SIZE_MAX, the columns are those of the named scores. */
+/* Adds the columns that a feature is computed from, or with SIZE_MAX those of the named scores. */
 static enum status add_sources(struct column_roles *c, size_t feature, enum role role, struct error *err)
 {
     struct column_sources sources = {.schema = c->schema};
@@ -107,7 +107,7 @@ static enum status add_sources(struct column_roles *c, size_t feature, enum role
     return st;
 }
 
-/* A column keeps the first role that it gets. */
+/* Chooses the columns to check. A column keeps the first role that it gets. */
 static enum status choose_columns(struct column_roles *c, const struct model_tables *t, struct error *err)
 {
     for (size_t f = 0; f < c->schema->n_features; f++)
@@ -185,7 +185,8 @@ static struct sampled_value feature_value(const struct page *p, size_t feature, 
     return v;
 }
 
-/* A column that the page lacks has one value, and so is never reported. */
+/* Adds a column's values in these rows to the sample. A column that the page lacks has one value, and so is never
+ * reported. */
 static void add_values(struct column_roles *c, struct checked_column *column, const struct page_slice *s)
 {
     const struct column *texts = kept_column(s->page, column->name);

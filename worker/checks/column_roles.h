@@ -13,10 +13,10 @@
 #include "data/prepared/rows/filter.h"
 #include "model/assemble/tables.h"
 
-enum { COLUMN_ROLES_ROWS = 32768 }; /* that a sample holds */
+enum { COLUMN_ROLES_ROWS = 32768 }; /* rows that a sample holds */
 
 struct column_roles;
-/* The arguments are borrowed. *out is NULL if no column needs a check. */
+/* Creates the check, which borrows the arguments. *out is NULL if no column needs one. */
 enum status column_roles_create(const struct schema *s, const struct model_tables *tables, struct column_roles **out,
                                 struct error *err) MUST_USE;
 void column_roles_destroy(struct column_roles *c);

@@ -15,18 +15,18 @@
 #define WHAT "the check for dominant ids"
 
 enum {
-    /* Many short stretches meet a burst wherever it is. */
+    /* The sample consists of many short stretches of rows, which meet a burst wherever it is. */
     N_STRETCHES = 512,
     STRETCH_ROWS = 512,
     SAMPLE_ROWS = N_STRETCHES * STRETCH_ROWS,
     /* A dominant id has at least so many rows, and so many times those of an ordinary one. */
     FEWEST_ROWS = 100,
     FACTOR = 5,
-    FREQUENT_ITEMS = 20, /* that fill a list */
+    FREQUENT_ITEMS = 20, /* about as many items as fill a list */
     MOST_WARNINGS = 5,   /* about users, in one check */
     LONGEST_SHOWN = 200  /* bytes of an id */
 };
-/* The least share of all rows. */
+/* The least share of all positive rows that a dominant item has. */
 static const double ITEM_SHARE = 0.05;
 
 struct id_counts {
@@ -80,7 +80,7 @@ void dominant_ids_destroy(struct dominant_ids *d)
 
 /* ---- the sample ---- */
 
-/* NULL if the page lacks it. */
+/* Returns the page's column of these ids, or NULL if the page lacks it. */
 static const struct column *column_of(const struct page *p, const struct id_counts *c)
 {
     size_t kept = c->column ? layout_kept(p->layout, c->column) : SIZE_MAX;
@@ -191,7 +191,8 @@ static size_t items_with_more(const struct dominant_ids *d, uint32_t rows)
     return n;
 }
 
-/* Rows without a user must stay, and a comparison with a missing value would drop them. */
+/* The hint for leaving out an id's rows. Rows without a user must stay, and a comparison with a missing value would
+ * drop them. */
 #define LEAVE_OUT "leave its rows out with data.train.where: 'coalesce(`%s` != \"%s\", 1)'"
 
 static void warn_of_busy_users(struct dominant_ids *d)
@@ -216,7 +217,8 @@ static bool makes_item_frequent(const struct dominant_ids *d, const struct pair 
     return 2 * p->rows > of_item && items_with_more(d, of_item) < FREQUENT_ITEMS;
 }
 
-/* repeats[users] are 0 at first, and get each user's most rows of one item. */
+/* Warns of users whose repeats make an item frequent. repeats[users] are 0 at first, and get each user's most rows
+ * of one item. */
 static void warn_of_repeats(struct dominant_ids *d, uint32_t *repeats)
 {
     for (size_t i = 0; i < d->pair_keys.n; i++) {
@@ -237,7 +239,8 @@ static void warn_of_repeats(struct dominant_ids *d, uint32_t *repeats)
     }
 }
 
-/* An item that one user has made frequent is no placeholder. The warning names that user instead. */
+/* Whether one user has most of an item's rows. Such an item is no placeholder, and the warning names that user
+ * instead. */
 static bool is_mostly_of_one_user(const struct dominant_ids *d, size_t item)
 {
     for (size_t i = 0; i < d->pair_keys.n; i++)

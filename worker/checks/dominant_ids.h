@@ -12,12 +12,12 @@
 #include "data/prepared/dataset.h"
 
 struct dominant_ids;
-/* The settings are borrowed. *out is NULL without a retrieval task. */
+/* Creates the check, which borrows the settings. *out is NULL without a retrieval task. */
 enum status dominant_ids_create(const struct settings *s, struct dominant_ids **out, struct error *err) MUST_USE;
 void dominant_ids_destroy(struct dominant_ids *d);
 
-/* Reads an even sample of the rows, and warns of such ids that have had no warning. Small
- * passes are judged together with those before them. */
+/* Reads an even sample of the rows, and warns of dominant ids that have had no warning. Small passes are judged
+ * together with those before them. */
 enum status dominant_ids_check(struct dominant_ids *d, const struct dataset *rows, struct error *err) MUST_USE;
 
 #endif

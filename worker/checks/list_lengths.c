@@ -43,7 +43,8 @@ static const struct counter_cfg *counter_of(const struct schema *s, size_t featu
     return schema_computes(s, column) ? counter_named(&s->settings->data, column) : NULL;
 }
 
-/* A list that is cut at its oldest end stays aligned with a longer one. */
+/* Returns the length at which a list is cut at its oldest end, or SIZE_MAX. Such a list stays aligned with a longer
+ * one. */
 static size_t harmless_limit(const struct schema *s, size_t feature, enum keep_side newest)
 {
     const struct feature_cfg *cfg = s->features[feature].cfg;
@@ -52,7 +53,8 @@ static size_t harmless_limit(const struct schema *s, size_t feature, enum keep_s
     return cfg->max_len && cfg->keep == newest ? smaller(limit, cfg->max_len) : limit;
 }
 
-/* The check of the configuration reports the counters that cannot be aligned. */
+/* Whether the lengths of two lists must be compared. The check of the configuration already reports the counters
+ * that cannot be aligned. */
 static bool needs_check(const struct schema *s, const size_t features[2])
 {
     const struct counter_cfg *a = counter_of(s, features[0]);

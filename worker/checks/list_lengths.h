@@ -7,7 +7,7 @@
 #include "model/blocks/graph.h"
 
 struct list_lengths;
-/* The arguments are borrowed. *out is NULL if no lists need a check. */
+/* Creates the check, which borrows the arguments. *out is NULL if no lists need one. */
 enum status list_lengths_create(const struct schema *s, const struct graph *g, struct list_lengths **out,
                                 struct error *err) MUST_USE;
 void list_lengths_destroy(struct list_lengths *l);

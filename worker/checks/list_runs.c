@@ -10,10 +10,10 @@
 #define WHAT "the check of data.group"
 
 enum { LEAST_FOLLOWED_ROWS = 1000, LANES_OF_LONG_LIST = 4 };
-/* A few groups may come twice, and a log may have many lists of one item. */
+/* The limits for a warning. A few groups may come twice, and a log may have many lists of one item. */
 static const double MOST_RUNS_OF_GROUP = 1.5, LEAST_MEAN_LENGTH = 1.1;
 
-/* Rows without a group belong to no run. */
+/* Counts of the runs of neighbouring rows with one group. Rows without a group belong to no run. */
 struct run_counts {
     size_t rows, grouped_rows, runs;
 };
@@ -84,7 +84,8 @@ static bool warn_scattered(const struct list_runs *l)
     return true;
 }
 
-/* A sample of a large, shuffled log has hardly any group twice, and so looks like this too. */
+/* Warns if nearly all lists have one row. A sample of a large, shuffled log has hardly any group twice, and so looks
+ * like this too. */
 static bool warn_single(const struct list_runs *l)
 {
     if ((double)l->n.grouped_rows >= LEAST_MEAN_LENGTH * (double)l->n.runs) return false;

@@ -6,7 +6,7 @@
 #include "data/prepared/rows/page.h"
 
 struct list_runs;
-/* The settings are borrowed. *out is NULL if no task has such a loss. */
+/* Creates the check, which borrows the settings. *out is NULL if no task has a loss within lists. */
 enum status list_runs_create(const struct settings *s, struct list_runs **out, struct error *err) MUST_USE;
 void list_runs_destroy(struct list_runs *l);
 

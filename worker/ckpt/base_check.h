@@ -10,7 +10,8 @@
 /* Whether an increment may build on the base. Training waits for this, so rows are read only if a
  * file of the chain has changed. */
 bool base_check_before_save(const char *dir, struct saver_base *base);
-/* Reads the whole chain if that is due (common/base/os/recheck.h). It gives up on a large chain once *stop is set. */
+/* Verifies the whole chain of checkpoints if that is due (common/base/os/recheck.h). It gives up on a large chain
+ * once *stop is set. */
 void base_check_after_save(const char *dir, struct saver_base *base, const atomic_bool *stop);
 
 #endif

@@ -1,5 +1,5 @@
-/* Each id feature counts its keys in a hash set. They are sorted only when a table is
- * asked for (data_keys.h). */
+/* Collects the keys of examples (data_keys.h). Each id feature counts its keys in a hash set. They are sorted only
+ * when a table is asked for. */
 #include "worker/ckpt/data_keys.h"
 
 #include <stdlib.h>
@@ -118,7 +118,7 @@ static uint64_t key_of(const struct key_use *use)
 }
 KEY_SORT_DEFINE(sort_by_key, struct key_use, key_of)
 
-/* 0 for a feature that does not have this table. */
+/* Returns a feature's number of keys in a table, or 0 if it does not have this table. */
 static size_t count_keys(const struct data_keys *k, size_t feature, size_t table)
 {
     const struct schema_feature *f = &k->session->schema->features[feature];

@@ -9,7 +9,7 @@
 
 struct data_keys;
 
-/* The session is borrowed, and must have its model. */
+/* Creates an empty set of keys. The session is borrowed, and must have its model. */
 enum status data_keys_create(const struct session *s, struct data_keys **out, struct error *err) MUST_USE;
 void data_keys_destroy(struct data_keys *k); /* NULL is fine */
 
@@ -21,11 +21,11 @@ enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint
 
 struct key_use {
     uint64_t key;
-    uint32_t feature; /* of the schema */
-    uint32_t times;   /* that the feature has looked it up; it stops at UINT32_MAX */
+    uint32_t feature; /* an index in the schema */
+    uint32_t times;   /* look-ups of the key by the feature; it stops at UINT32_MAX */
 };
 
-/* Both arrays are in (bucket, key) order. */
+/* The keys that the examples look up in one table. Both arrays are in (bucket, key) order. */
 struct table_keys {
     struct key_use *uses; /* one for each key and feature */
     uint64_t *keys;       /* distinct */

@@ -32,7 +32,7 @@ static enum status place(const struct model_tensor *t, const struct named_array 
     return ST_OK;
 }
 
-/* The stored tensor also stands for the raw weights, unless their slot follows. */
+/* Loads a tensor's weights. They also stand for the raw weights, unless the slot of those follows. */
 static enum status take_weights(struct dense_loading *l, size_t tensor, const struct named_array *a, struct error *err)
 {
     const struct model_tensor *t = &l->tensors[tensor];

@@ -4,7 +4,8 @@
 #include "data/feature/vector_tables.h"
 #include "worker/ckpt/data_keys.h"
 
-/* One thread finds the keys, but all threads of all servers would load the rows. */
+/* Finding the keys pays only with so many stored rows for each look-up: one thread finds them, but all threads of
+ * all servers would load the rows. */
 enum { LEAST_ROWS_PER_LOOKUP = 8 };
 
 static enum status list_keys(const struct data_keys *found, size_t source, struct arena *arena, struct wire_keys *out,

@@ -7,8 +7,8 @@
 #include "common/store/ckpt/ckpt.h"
 #include "worker/session/session.h"
 
-/* *keys gets a list for each of the model's tables, which the arena owns. It is NULL if
- * finding them would take about as long as loading all rows. */
+/* Lists the keys that the data set looks up. *keys gets a list for each of the model's tables, which the arena owns.
+ * It is NULL if finding them would take about as long as loading all rows. */
 enum status needed_rows_find(const struct session *s, struct dataset *data, const struct ckpt *ckpt,
                              struct arena *arena, const struct wire_keys **keys, struct error *err) MUST_USE;
 

@@ -22,9 +22,9 @@ struct spares {
     size_t n_files;
     size_t *own; /* [n_own] the indices of those that this worker copies */
     size_t n_own;
-    char dir[PATH_MAX], folder[PATH_MAX + 32]; /* the second is empty if there is none */
+    char dir[PATH_MAX], folder[PATH_MAX + 32]; /* `folder` is empty if there is none */
     struct ckpt_spares place;
-    bool have_begun; /* at any worker */
+    bool have_begun; /* some worker has begun to copy */
     struct background thread;
     atomic_bool is_copying, stop;
 };
@@ -63,7 +63,7 @@ enum status spares_create(const struct session *session, const char *run_dir, st
     return ST_OK;
 }
 
-/* What cannot be removed now is swept by the next start. */
+/* Removes the folder of copies. What cannot be removed now is swept by the next start. */
 static void remove_folder(struct spares *s)
 {
     if (!team_self(s->team) && *s->folder) {

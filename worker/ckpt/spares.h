@@ -9,10 +9,10 @@
 #include "common/store/ckpt/ckpt_spares.h"
 #include "worker/session/session.h"
 
-/* All functions accept NULL, and then do nothing. */
+/* One worker's background copying of counter files. All functions accept NULL, and then do nothing. */
 struct spares;
 
-/* Collective. *out is NULL if the states are small, or the job follows a log. */
+/* Collective. Prepares the copying. *out is NULL if the counters' states are small, or the job follows a log. */
 enum status spares_create(const struct session *session, const char *run_dir, struct spares **out,
                           struct error *err) MUST_USE;
 /* Stops the copying, and removes what no checkpoint has taken. */
@@ -24,7 +24,7 @@ enum status spares_begin(struct spares *s, uint64_t unfinished, struct error *er
 bool spares_are_on_their_way(const struct spares *s);
 /* Collective. Waits for the copies of all workers. */
 enum status spares_end(struct spares *s, struct error *err) MUST_USE;
-/* At the leader: where they are, or NULL. It is valid until the next spares_begin(). */
+/* At the leader: returns the folder of the copies, or NULL. It is valid until the next spares_begin(). */
 const char *spares_folder(const struct spares *s);
 
 #endif

@@ -6,7 +6,7 @@
 
 /* Fills params[P] with the running mean if the servers keep one, or else with the raw weights. */
 enum status client_scoring_weights(struct client *c, float *params, struct error *err) MUST_USE;
-/* mean[P], and counts[P] of the updates that each weight has had. */
+/* Set and read the running mean[P], and counts[P] of the updates that each weight has had. */
 enum status client_mean_put(struct client *c, const float *mean, const float *counts, struct error *err) MUST_USE;
 enum status client_mean_get(struct client *c, float *mean, float *counts, struct error *err) MUST_USE;
 /* Sets the limit of running_mean_add() for the following steps. */

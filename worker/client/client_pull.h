@@ -22,10 +22,10 @@ struct pulled_piece {
     size_t n_servers;
 };
 
-/* The piece is valid during the call. */
+/* Receives one piece of a pull, which is valid during the call. */
 typedef void pulled_take(void *arg, struct pulled_piece piece);
 
-/* keys[n_tables] are those of client_pull(). */
+/* Pulls the rows of keys[n_tables], as client_pull() does, and passes each piece to `take`. */
 enum status client_pull_pieces(struct client *c, const struct wire_keys *keys, pulled_take *take, void *arg,
                                struct error *err) MUST_USE;
 

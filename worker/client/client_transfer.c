@@ -20,7 +20,8 @@ struct transfer {
     struct error why;
 };
 
-/* A server without dense parameters gets one empty piece, which carries the counters. */
+/* Divides a server's dense parameters into pieces. A server without any gets one empty piece, which carries the
+ * counters. */
 static struct server_pieces plan_pieces(const struct transfer *t, size_t server)
 {
     const struct client *c = t->client;
@@ -92,7 +93,8 @@ static size_t list_awaited(struct transfer *t, size_t first)
     return n;
 }
 
-/* Each reply makes room for the server's next piece. Servers whose replies are here take turns. */
+/* Exchanges all pieces. Each reply makes room for the server's next piece. Servers whose replies are here take
+ * turns. */
 static enum status run(struct transfer *t, struct error *err)
 {
     struct client *c = t->client;

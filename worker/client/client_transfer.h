@@ -6,7 +6,8 @@
 #include "common/base/partition.h"
 #include "worker/client/client.h"
 
-/* The two functions get the piece's range in the whole dense vector. Either may be NULL. */
+/* A request for all dense parameters. `write` and `read` get a piece's range in the whole dense vector. Either may
+ * be NULL. */
 struct dense_transfer {
     enum wire_kind kind;
     /* The bytes that travel for each weight. */
@@ -18,8 +19,8 @@ struct dense_transfer {
     void *arg;
 };
 
-/* If a piece fails, no more are sent, and the replies in flight are dropped. The client can then
- * make other requests, unless it has lost a server. */
+/* Sends the request to all servers, piece by piece. If a piece fails, no more are sent, and the replies in flight
+ * are dropped. The client can then make other requests, unless it has lost a server. */
 enum status client_transfer(struct client *c, const struct dense_transfer *what, struct error *err) MUST_USE;
 
 #endif

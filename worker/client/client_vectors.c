@@ -1,4 +1,4 @@
-/* Both requests are a WIRE_PUT_ROWS, with or without weights. */
+/* The requests of client_vectors.h. Both are a WIRE_PUT_ROWS, with or without weights. */
 #include "worker/client/client_vectors.h"
 
 #include "worker/client/client_impl.h"

@@ -7,7 +7,7 @@
 /* Gives the keys these rows[n, dim]. A row of zeros removes its key. */
 enum status client_put_rows(struct client *c, size_t table, struct wire_keys keys, const float *rows,
                             struct error *err) MUST_USE;
-/* Removes the rows of all other keys, and adds their number to *removed. */
+/* Removes the rows of all keys but these, and adds their number to *removed. */
 enum status client_keep_rows(struct client *c, size_t table, struct wire_keys keys, uint64_t *removed,
                              struct error *err) MUST_USE;
 

@@ -1,4 +1,5 @@
-/* The stored list is a word that says whether it has all files that were ever counted, and an entry for each file. */
+/* Keeps the list of counted files (counted_files.h). The stored list is a word that says whether it has all files
+ * that were ever counted, and an entry for each file. */
 #include "worker/counters/counted_files.h"
 
 #include <math.h>
@@ -32,7 +33,8 @@ void counted_files_close(struct counted_files *c)
     *c = (struct counted_files){0};
 }
 
-/* A command may give other rows each time, and the events of old rows may be gone although their files are not. */
+/* Whether a run keeps a list of its counted files. A command may give other rows each time, and the events of old
+ * rows may be gone although their files are not. */
 static bool keeps_list(const struct data_cfg *data)
 {
     return counters_read_earlier_rows(data) && !data->train.command.n && !stand_in_may_lack_events(data);
@@ -55,7 +57,8 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
     return arena_status(&c->arena, WHAT, err);
 }
 
-/* The hash of a large file is only of samples, so any write to that file counts as a change. */
+/* Fills in how a present file relates to the stored list. The hash of a large file is only of samples, so any write
+ * to that file counts as a change. */
 static void describe(struct file_facts *c, const struct classified_file *found, struct present_file *f)
 {
     const struct file_match m = found->match;
@@ -102,7 +105,8 @@ static enum status list_files(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* The list numbers the counters as the checkpoint's configuration does. */
+/* Converts the outcome bits of the stored list, which numbers the counters as the checkpoint's configuration does,
+ * to the present numbers. */
 static uint32_t renumber(const struct data_cfg *now, const struct counter_fates *fates, uint32_t outcomes)
 {
     uint32_t bits = 0;
@@ -169,7 +173,8 @@ static enum status glance_at_others(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* Some runs, as those of `mtps train`, keep no list, but their record of learnt files can stand in. */
+/* Tells whether all files that the checkpoint has learnt are still there, unchanged. Some runs, as those of `mtps
+ * train`, keep no list of counted files, but their record of learnt files can replace it. */
 static enum status has_learnt_files(struct comparison *c, struct ckpt *hot, bool *out, struct error *err)
 {
     struct learnt *l;

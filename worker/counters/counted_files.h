@@ -14,14 +14,16 @@ struct counted_files {
 };
 void counted_files_close(struct counted_files *c);
 
-/* Decides for a new run, while no file is left out. `hot` may be NULL. `keeps_settings`: it has the user's settings
- * of that run. Files that cannot be read are left for the training to report. */
+/* Decides which files a new run reads and counts; none may be left out yet. `hot`, the checkpoint of its hot start,
+ * may be NULL. `keeps_settings`: the new run has the user's settings of that checkpoint's run. Files that cannot be
+ * read are left for the training to report. */
 enum status counted_files_plan(const struct settings *s, struct ckpt *hot, bool keeps_settings,
                                struct counted_files *out, struct error *err) MUST_USE;
 /* Gives `left_out` for a resume: the files that the run has left out, unless they have changed since. */
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed, struct counted_files *out,
                                  struct error *err) MUST_USE;
-/* What the run has decided. Without a list, no file is known to be lost. `c` may be NULL. */
+/* Returns how the run has decided to read its files. Without a list of counted files, none is known to be lost. `c`
+ * may be NULL. */
 struct file_decision counted_files_decision(const struct data_cfg *data, const struct carried *c);
 
 #endif

@@ -6,10 +6,11 @@
 #include "data/counters/arithmetic/continued.h"
 
 struct counter_fates {
-    struct settings *then;  /* the checkpoint's; its arena owns the rest */
+    struct settings *then;  /* the checkpoint's settings, whose arena owns the rest */
     struct counter_fate *v; /* [now->data.n_counters] */
 };
-/* The checkpoint's state has been read. Close the result also after a failure. */
+/* Matches the present counters with those of a checkpoint, whose state has been read. Close the result also after a
+ * failure. */
 enum status counter_fates_open(const struct settings *now, struct ckpt *ckpt, struct counter_fates *out,
                                struct error *err) MUST_USE;
 void counter_fates_close(struct counter_fates *f);

@@ -14,8 +14,9 @@ static bool has_only_old_rows(const struct present_file *f)
     return f->is_read_whole && f->rows.n_later <= f->rows.n / STRAY_ONE_IN;
 }
 
-/* A rolling export, or today's file under yesterday's name, begins later and has the new day's rows. A repaired day
- * may begin with other rows too, but it keeps its period among other files. */
+/* Whether a changed file still stands for its period. A rolling export, or today's file under yesterday's name,
+ * begins later and has the new day's rows. A repaired day may begin with other rows too, but it keeps its period
+ * among other files. */
 static bool keeps_period(const struct file_facts *c, const struct present_file *f)
 {
     const double latest_start = f->stored->head_last + ZONE_S;
@@ -42,7 +43,8 @@ static bool may_replace(const struct present_file *f)
     return !f->stored && has_only_old_rows(f);
 }
 
-/* With its time zone repaired, the last period may reach beyond the counted time. But it still begins within it. */
+/* Whether f is the vanished file with its times shifted. With its time zone repaired, the last period may reach
+ * beyond the counted time. But it still begins within it. */
 static bool is_shifted(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     return !f->stored && f->is_read_whole && f->now.head_last <= c->latest && f->rows.last <= c->latest + ZONE_S &&
@@ -58,14 +60,16 @@ static bool has_oldest_head(const struct file_facts *c)
     return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->earliest_head_end && c->earliest_head_end < c->origin + DAY_S;
 }
 
-/* The times prove nothing if all rows have one date, and little if the log was a single file. */
+/* Whether f begins where the counted log began. The times prove nothing if all rows have one date, and little if the
+ * log was a single file. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     if (c->n_stored < 2 || c->origin == c->latest) return f->now.head == gone->head;
     return f->rows.first == c->origin && (f->rows.head_middle <= gone->head_last + ZONE_S || has_oldest_head(c));
 }
 
-/* The list knows the time of one row of the file, which a replacement must span. */
+/* Whether other files replace a counted file that is gone. The list knows the time of one row of that file, which a
+ * replacement must span. */
 static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone, uint64_t *gone_bytes)
 {
     bool is_spanned = false, has_moved = false, has_start = false;
@@ -107,7 +111,8 @@ bool file_changes_only_add(const struct file_facts *c)
     return c->can_skip && c->was_complete && c->n_stored && c->n_unchanged == c->n_stored;
 }
 
-/* If more than a few new rows are late, training needs the rest of their days. */
+/* Whether the new files' rows come after the counted ones. If more than a few are late, training needs the rest of
+ * their days. */
 static bool new_rows_come_last(const struct file_facts *c)
 {
     uint64_t n_rows = 0, n_late = 0;

@@ -15,21 +15,21 @@
 #include "data/counters/finished/glance.h"
 
 struct counted_entry {
-    uint64_t name, bytes, stamp; /* the first is a hash of the path */
+    uint64_t name, bytes, stamp; /* `name` is a hash of the path */
     uint64_t hash;               /* as in struct learnt_file */
-    uint64_t head, n_head;       /* as in struct glance */
+    uint64_t head, n_head;       /* a hash of the first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
-    uint32_t outcomes; /* as in struct glance_rows; a stored one may be 0 */
+    uint32_t outcomes; /* a bit for each counter, as in struct glance_rows; a stored one may be 0 */
 };
 _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 
 struct present_file {
     const char *path;
     struct counted_entry now;
-    const struct counted_entry *stored; /* of the same name, or NULL */
+    const struct counted_entry *stored; /* the entry of the same name, or NULL */
     bool is_unchanged;
-    /* The rest is set only for new and changed files. */
+    /* The members below are set only for new and changed files. */
     bool keeps_head; /* it begins with the rows with which the stored file began */
     bool is_read_whole;
     struct glance_rows rows;
@@ -52,7 +52,7 @@ enum file_change {
     FILE_IS_NEW,
     FILE_IS_UNCHANGED,
     FILE_IS_REWRITTEN, /* it still stands for the same period */
-    FILE_HAS_LOST_DATA /* rows or outcomes that still count */
+    FILE_HAS_LOST_DATA /* it lacks rows or outcomes that still count */
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);
 
@@ -60,9 +60,9 @@ enum file_change file_changes_classify(const struct file_facts *c, const struct 
 bool file_changes_only_add(const struct file_facts *c);
 
 enum file_reading {
-    READ_NEW_FILES,     /* and go on from the stored states */
-    READ_ALL_FROM_ZERO, /* which is exact whatever has changed */
-    READ_ALL_AND_MERGE  /* with the stored states (data/counters/overlap.h) */
+    READ_NEW_FILES,     /* read only new files, and go on from the stored states */
+    READ_ALL_FROM_ZERO, /* recount, which is exact whatever has changed */
+    READ_ALL_AND_MERGE  /* merge all rows with the stored states (data/counters/overlap.h) */
 };
 struct file_decision {
     enum file_reading reading;

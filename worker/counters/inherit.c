@@ -1,5 +1,5 @@
-/* The states of counters come from a finished run's snapshots, from a followed job's counts, or from
- * the files of a run that stored neither. */
+/* Passes the states of counters on to a hot start. They come from a finished run's snapshots, from a followed job's
+ * counts, or from the files of a run that stored neither. */
 #include "worker/counters/inherit.h"
 
 #include <math.h>
@@ -40,7 +40,8 @@ static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
     return false;
 }
 
-/* Pretraining has other data, which is no earlier part of the same log. */
+/* Whether the new run inherits this counter's states. It takes none from pretraining, whose data is no earlier part
+ * of the same log. */
 static bool is_wanted(const struct inheriting *g, const struct counter_cfg *cfg)
 {
     const struct settings *now = g->now;
@@ -72,7 +73,8 @@ static enum status write_groups(struct inheriting *g, const struct counter_cfg *
     return g->after.failed ? mem_error(err, "the states of counters", g->after.n) : st;
 }
 
-/* The job may itself have had a hot start, and may not have passed the rows of that yet. */
+/* Writes a followed job's counts of counter i as a snapshot. The job may itself have had a hot start, and may not
+ * have passed the rows of that yet. */
 static enum status add_counts(struct inheriting *g, const struct followed_counts *counts, size_t i, struct error *err)
 {
     const struct counter_cfg *cfg = &g->fates.then->data.counters[i];
@@ -125,8 +127,8 @@ static enum status find_last_states(struct inheriting *g, struct text *out, stru
     return ST_OK;
 }
 
-/* If the last snapshot has folded rows of its own run, a run that reads those again needs the one
- * that they went on from. */
+/* Hands a counter's last snapshot on. If that has folded rows of its own run, a run that reads those again also
+ * needs the snapshot that they went on from. */
 static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg, struct text after)
 {
     const struct counter_snapshots last = counter_past_find(after, cfg);
@@ -154,7 +156,7 @@ static enum status find_latest_row(const struct inheriting *g, double *latest, s
     return ST_OK;
 }
 
-/* The same for the learnt rows, which a model without counters and catalogue has too. */
+/* Raises *latest to the time of the latest learnt row, which a model without counters and catalogue has too. */
 static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct error *err)
 {
     struct learnt *record;
@@ -166,7 +168,7 @@ static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct 
     return st;
 }
 
-/* The rows that are later than all of the earlier run's came after its erasures. */
+/* Inherits the erased ids. The rows that are later than all of the earlier run's came after its erasures. */
 static enum status inherit_erasures(const struct inheriting *g, double latest, struct carried *into, struct error *err)
 {
     struct erased_ids erased = g->old->erased;
@@ -263,7 +265,7 @@ static struct hot_note describe_snapshots(const struct hot_plan *p, const struct
     return note;
 }
 
-/* The hint is given only if following it would keep the states. */
+/* Returns the reason why a counter starts from zero. A hint is added only if following it would keep the states. */
 static const char *why_restarted(const struct hot_plan *p, const struct counter_cfg *cfg, struct counter_fate fate)
 {
     if (!fate.changed_key) return "the checkpoint has no such counter";

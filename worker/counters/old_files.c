@@ -8,7 +8,7 @@
 #include "data/raw/raw.h"
 #include "worker/state/train_state.h"
 
-/* A file that keeps its path can get other values only from these. */
+/* The only origins from which an unchanged file can get other values. */
 enum { OF_JOINS = OF_SIDE_TABLE | OF_EVENTS };
 
 bool old_files_stay_learnt(const struct hot_start_cfg *h)
@@ -17,14 +17,16 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
     return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* Without states in the version, the comparison counts the files of data.train. */
+/* Whether the settings let a run leave learnt files unread. Without the counters' states in the published version,
+ * the comparison counts the files of data.train. */
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
     return old_files_stay_learnt(h) && h->has_relearn && !h->relearn && !s->data.one_pass && s->publish.with_counters;
 }
 
-/* Gives all flags for newest(), whose limit moves, and which only the splits can parse. */
+/* Returns the origin flags of an expression's columns. It gives all flags for newest(), whose limit moves, and which
+ * only the splits can parse. */
 static unsigned origins_of(const struct data_cfg *data, const struct raw_columns *all, const struct text_cfg *text)
 {
     struct expr *e;
@@ -42,7 +44,8 @@ unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_
            origins_of(data, all, &t->row_weight) | origins_of(data, all, &t->duration);
 }
 
-/* A side table may give old rows other targets or times, or select other rows. */
+/* Tells whether old rows keep their targets. A side table may give them other targets or times, or select other
+ * rows. */
 static enum status targets_stay(const struct settings *s, bool *out, struct error *err)
 {
     const struct data_cfg *data = &s->data;
@@ -73,7 +76,8 @@ enum status old_files_can_be_recounted(const struct data_cfg *data, bool *out, s
     return ST_OK;
 }
 
-/* The first hot start also learns the rows that the first run has held out. */
+/* Whether the run needs the validation rows of the old files. The first hot start also learns the rows that the
+ * first run has held out. */
 static bool needs_validation_rows(const struct settings *s, const struct learnt *l)
 {
     if (!s->data.valid.given || s->data.valid.source.files.n) return false;

@@ -4,15 +4,15 @@
 
 #include "data/prepared/learnt/record.h"
 
-/* Only a hot start that keeps all that the checkpoint has learnt may skip rows. */
+/* Whether a hot start keeps all that the checkpoint has learnt. Only then may it skip rows. */
 bool old_files_stay_learnt(const struct hot_start_cfg *h);
 
 /* Where the task's targets come from, as the flags of census_origins(). The targets are all that the checksums cover:
  * the label, `present`, the row's weight and the duration. With 0, the same bytes always give the same targets. */
 unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_columns *all, const struct task_cfg *t);
 
-/* Leader. The run has the user's settings of the checkpoint's. *out is true if it would skip every row of the
- * checkpoint's files as long as they are unchanged, and would neither validate nor test with them. */
+/* Leader. Tells whether the run would skip every row of the checkpoint's files as long as they are unchanged, and
+ * would neither validate nor test with them. The run must have the user's settings of the checkpoint's. */
 enum status old_files_can_be_skipped(const struct settings *s, struct ckpt *hot, bool *out, struct error *err) MUST_USE;
 
 /* *out is true if no counter reads a side table, which may have dropped the rows of old days. Only then does counting

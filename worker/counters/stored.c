@@ -22,7 +22,8 @@ enum status store_counters(const struct run_parts *state, struct state_arrays *o
     return state->carried ? lend_arrays(state->carried, out, err) : ST_OK;
 }
 
-/* A followed job may be changed while it still needs the snapshots of its hot start. */
+/* Keeps the snapshots of the counters that the present configuration continues. A followed job may be changed while
+ * it still needs the snapshots of its hot start. */
 static enum status keep_continued(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     const struct data_cfg *data = &state->settings->data;
@@ -51,8 +52,8 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
 
 /* ---- erasing ---- */
 
-/* A followed job has read the rows up to its last pass. The exports of a finished run may count any of its files, so
- * for it no row is new yet. */
+/* Returns the time up to which an erased id's rows are old. A followed job has read the rows up to its last pass.
+ * The exports of a finished run may count any of its files, so for it no row is new yet. */
 static double old_until(const struct state_erasing *g)
 {
     size_t n;
@@ -62,7 +63,8 @@ static double old_until(const struct state_erasing *g)
     return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
 }
 
-/* An id that is erased again loses the list of its old rows. `own` is overwritten. */
+/* Copies the list of erased ids' old rows, without those of the ids in `own`, which are erased again. `own` is
+ * overwritten. */
 static enum status unlist(struct carried *c, uint64_t *own, size_t n_own, struct erased_ids *into, struct error *err)
 {
     const struct erased_ids *before = &c->erased;

@@ -1,5 +1,5 @@
-/* A step takes as long as its busiest worker, and some time for each subtree that is sent. That
- * time is learnt from the last move. So on a slow network, a move that has not paid is undone. */
+/* Decides on moves of lanes (choice.h). A step takes as long as its busiest worker, and some time for each subtree
+ * that is sent. That time is learnt from the last move. So on a slow network, a move that has not paid is undone. */
 #include "worker/deal/choice.h"
 
 #include <assert.h>
@@ -12,9 +12,9 @@
 
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
-static const double MIN_GAIN = 0.05, CLEAR_GAIN = 0.25; /* in any window; in the shortest */
+static const double MIN_GAIN = 0.05, CLEAR_GAIN = 0.25; /* the least gain in any window; in the shortest */
 static const double STANDARD_ERRORS = 3;
-static const double TIE = 0.01; /* between such gains, fewer subtrees win */
+static const double TIE = 0.01; /* if gains are this close, fewer subtrees win */
 /* The work that stays with a host whatever its lanes, above all its server's, as a share of a
  * mean worker's lanes. An error here is mended by the next move. */
 static const double FIXED_WORK = 0.2;
@@ -31,7 +31,7 @@ struct deal_choice {
     bool is_warm;            /* the first sample of a table touches new memory, and is dropped */
     uint64_t patience, calm; /* the factor of a sample's length; samples since it changed */
     double move_s, subtree_s;
-    double old_rest_s, added_subtrees; /* before the last move; by it */
+    double old_rest_s, added_subtrees; /* rest_s() before the last move; subtrees that it added */
     /* Scratch. */
     double *lane_s, *doubt, *sorted; /* [n_workers] */
     size_t *most, *tried, *best;     /* [n_workers + 1] */
@@ -202,8 +202,8 @@ static enum status try_tables(struct deal_choice *c, size_t window, const size_t
     return ST_OK;
 }
 
-/* A slow host's server is slow too, and needs the time in which its worker waits. So a much slower
- * worker gets less than its share, if the others can take that at little cost. */
+/* Finds the best table of lanes. A slow host's server is slow too, and needs the time in which its worker waits. So
+ * a much slower worker gets less than its share, if the others can take that at little cost. */
 static enum status find_best(struct deal_choice *c, size_t window, const size_t *now, struct gain *best,
                              struct error *err)
 {
@@ -245,7 +245,8 @@ static void move(struct deal_choice *c, size_t window, size_t *before, struct de
     if (c->patience < MOST_PATIENCE) c->patience *= 2;
 }
 
-/* Subtrees cannot cost more than the rest of a step, so a price falls again with that rest. */
+/* Estimates the time that sending a subtree costs. Subtrees cannot cost more than the rest of a step, so the
+ * estimate falls again with that rest. */
 static void price_subtrees(struct deal_choice *c, const size_t *now)
 {
     if (c->n_samples < SHORTEST_WINDOW) return;

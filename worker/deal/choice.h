@@ -19,10 +19,10 @@
 
 #include "common/base/status.h"
 
-enum { DEAL_MOST_SAMPLES = 8 }; /* between two decisions */
+enum { DEAL_MOST_SAMPLES = 8 }; /* the most samples between two decisions */
 
 struct deal_choice;
-/* There must be more lanes than workers. */
+/* Creates the decision's state. There must be more lanes than workers. */
 enum status deal_choice_create(size_t n_lanes, size_t n_workers, struct deal_choice **out, struct error *err) MUST_USE;
 void deal_choice_destroy(struct deal_choice *c);
 
@@ -38,7 +38,7 @@ struct deal_verdict {
     uint64_t n_samples, sample_steps;
 };
 
-/* before[n_workers + 1] has the first lane of each worker, and a move replaces it. */
+/* Decides whether lanes move. before[n_workers + 1] has the first lane of each worker, and a move replaces it. */
 enum status deal_choice_decide(struct deal_choice *c, uint64_t steps_left, size_t *before, struct deal_verdict *out,
                                struct error *err) MUST_USE;
 

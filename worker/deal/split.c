@@ -1,4 +1,4 @@
-/* Dynamic programming over (workers, lanes that they have together). */
+/* Splits lanes among workers by dynamic programming over (workers, lanes that they have together). */
 #include "worker/deal/split.h"
 
 #include <assert.h>
@@ -8,7 +8,7 @@
 #include "common/net/wire.h"
 
 struct prefix {
-    uint32_t subtrees; /* the fewest */
+    uint32_t subtrees; /* the fewest subtrees of such a table */
     uint32_t last;     /* the lanes of its last worker; 0: there is no such table */
 };
 

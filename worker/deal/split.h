@@ -8,8 +8,8 @@
 
 #include "common/base/status.h"
 
-/* The search is quadratic in the lanes. So very many are dealt in equal groups, which then take
- * the place of lanes here and in choice.h. Gives the number of groups. */
+/* Returns the number of equal groups in which lanes are dealt. The search is quadratic in the lanes, so very many
+ * are grouped, and the groups then take the place of lanes here and in choice.h. */
 size_t deal_groups(size_t n_lanes, size_t n_workers);
 
 size_t deal_subtrees(size_t n_workers, const size_t *before);
@@ -19,7 +19,7 @@ size_t deal_subtrees(size_t n_workers, const size_t *before);
 enum status deal_split(size_t n_lanes, size_t n_workers, const size_t *most, size_t *before,
                        struct error *err) MUST_USE;
 
-/* The table that a run begins with, which is for workers of equal speed. */
+/* Finds the table of lanes that a run begins with, which is for workers of equal speed. */
 enum status deal_split_equally(size_t n_lanes, size_t n_workers, size_t *before, struct error *err) MUST_USE;
 
 #endif

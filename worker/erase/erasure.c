@@ -1,5 +1,6 @@
-/* An id's embedding rows are in the tables of the id features that read its column as it is. A row
- * that is keyed by more than the id, such as that of a cross, cannot be told from the others. */
+/* Erases ids from a checkpoint (erasure.h). An id's embedding rows are in the tables of the id features that read
+ * its column as it is. A row that is keyed by more than the id, such as that of a cross, cannot be told from the
+ * others. */
 #include "worker/erase/erasure.h"
 
 #include <inttypes.h>
@@ -155,7 +156,8 @@ struct erasing {
     struct ckpt_erasure done;
 };
 
-/* The rows of NAME, the weights of wide/NAME and the ids that wait for either have the same keys. */
+/* Whether a stored table has the keys of the table `name`. The rows of NAME, the weights of wide/NAME and the ids
+ * that wait for either have the same keys. */
 static bool has_keys_of(const struct ckpt_table *table, const char *name)
 {
     const char *source = model_tables_source(table->name);

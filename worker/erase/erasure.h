@@ -18,7 +18,7 @@ struct erasure_model {
     struct raw_columns columns;
     struct schema *schema;
 };
-/* Close the result also after a failure. */
+/* Reads the model of a checkpoint. Close the result also after a failure. */
 enum status erasure_model_open(struct ckpt *c, struct erasure_model *out, struct error *err) MUST_USE;
 void erasure_model_close(struct erasure_model *m);
 
@@ -26,8 +26,8 @@ void erasure_model_close(struct erasure_model *m);
 uint64_t erasure_hash(const struct erasure_model *m, struct text id);
 /* Whether some embedding table is keyed by the ids of this column. */
 bool erasure_has_table(const struct erasure_model *m, const char *column);
-/* ST_USAGE if the model keeps nothing under the ids of this column. Logs a warning for each place
- * in the model where they will remain. */
+/* Fails with ST_USAGE if the model keeps nothing under the ids of this column. Logs a warning for each place in the
+ * model where they will remain. */
 enum status erasure_check(const struct erasure_model *m, const char *column, struct error *err) MUST_USE;
 
 struct erasure {

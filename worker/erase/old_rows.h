@@ -1,4 +1,4 @@
-/* The files may still have the rows that an id had before it was erased. They must not bring it back. */
+/* Keeps an erased id's old rows out of training. The files may still have them, and they must not bring the id back. */
 #ifndef MTPS_WORKER_ERASE_OLD_ROWS_H
 #define MTPS_WORKER_ERASE_OLD_ROWS_H
 

@@ -114,7 +114,8 @@ enum status block_rows_ask(struct block_rows *r, size_t thread, const struct bat
     return ST_OK;
 }
 
-/* The room follows the blocks, because most lists are far shorter than their limit. */
+/* Makes room to merge the blocks' keys. The room grows with the blocks, because most lists are far shorter than
+ * their limit. */
 static enum status make_room_to_merge(struct block_rows *r, struct error *err)
 {
     bool fits = r->merged != NULL;

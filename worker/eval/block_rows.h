@@ -9,7 +9,7 @@
 #include "data/feature/batch.h"
 #include "worker/client/client.h"
 
-/* All pointers are borrowed. */
+/* The arguments of block_rows_create(). All pointers are borrowed. */
 struct block_rows_spec {
     struct client *client;
     struct threads *threads;
@@ -28,9 +28,10 @@ void block_rows_destroy(struct block_rows *r);
 /* 1. Each thread that has a block gives its tables[n_tables], which stay borrowed for the round. */
 enum status block_rows_ask(struct block_rows *r, size_t thread, const struct batch_table *tables,
                            struct error *err) MUST_USE;
-/* 2. The pool's owner calls this between two runs. */
+/* 2. Pulls the rows of all blocks. The pool's owner calls this between two runs of its threads. */
 enum status block_rows_pull(struct block_rows *r, struct error *err) MUST_USE;
-/* 3. Each thread that has asked takes its [n_tables] -> [keys, dim], which are valid until it asks again. */
+/* 3. Returns the embedding rows of a thread that has asked, as [n_tables] -> [keys, dim]. They are valid until it
+ * asks again. */
 const float *const *block_rows_take(struct block_rows *r, size_t thread);
 
 #endif

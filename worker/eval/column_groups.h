@@ -19,7 +19,7 @@ struct column_groups {
     struct arena arena;
 };
 
-/* Covers the schema's first n_features. Close the result also after a failure. */
+/* Finds the groups of the schema's first n_features. Close the result also after a failure. */
 enum status column_groups_find(const struct schema *s, size_t n_features, struct column_groups *out,
                                struct error *err) MUST_USE;
 void column_groups_close(struct column_groups *g);

@@ -11,7 +11,7 @@ static const char WHAT[] = "the vectors of new items";
 
 /* ---- features ---- */
 
-/* NULL unless the model reads the feature, and it is a single id from a column. */
+/* Returns a feature's column; NULL unless the model reads the feature, and it is a single id from a column. */
 static const char *column_of(const struct session *s, size_t feature)
 {
     const struct schema_feature *f = &s->schema->features[feature];
@@ -32,7 +32,8 @@ static bool reads_vectors(const struct session *s, size_t feature)
     return s->schema->tables[s->schema->features[feature].table]->vectors.text != NULL;
 }
 
-/* Without a retrieval task nothing names the item, so it is whatever is not the user or the group. */
+/* Finds the feature with the item's content vector. Without a retrieval task nothing names the item, so it is
+ * whatever is not the user or the group. */
 static size_t find_vector(const struct session *s)
 {
     const struct settings *c = s->spec.settings;
@@ -113,7 +114,8 @@ static bool is_key_wanted(const struct batch_id *ids, size_t key, const bool *is
     return false;
 }
 
-/* An example's rows are added in the order of their keys, whatever else the batch has. */
+/* Pulls and sums the embedding rows. An example's rows are added in the order of their keys, whatever else the batch
+ * has. */
 enum status feature_rows_pull(struct feature_rows *f, const struct batch *b, const bool *is_wanted, struct error *err)
 {
     const struct batch_id *ids = &b->ids[f->place];

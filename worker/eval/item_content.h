@@ -7,9 +7,9 @@
 
 /* Features of the schema that the model reads. One that it lacks is SIZE_MAX. */
 struct item_content {
-    size_t vector;  /* of the row's item */
-    size_t id;      /* of the same column, with trained embeddings */
-    size_t user;    /* of the column data.user */
+    size_t vector;  /* the content vector of the row's item */
+    size_t id;      /* the id of the same column, with trained embeddings */
+    size_t user;    /* the id of the column data.user */
     size_t history; /* the longest list of the user's side that reads the same vectors */
 };
 struct item_content item_content_find(const struct session *s);
@@ -17,7 +17,7 @@ struct item_content item_content_find(const struct session *s);
 /* Fetches one feature's embedding rows from the servers, batch by batch. */
 struct feature_rows {
     const struct scorer_spec *spec;
-    size_t place, table, dim; /* among the id features, and the model's tables */
+    size_t place, table, dim; /* indexes among the id features and the model's tables; the width */
     float *sums;              /* [SCORE_BLOCK, dim] of each example's embedding rows */
     /* Private. */
     struct batch_view view;
@@ -27,7 +27,7 @@ struct feature_rows {
     size_t max_keys, max_floats;
     struct arena arena;
 };
-/* Close it also after a failure. A zeroed struct can be closed. */
+/* Prepares to fetch a feature's rows. Close *out also after a failure. A zeroed struct can be closed. */
 enum status feature_rows_open(const struct scorer_spec *spec, size_t feature, struct feature_rows *out,
                               struct error *err) MUST_USE;
 void feature_rows_close(struct feature_rows *f);

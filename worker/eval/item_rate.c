@@ -1,4 +1,4 @@
-/* The rates come from one sweep through the rows in the order of time, for each task. */
+/* Computes the items' rates (item_rate.h) in one sweep through the rows in the order of time, for each task. */
 #include "worker/eval/item_rate.h"
 
 #include <assert.h>
@@ -23,7 +23,7 @@ enum {
     LEAST_JUDGED_LISTS = 30
 };
 
-/* They reach from news to items that last. */
+/* The half-lives that are tried, which suit anything from news to items that last. */
 static const struct half_life {
     double seconds;
     const char *text;
@@ -35,7 +35,7 @@ enum { N_HALF_LIVES = sizeof half_lives / sizeof *half_lives, PADDED = 8 };
 enum { POSITIVES, ROWS, N_SUMS };
 
 struct item_sums {
-    double time; /* to which they have faded */
+    double time; /* the time up to which the sums have faded */
     double of[N_HALF_LIVES][N_SUMS];
 };
 
@@ -51,7 +51,7 @@ struct baseline {
 
 /* ---- rates ---- */
 
-/* The baseline must not know a label sooner than the model's own inputs do. */
+/* Returns the seconds until a label is known. The baseline must not know it sooner than the model's own inputs do. */
 static double label_delay(const struct data_cfg *data)
 {
     double delay = LEAST_DELAY_SECONDS;
@@ -93,7 +93,8 @@ static float *rates_of(const struct baseline *b, size_t half_life)
     return b->rates + half_life * b->shown.n_measured;
 }
 
-/* A row without an item gets the mean of all labels that it knows. */
+/* Computes the rates of the measured rows for one score. A row without an item gets the mean of all labels that it
+ * knows. */
 static void compute_rates(struct baseline *b, size_t score)
 {
     const struct shown_row *rows = b->shown.rows, *unknown = rows;
@@ -115,7 +116,7 @@ static void compute_rates(struct baseline *b, size_t score)
 
 /* ---- metrics ---- */
 
-/* Whole groups are left out, so that about `most` rows remain. */
+/* Adds the rates of one half-life to a metric. Whole groups are left out, so that about `most` rows remain. */
 static enum status add_rates(const struct baseline *b, size_t score, size_t half_life, size_t most, struct metric *m,
                              struct error *err)
 {
@@ -130,7 +131,7 @@ static enum status add_rates(const struct baseline *b, size_t score, size_t half
             weights[i] = r->weights[at];
         }
         const float *rates = rates_of(b, half_life) + first;
-        /* They serve as logits too, which no order needs. */
+        /* The rates serve as logits too, which no metric of order needs. */
         TRY(metric_add(m, first, n, rates, rates, labels, weights, r->groups + first, err));
     }
     return ST_OK;
@@ -176,8 +177,8 @@ static enum status measure_task(struct baseline *b, size_t score, struct metric_
 
 /* ---- the warning ---- */
 
-/* The model must be two standard errors behind. Taking the two means as independent overstates
- * that error, since both orders tend to fail on the same lists. */
+/* Whether the model is two standard errors behind the baseline. Taking the two means as independent overstates that
+ * error, since both orders tend to fail on the same lists. */
 static bool loses(const struct metric_result *m)
 {
     const struct metric_lists *own = &m->lists, *rate = &m->item_rate.lists;
@@ -217,7 +218,7 @@ static void advise(const struct baseline *b, size_t score, struct buffer *out)
         buffer_printf(out, "; set data.eval_counters: auto");
 }
 
-/* One warning is enough, because the advice is much the same for every task. */
+/* Warns of the first task that loses to the baseline. The advice is much the same for every task. */
 static void warn_of_first_loser(const struct baseline *b, const struct metric_result *results)
 {
     size_t k = 0;
@@ -267,7 +268,7 @@ static enum status compare(const struct session *s, struct baseline *b, struct m
     return ST_OK;
 }
 
-/* A named score's metrics have the same form, and keep their names. */
+/* Whether a named score is called item_rate. Its metrics have the same form as the baseline's, and keep their names. */
 static bool is_name_taken(const struct settings *s)
 {
     for (size_t i = 0; i < s->ranking.scores.n; i++)

@@ -1,4 +1,5 @@
-/* A pull of an unknown key gives its initial row, so the servers need not be asked again. */
+/* Finds the known users of a batch (known_users.h). A pull of an unknown key gives its initial row, so the servers
+ * need not be asked again. */
 #include "worker/eval/known_users.h"
 
 #include "common/math/row_init.h"
@@ -16,7 +17,8 @@ static bool are_rows_marked(const struct batch_id *ids, size_t distinct, const b
     return true;
 }
 
-/* A feature that only a cross reads has no table, and so no unknown id. */
+/* Marks the rows whose id in this feature is known. A feature that only a cross reads has no table, and so no
+ * unknown id. */
 static enum status mark_feature(const struct session *s, const struct batch *b, const float *const *rows,
                                 size_t feature, bool *is_known, struct error *err)
 {

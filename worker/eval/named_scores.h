@@ -14,7 +14,7 @@
 /* Appends the columns that the scores read to `keep`. The new list is in the arena. */
 enum status named_scores_keep(const struct settings *s, struct arena *arena, struct keep_request *keep,
                               struct error *err) MUST_USE;
-/* The same for the kept columns of a session. */
+/* Appends the columns that the scores read to the kept columns of a session. */
 enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena, struct error *err) MUST_USE;
 
 struct named_scores {
@@ -22,11 +22,11 @@ struct named_scores {
     struct ranking_work *work;
     struct kept_reader kept;
     struct text *texts;    /* [n_columns] of one row */
-    double *terms, *exact; /* of some rows */
+    double *terms, *exact; /* scratch for some rows */
     struct arena arena;
 };
 
-/* Close it also after a failure. */
+/* Prepares the named scores of a data set. Close *out also after a failure. */
 enum status named_scores_open(struct dataset *d, struct named_scores *out, struct error *err) MUST_USE;
 void named_scores_close(struct named_scores *s);
 

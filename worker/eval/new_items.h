@@ -15,8 +15,8 @@
  * An item is new if its id has no trained embedding. The user's vectors are those of the training rows
  * whose label is above the mean, so there is no cosine unless the session has training rows. */
 
-/* Local, for the leader. results[n_scores] are the model's on spec->data, and get their new_items.
- * A failure is only a warning. */
+/* Measures the ranking tasks on new items. Local, for the leader. results[n_scores] are the model's on spec->data,
+ * and get their new_items. A failure is only a warning. */
 void new_items_rank(const struct scorer_spec *spec, struct metric_result *results);
 
 /* ---- retrieval tasks (new_items_recall.c) ----
@@ -46,8 +46,8 @@ struct new_items_recall {
     } clusters[NEW_ITEMS_CLUSTERS];
 };
 
-/* *out is NULL if there is nothing to measure, which the next three functions accept. Close it also
- * after a failure. */
+/* Begins a search among the new items. *out is NULL if there is nothing to measure, which the next three functions
+ * accept. Close it also after a failure. */
 struct new_items_search;
 enum status new_items_open(const struct new_items_queries *of, struct new_items_search **out,
                            struct error *err) MUST_USE;

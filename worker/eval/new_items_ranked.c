@@ -1,5 +1,6 @@
-/* Three passes: the test rows give the examples of new items and their users, the training rows give
- * those users' tastes, and the test rows are then scored by the model and by the cosine. */
+/* Measures ranking tasks on new items, in three passes: the test rows give the examples of new items and their
+ * users, the training rows give those users' tastes, and the test rows are then scored by the model and by the
+ * cosine. */
 #include <math.h>
 #include <string.h>
 
@@ -15,7 +16,7 @@
 
 static const char WHAT[] = "the metrics of new items";
 
-/* One worker does it all, so these limit its time and memory. */
+/* Limits on the time and memory of the comparison, which one worker does alone. */
 enum { MOST_TEST_ROWS = 1024 * SCORE_BLOCK, MOST_TRAINING_ROWS = 2000000, MOST_USERS = 20000 };
 
 struct comparison {
@@ -72,7 +73,7 @@ static enum status visit_batches(struct comparison *c, struct dataset *data, str
     return st;
 }
 
-/* A pull of an unknown key gives its initial row. */
+/* Marks the batch's rows whose item is new. A pull of an unknown key gives its initial row. */
 static enum status find_new(struct comparison *c, const struct batch *b, struct error *err)
 {
     const char *table = c->spec->session->tables->name[c->ids.table];

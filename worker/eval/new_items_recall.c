@@ -1,5 +1,5 @@
-/* The new items pass by in blocks, and each query keeps its best so far. So the vectors of a large
- * catalogue never have to fit into a worker. */
+/* Measures the recall of new items. They pass by in blocks, and each query keeps its best so far. So the vectors of
+ * a large catalogue never have to fit into a worker. */
 #include <math.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 static const char WHAT[] = "the recall of new items";
 static const double CLUSTER_UNIT = 0x1p24;
 
-/* The model or the cosine. */
+/* One way to rank the new items: by the model or by the cosine. */
 struct ranker {
     size_t width;
     float *users;           /* [n_asked, width] */
@@ -103,7 +103,8 @@ static float *copy_chosen(const float *from, const bool *is_chosen, size_t n, si
     return to;
 }
 
-/* The length of a user's vector does not change the order, so the sum stands for the mean. */
+/* Sums the vectors of each user's history. The length of a user's vector does not change the order, so the sum
+ * stands for the mean. */
 static enum status read_histories(struct new_items_search *s, struct error *err)
 {
     float *to = s->rankers[BY_COSINE].users;
@@ -119,7 +120,8 @@ static enum status read_histories(struct new_items_search *s, struct error *err)
 
 /* ---- the search ---- */
 
-/* The blocks come in the order of their places, so a tie goes to the earlier item. */
+/* Inserts an item into a list of the best k. The blocks come in the order of their places, so a tie goes to the
+ * earlier item. */
 static void insert(struct top_list *list, size_t k, struct scored_item item)
 {
     if (list->n == k && item.score <= list->v[k - 1].score) return;
@@ -317,8 +319,9 @@ void new_items_merge(struct new_items_recall *sum, const struct new_items_recall
     }
 }
 
-/* The viewers of one item win or lose together, so the error is also taken over items, and the larger one
- * counts. A few items may agree by chance, so their spread includes one more item whose lead is off by 1. */
+/* Returns the standard error of the model's lead over the cosine. The viewers of one item win or lose together, so
+ * the error is also taken over items, and the larger one counts. A few items may agree by chance, so their spread
+ * includes one more item whose lead is off by 1. */
 static double lead_error(const struct new_items_recall *sum)
 {
     const double of_users = user_mean_error(sum->lead), lead = user_mean_value(sum->lead);

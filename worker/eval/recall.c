@@ -1,5 +1,5 @@
-/* The catalogue passes by in slices, and each query keeps its best items so far. So a worker never holds
- * the vectors of a large catalogue. */
+/* Measures a retrieval task (recall.h). The catalogue passes by in slices, and each query keeps its best items so
+ * far. So a worker never holds the vectors of a large catalogue. */
 #include "worker/eval/recall.h"
 
 #include <assert.h>
@@ -23,7 +23,7 @@
 
 #define WHAT "the metrics of retrieval"
 
-enum { SLICE_BYTES = 8 << 20 }; /* of vectors, at least */
+enum { SLICE_BYTES = 8 << 20 }; /* the least bytes of vectors in a slice of the catalogue */
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
@@ -62,15 +62,15 @@ struct recall {
     struct new_items_search *new_items; /* or NULL */
     struct scored_item *best;           /* [n_queries, longest] of the earlier slices, if there are several */
     uint32_t *n_best;                   /* [n_queries] */
-    _Atomic uint32_t *best_ranks;       /* [N_RANKERS, n_items] in any list, from 0; or UINT32_MAX */
-    const struct row_choice *rows;      /* or NULL */
-    bool *is_known;                     /* [n_queries] */
-    uint32_t *orders[N_RANKERS];        /* [n_items] places; the model has none */
-    uint32_t *n_seen_targets;           /* [n_queries] */
-    struct list_hits *hits;             /* [n_queries, N_RANKERS, top_k.n] */
+    _Atomic uint32_t *best_ranks;  /* [N_RANKERS, n_items] an item's best rank in any list, from 0; or UINT32_MAX */
+    const struct row_choice *rows; /* or NULL */
+    bool *is_known;                /* [n_queries] */
+    uint32_t *orders[N_RANKERS];   /* [n_items] places; the model has none */
+    uint32_t *n_seen_targets;      /* [n_queries] */
+    struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] */
     struct recall_thread *threads;
     size_t n_threads;
-    atomic_size_t next; /* query */
+    atomic_size_t next; /* the next query to rank */
     struct totals totals;
     struct user_recall *by_user; /* of this worker */
     struct arena arena;
@@ -148,8 +148,9 @@ static enum status make_tables(struct recall *r, struct error *err)
     return ST_OK;
 }
 
-/* Each thread computes at least a block of a slice. Very many queries get larger slices, because
- * keeping their lists is only worth while if these are smaller than the vectors of all items. */
+/* Returns the number of items in a slice of the catalogue. Each thread computes at least a block of it. Very many
+ * queries get larger slices, because keeping their lists is only worth while if these are smaller than the vectors
+ * of all items. */
 static size_t items_of_slice(size_t n_items, size_t width, size_t n_listed, size_t threads)
 {
     const size_t round = threads * SCORE_BLOCK;
@@ -299,7 +300,7 @@ static void list_popular(const struct recall *r, enum ranker ranker, struct top_
         if (!top_list_excludes(list, order[i])) list->v[list->n++].place = order[i];
 }
 
-/* `found` has the model's items for a known user. They are overwritten. */
+/* Records a query's hits for every ranker. `found` has the model's items for a known user, which are overwritten. */
 static void note_query(struct recall *r, struct recall_thread *t, size_t query, const struct top_list *found)
 {
     const struct query *q = &r->queries.v[query];
@@ -335,7 +336,7 @@ static void keep_list(struct recall *r, size_t query, const struct top_list *lis
     r->n_best[query] = (uint32_t)list->n;
 }
 
-/* Unknown users need no search. */
+/* Ranks the current slice of items for the queries [first, end). Unknown users need no search. */
 static void rank_block(struct recall *r, struct recall_thread *t, size_t first, size_t end)
 {
     const bool is_last = r->slice.first + r->slice.n == r->n_items;

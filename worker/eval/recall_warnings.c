@@ -48,7 +48,7 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
                      : log_remedy("FOLLOW", "train on newer rows, or use --follow if items are short-lived"));
 }
 
-/* Whether it reads any of the tasks from `first` on. */
+/* Whether the default score reads any of the tasks from `first` on. */
 static bool default_score_reads(const struct settings *s, size_t first)
 {
     struct ranking *r;
@@ -86,8 +86,9 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
                            : "docs/serve/retrieval.md says what helps");
 }
 
-/* Only the workers have each user's recall of the popular lists. So the standard error of the task's own
- * lead over them stands in for that of the feed's, unless the served recall itself is less certain. */
+/* Warns if the feed's lists lose to the model alone or to the popular items. Only the workers have each user's
+ * recall of the popular lists. So the standard error of the task's own lead over them replaces that of the feed's,
+ * unless the served recall itself is less certain. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m, const char *what)
 {
     const struct metric_retrieval *r = &m->retrieval;

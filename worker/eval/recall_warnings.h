@@ -4,8 +4,8 @@
 
 #include "model/metrics/metric.h"
 
-/* results are those of all tasks, and `what` names the rows. It does nothing without a retrieval
- * task. */
+/* Warns of what the retrieval metrics show to be wrong, if there is a retrieval task. `results` are those of all
+ * tasks, and `what` names the rows. */
 void recall_warn(const struct settings *s, const struct metric_result *results, const char *what);
 
 #endif

@@ -8,7 +8,7 @@
 
 static const char WHAT[] = "the cache of embedding rows";
 
-/* The owner of a slot that a thread is writing. */
+/* The value of a slot's `owner` while a thread is writing the slot. */
 static const uint32_t BEING_WRITTEN = UINT32_MAX;
 
 enum { GROUP = 64 }; /* keys whose slots are prefetched together */
@@ -19,7 +19,7 @@ struct slot {
     float row[];
 };
 
-/* Tables of one width share their slots, so those with many ids get most of them. */
+/* The slots that all tables of one width share, so those with many ids get most of them. */
 struct pool {
     unsigned char *slots;
     size_t n_slots, stride;
@@ -89,7 +89,7 @@ void row_cache_destroy(struct row_cache *c)
 
 /* ---- pulls ---- */
 
-/* Small ids occur in many tables, so the table is a part of the hash. */
+/* Returns a key's slot. Small ids occur in many tables, so the table is a part of the hash. */
 static struct slot *slot_of(const struct cached_table *t, uint64_t key)
 {
     uint64_t hash = hash_mix(key ^ (uint64_t)t->owner << 32);
@@ -109,8 +109,8 @@ static size_t locate_group(const struct cached_table *t, const uint64_t *keys, s
     return n;
 }
 
-/* Hits and misses alternate at random, so both take the same path. The pull overwrites the wrong rows
- * that this copies. */
+/* Copies the cached rows and lists the misses. Hits and misses alternate at random, so both take the same path. The
+ * pull overwrites the wrong rows that this copies. */
 void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked, float *rows,
                     struct row_misses *misses)
 {
@@ -131,7 +131,7 @@ void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys as
     misses->n = m.n;
 }
 
-/* If two threads want one slot at the same time, the second does without it. */
+/* Stores the pulled rows. If two threads want one slot at the same time, the second does without it. */
 void row_cache_keep(struct row_cache *c, size_t table, const struct row_misses *misses, const float *rows)
 {
     const struct cached_table t = c->tables[table];

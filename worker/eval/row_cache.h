@@ -20,25 +20,26 @@
 
 struct row_cache;
 
-/* The slots take about `bytes` in all, and there is at least one for each width in
- * dim[n_tables]. */
+/* Creates a cache whose slots take about `bytes` in all, with at least one for each width in dim[n_tables]. */
 enum status row_cache_create(size_t n_tables, const size_t *dim, size_t bytes, struct row_cache **out,
                              struct error *err) MUST_USE;
 void row_cache_destroy(struct row_cache *c);
 
-/* What must be pulled. The caller gives both arrays room for all keys that it asks for. */
+/* The keys that the cache lacks, which must be pulled. The caller gives both arrays room for all keys that it asks
+ * for. */
 struct row_misses {
     size_t n;
     uint64_t *keys;   /* in the order in which they were asked */
     uint32_t *places; /* among the asked keys */
 };
 
-/* Both take rows[asked keys, dim]. */
+/* The first copies the cached rows into rows[asked keys, dim], and lists the misses. The second stores the missed
+ * rows from that array. */
 void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked, float *rows,
                     struct row_misses *misses);
 void row_cache_keep(struct row_cache *c, size_t table, const struct row_misses *misses, const float *rows);
 
-/* For the single weights of a linear model, a call would cost more than the look-up. */
+/* Copies an embedding row. For the single weights of a linear model, a call would cost more than the look-up. */
 static inline void row_copy(float *to, const float *from, size_t dim)
 {
     if (dim == 1)

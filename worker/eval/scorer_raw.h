@@ -4,7 +4,7 @@
 
 #include "worker/eval/scorer.h"
 
-/* The arguments are those of scorer_batches(). */
+/* Scores as scorer_batches() does, but with the raw weights instead of their running mean. */
 enum status scorer_raw_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
                                float *logits, struct error *err) MUST_USE;
 

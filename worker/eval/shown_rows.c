@@ -1,4 +1,5 @@
-/* Labels and weights come from batches, as in an evaluation. Times and items come from the pages. */
+/* Reads the shown rows (shown_rows.h). Labels and weights come from batches, as in an evaluation. Times and items
+ * come from the pages. */
 #include "worker/eval/shown_rows.h"
 
 #include <assert.h>
@@ -53,7 +54,7 @@ static enum status visit_batches(const struct visitor *to, struct scan *scan, st
     }
 }
 
-/* Visits nothing if the data set lacks the columns of the time. */
+/* Passes each of these rows to the visitor. It visits nothing if the data set lacks the columns of the time. */
 static enum status visit_rows(const struct visitor *to, struct dataset *d, const struct fit *fit, struct range rows,
                               struct error *err)
 {
@@ -114,8 +115,8 @@ static bool survey_row(void *survey, const struct visit *v)
     return true;
 }
 
-/* A position or a category also differs within a list, but has fewer values than the item. The id
- * of a row has more, but they do not come again. */
+/* Chooses the column that names the item. A position or a category also differs within a list, but has fewer values
+ * than the item. The id of a row has more, but they do not come again. */
 static struct shown_item choose_item(const struct survey *s)
 {
     struct shown_item best = {0};

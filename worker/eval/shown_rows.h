@@ -1,5 +1,5 @@
-/* What the rows of data.eval have shown, when, and with which labels; and the same for the last rows
- * of training and validation. One worker reads them alone. */
+/* The item, the time and the labels of each row of data.eval, and of the last rows of training and validation. One
+ * worker reads them alone. */
 #ifndef MTPS_WORKER_EVAL_SHOWN_ROWS_H
 #define MTPS_WORKER_EVAL_SHOWN_ROWS_H
 
@@ -7,7 +7,7 @@
 #include "data/prepared/rows/shown_columns.h"
 #include "worker/session/session.h"
 
-/* These limit the rows of data.eval, and those that are read of each other data set. */
+/* The most rows of data.eval, and the most that are read of each other data set. */
 enum { SHOWN_MOST_MEASURED = 5000000, SHOWN_MOST_EARLIER = 2000000 };
 
 struct shown_row {

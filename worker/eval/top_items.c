@@ -1,5 +1,5 @@
-/* The scores of a tile of items stay in the cache while each query looks through its own. Until the
- * end a list is a heap with its worst item on top, so nearly all scores fail one comparison. */
+/* Finds the best items (top_items.h). The scores of a tile of items stay in the cache while each query looks through
+ * its own. Until the end a list is a heap with its worst item on top, so nearly all scores fail one comparison. */
 #include "worker/eval/top_items.h"
 
 #include <assert.h>
@@ -59,7 +59,7 @@ static void sort_heap(struct top_list *l)
     }
 }
 
-/* This loop becomes vector code. */
+/* Whether any of a group of scores exceeds `least`. The loop becomes vector code. */
 static bool any_above(const float *scores, float least)
 {
     int any = 0;
@@ -67,7 +67,8 @@ static bool any_above(const float *scores, float least)
     return any;
 }
 
-/* scores[n] are those of the items from `first` on. They are padded to whole groups. */
+/* Enters the items from `first` on into the list, if their scores[n] are good enough. The scores are padded to whole
+ * groups. */
 static void offer(struct top_list *l, size_t k, const float *scores, size_t first, size_t n, size_t first_place)
 {
     float least = l->n < k ? -INFINITY : l->v[0].score;
@@ -94,7 +95,7 @@ struct top_list *top_items_begin(struct top_items *t, size_t q)
     return l;
 }
 
-/* A list with its worst item first is a heap. */
+/* Fills the list in reverse, since a sorted list with its worst item first is a heap. */
 void top_list_resume(struct top_list *l, const struct scored_item *best, size_t n)
 {
     for (l->n = 0; l->n < n; l->n++) l->v[l->n] = best[n - 1 - l->n];

@@ -11,7 +11,7 @@
 
 #include "common/base/mem.h"
 
-/* The score of item i is <query, vectors[i]> + bias[i]. */
+/* The items to search. The score of item i is <query, vectors[i]> + bias[i]. */
 struct item_vectors {
     size_t n, width;
     const float *vectors, *bias;
@@ -44,12 +44,12 @@ static inline bool top_list_excludes(const struct top_list *l, uint32_t place)
 
 /* One thread's memory. */
 struct top_items {
-    size_t k, n_words; /* of a list, and of its bits */
+    size_t k, n_words; /* items of a list; words of its `excluded` bits */
     struct top_list lists[TOP_QUERIES];
     float *scores;
     struct arena arena;
 };
-/* Close it also after a failure. */
+/* Allocates the lists for the best k of n_items. Close *out also after a failure. */
 enum status top_items_open(size_t k, size_t n_items, struct top_items *out, struct error *err) MUST_USE;
 void top_items_close(struct top_items *t);
 

@@ -1,5 +1,5 @@
-/* A pull of an unknown key gives its initial row, which is a function of the key. So
- * comparing with that row needs no extra request to the servers. */
+/* Counts the ids that training never saw (unseen_ids.h). A pull of an unknown key gives its initial row, which is a
+ * function of the key. So comparing with that row needs no extra request to the servers. */
 #include "worker/eval/unseen_ids.h"
 
 #include <string.h>
@@ -50,7 +50,8 @@ void unseen_destroy(struct unseen *u)
     mem_free(u);
 }
 
-/* FTRL resets weights to exactly 0, so a trained row may equal a zero-initialised one. */
+/* Whether a table's trained rows can be told from initial ones. FTRL resets weights to exactly 0, so a trained row
+ * may equal a zero-initialised one. */
 static bool can_tell(const struct table_cfg *cfg)
 {
     return cfg->init.kind != INIT_ZERO || !optimizer_entry(&cfg->optimizer)->anchor;

@@ -48,7 +48,7 @@ static uint64_t hash_pairs(const struct pairs_cfg *pairs, uint64_t hash)
     return hash;
 }
 
-/* These keys make the lists of a retrieval task. Nothing else that is compared reads them. */
+/* Hashes the keys that make the lists of a retrieval task. Nothing else that is compared reads them. */
 uint64_t contest_hash_ranking(const struct settings *s)
 {
     if (!s->retrieve) return 0;
@@ -68,8 +68,8 @@ static enum status hash_current_tables(struct follow_run *f, uint64_t *out, stru
     return st;
 }
 
-/* A job owns the versions that its journal has recorded. A later one with its id comes from a
- * copy of the run directory. Before versions named their job, neither side had an id. */
+/* Whether this job has made the served version. A job owns the versions that its journal has recorded. A later one
+ * with its id comes from a copy of the run directory. Before versions named their job, neither side had an id. */
 static bool is_own(const struct served_version *served, const struct version_record *last)
 {
     if (!last || served->is_exported) return false;
@@ -77,8 +77,8 @@ static bool is_own(const struct served_version *served, const struct version_rec
     return served->number < last->number || (served->number == last->number && served->step == last->step);
 }
 
-/* A version that the journal has decided to replace no longer counts as another job's, even if
- * its successor has not been written. */
+/* Whether the served version counts as another job's. One that the journal has decided to replace no longer does,
+ * even if its successor has not been written. */
 static bool is_other_job(const struct served_version *served, const struct version_record *last)
 {
     bool is_being_replaced = last && last->replaces && *served->id && !strcmp(last->replaces, served->id);
@@ -130,12 +130,13 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 /* The rows on which the models are compared. */
 struct trial_rows {
     struct file_entries files;
-    const struct followed_counts *counts; /* as in a served_comparison */
-    bool has_same_tables;                 /* likewise */
+    const struct followed_counts *counts; /* NULL: counters start from zero */
+    bool has_same_tables;                 /* both models get the same side tables */
 };
 
-/* Counters that start from zero would favour a model from the log's first days. A new pass still
- * has the true values of its last delivery, so that is taken if it has at least half of the rows. */
+/* Chooses the rows of a pass on which the models are compared. Counters that start from zero would favour a model
+ * from the log's first days. A new pass still has the true values of its last delivery, so that is taken if it has
+ * at least half of the rows. */
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
@@ -213,7 +214,7 @@ static struct task_evidence losses_of(const struct session *s, size_t task, cons
 
 struct round {
     struct contest contest;
-    const struct contest_record *earlier; /* that the model has lost, or NULL */
+    const struct contest_record *earlier; /* an earlier comparison that the model has lost, or NULL */
     bool is_held;                         /* a pass has harmed the model */
     bool is_other_model;                  /* not only its side tables may differ from the served version's */
     bool is_fresh;                        /* the served version has not learnt the rows */
@@ -232,7 +233,8 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
     return (struct loss_pair){0};
 }
 
-/* A newer side table flatters the model, so it must not be clearly worse when both have that table. */
+/* Whether the model is not clearly worse when both have the same side tables. A newer table would otherwise flatter
+ * it. */
 static bool matches_with_same_tables(const struct follow_run *f, const struct round *r, size_t task, bool must_prove,
                                      char *why, size_t size)
 {
@@ -246,8 +248,8 @@ static bool matches_with_same_tables(const struct follow_run *f, const struct ro
     return false;
 }
 
-/* A new job and a model that was harmed or has lost must prove themselves. Any other change has the
- * benefit of the doubt, as have tasks with few labels. Rows that the served version may have
+/* Decides the outcome of a comparison. A new job and a model that was harmed or has lost must prove themselves. Any
+ * other change has the benefit of the doubt, as have tasks with few labels. Rows that the served version may have
  * learnt flatter it, so they can decide for the model, but are not held against it later. */
 static void judge_round(const struct follow_run *f, struct round *r)
 {
@@ -290,7 +292,8 @@ static enum status allocate_round(const struct follow_run *f, struct round *r, s
     return arena_status(arena, "rows to compare", err);
 }
 
-/* The served version may not fit today's tables, and the first comparison then stands alone. */
+/* Scores both models a second time, with the same side tables. The served version may not fit today's tables, and
+ * the first comparison then stands alone. */
 static enum status score_with_same_tables(struct follow_run *f, const struct version_tables *tables,
                                           struct trial_rows rows, struct round *r, struct arena *arena,
                                           struct error *err)
@@ -339,9 +342,8 @@ static bool has_record_after(const struct follow_run *f, enum record_kind kind, 
     return last && last->n > n;
 }
 
-/* Finds out whether a comparison may be needed, without waiting for the version that is being
- * written. None is if the last look found none, and the side tables are those of the last
- * version. */
+/* Finds out whether a comparison may be needed, without waiting for the version that is being written. None is if
+ * the last contest_read() found none, and the side tables are those of the last version. */
 static enum status may_be_open(struct follow_run *f, bool *out, struct error *err)
 {
     uint64_t side_tables;

@@ -10,23 +10,23 @@
 
 #include "worker/follow/early_tables.h"
 
-/* The model as it is now, with these side tables, which it borrows. */
+/* Returns a request to publish the model as it is now, with these side tables, which it borrows. */
 struct publish_request contest_candidate(const struct follow_run *f, const struct version_tables *tables);
-/* The `side_tables` of the records of a version that has them. */
+/* Returns the hash of these tables, which a version's record has as `side_tables`. */
 uint64_t contest_hash_tables(const struct follow_run *f, const struct version_tables *tables);
-/* The `ranking` of those records. */
+/* Returns the hash of the ranking settings, which a version's record has as `ranking`. */
 uint64_t contest_hash_ranking(const struct settings *s);
 
-/* Valid until the next record or version. */
+/* How the model stands against the served version. Valid until the next record or version. */
 struct contest {
     const struct served_version *served;
-    uint64_t side_tables; /* a hash of the model's; 0: its versions have none */
-    bool is_other_job;    /* that has made the served version */
-    bool is_open;         /* the model has yet to match it, ... */
-    const char *why;      /* ... for this reason */
-    const char *change;   /* how it differs, as the beginning of a sentence; or "" */
+    uint64_t side_tables; /* a hash of the model's side tables; 0: its versions have none */
+    bool is_other_job;    /* another job has made the served version */
+    bool is_open;         /* the model has yet to match the served version */
+    const char *why;      /* the reason why the contest is open */
+    const char *change;   /* how the model differs, as the beginning of a sentence; or "" */
 };
-/* Waits for the version that is being written. */
+/* Finds how the model stands against the served version. It waits for the version that is being written. */
 enum status contest_read(struct follow_run *f, struct contest *out, struct error *err) MUST_USE;
 
 /* Scores the rows of the pass that is learnt next, if the contest is open or the guard doubts the

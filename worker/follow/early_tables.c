@@ -11,8 +11,8 @@
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/follow/joins/side_watch.h"
 
-/* A table may change any number of times between two checkpoints, so the copies that a
- * replay can use are limited by their number. */
+/* The copies that are kept for a replay. They are limited by their number, since a table may change any number of
+ * times between two checkpoints. */
 enum { KEPT_COPIES = 8 };
 
 struct table_watch {
@@ -40,7 +40,8 @@ static struct early_table *find(struct early_tables early, const struct join_cfg
     return NULL;
 }
 
-/* NULL for an event log, and for a table that comes from a command alone. */
+/* Returns the version of a side table that the newest learnt pass had. NULL for an event log, and for a table that
+ * comes from a command alone. */
 static const struct side_version *learnt_version(const struct follow_run *f, const struct join_cfg *join)
 {
     const struct ledger *ledger = join_state_ledger(f->stage->log.joins);
@@ -101,8 +102,8 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     return arena_status(arena, "side tables to publish", err);
 }
 
-/* A pass that began to wait before the table changed still has the files that the early
- * table has replaced, and must not bring them back. Any other state of the files is one
+/* Whether an early table still replaces the learnt one. A pass that began to wait before the table changed still has
+ * the files that the early table has replaced, and must not bring them back. Any other state of the files is one
  * that a pass has seen since, or one that a rollback has returned to. */
 static bool still_holds(const struct follow_run *f, const struct early_table *table, const struct join_cfg *join)
 {
@@ -237,7 +238,7 @@ enum status early_tables_restore(const struct follow_run *f, struct early_tables
     return ST_OK;
 }
 
-/* False when memory is short. */
+/* Adds the hashes of a version's early tables and of their copies to the sets. False when memory is short. */
 static bool add_copies(struct text_set *tables, struct text_set *folders, const struct journal_record *version)
 {
     const struct early_tables early = version->version.early;
@@ -248,8 +249,8 @@ static bool add_copies(struct text_set *tables, struct text_set *folders, const 
     return true;
 }
 
-/* The last version is asked for apart, since a trimmed journal keeps it only in a
- * snapshot. After a failure nothing is deleted, and the next call makes up for it. */
+/* Deletes old copies. The last version is asked for apart, since a trimmed journal keeps it only in a snapshot.
+ * After a failure nothing is deleted, and the next call makes up for it. */
 void early_tables_prune(const struct follow_run *f)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);

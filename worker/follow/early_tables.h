@@ -19,12 +19,11 @@ struct version_tables {
     struct early_tables early;
     struct data_cfg data; /* its joins name the copies of all tables */
     uint64_t hash;        /* of their contents, by side_watch_name() */
-    bool takes_uploads;   /* one of them can gain files */
+    bool takes_uploads;   /* some table can gain files */
 };
 
-/* What these two give lies in the arena.
- * The first is for a new version: it has those early tables of the last one
- * that still hold. The second has exactly the given ones, whose copies must exist. */
+/* These two give a version's side tables, in the arena. The first is for a new version: it has those early tables of
+ * the last one that still hold. The second has exactly the given ones, whose copies must exist. */
 enum status early_tables_current(struct follow_run *f, struct arena *arena, struct version_tables *out,
                                  struct error *err) MUST_USE;
 enum status early_tables_apply(struct follow_run *f, struct early_tables early, struct arena *arena,

@@ -14,7 +14,8 @@
 
 enum { EXPIRY_MARKS = 2048 };
 
-/* Plain data, which checkpoints store up to the last mark. A zeroed timeline is empty. */
+/* The times at which steps were trained. Plain data, which checkpoints store up to the last mark. A zeroed timeline
+ * is empty. */
 struct timeline {
     uint64_t by_rows; /* the times are those of the rows, not of the journal */
     uint64_t n;
@@ -26,7 +27,7 @@ struct timeline {
 };
 
 size_t timeline_bytes(const struct timeline *t);
-/* False, with an empty timeline, if the bytes are not a stored one. */
+/* Reads a stored timeline. False, with an empty timeline, if the bytes are not one. */
 bool timeline_read(struct timeline *t, const void *bytes, size_t n);
 
 /* Notes that a pass ended before `step`, which counts like the last_step of rows. Time never goes

@@ -28,7 +28,7 @@
 
 /* ---- checkpoints ---- */
 
-/* Failing to delete old files is no reason to stop training. */
+/* Deletes the old files of the run. A failure is no reason to stop training. */
 static void apply_retention(struct follow_run *f)
 {
     struct error why;
@@ -132,7 +132,7 @@ static enum status observe_step(void *follow_run, UNUSED struct error *err)
     return ST_OK;
 }
 
-/* A stop or a checkpoint waits for the end of the pass, where the journal has a position. */
+/* Defers a stop or a checkpoint to the end of the pass, where the journal has a position. */
 static enum status defer_requests(void *follow_run, uint32_t requests, UNUSED struct error *err)
 {
     struct follow_run *f = follow_run;
@@ -184,8 +184,8 @@ static enum status count_pass(struct follow_run *f, struct error *err)
     return leads(&f->run) ? stage_count_pass(f->stage, err) : ST_OK;
 }
 
-/* The model meets the served version first, since the counters and the calibration show it the
- * pass's labels. */
+/* Trains on a pass. The model is compared with the served version first, since the counters and the calibration show
+ * it the pass's labels. */
 static enum status learn_pass(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(!p->aside);
@@ -210,7 +210,8 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     return versions_after_pass(f, p, err);
 }
 
-/* A new pass is in the journal, with its verdict, before it changes anything. */
+/* Opens a pass, judges it, and learns it unless it is set aside. A new pass is in the journal, with its verdict,
+ * before it changes anything. */
 static enum status take_pass(struct follow_run *f, struct follow_pass *p, struct error *err)
 {
     struct train_run *r = &f->run;

@@ -16,15 +16,15 @@
 
 struct follow_spec {
     const struct run_spec *run; /* its session has no data, or the stage's first pass */
-    /* At the leader. */
+    /* Only the leader has the members below. */
     const struct follow_request *request;
     struct stage *stage;
     struct journal *journal;
     struct prometheus *prometheus;
 };
 
-/* Returns ST_STOPPED on a request to stop, after a checkpoint. Otherwise *again says whether
- * another stage follows, and if not, the leader has *result (a new reference). */
+/* Runs one stage. Returns ST_STOPPED on a request to stop, after a checkpoint. Otherwise *again says whether another
+ * stage follows, and if not, the leader has *result (a new reference). */
 enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **result, struct error *err) MUST_USE;
 
 /* Collective. Makes a pass the session's training data, from this step on. It borrows the bytes of

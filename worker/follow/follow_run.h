@@ -6,21 +6,21 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass at work. All workers have the same, but for the last seven members. */
+/* The current pass. All workers have equal copies, but for the last seven members. */
 struct follow_pass {
     uint64_t number;
     double time;            /* of its record, in Unix seconds */
-    double modified;        /* of its newest file, likewise */
-    struct backlog backlog; /* after it */
+    double modified;        /* when its newest file was written, in Unix seconds */
+    struct backlog backlog; /* the files that wait after it */
     bool replayed;          /* the journal had it when the stage began */
     bool accepted;          /* it was set aside or rolled back, and is trained on after all */
     bool aside;
     struct dataset *data;          /* the session's training data; a replayed one may have no rows */
     struct journal_record *record; /* at the leader (mem_free) */
-    struct buffer bytes;           /* there, those of its file if it is new */
-    /* There, if it is replayed: the newest records about it, or NULL. */
+    struct buffer bytes;           /* at the leader, the bytes of a new pass's file */
+    /* At the leader, for a replayed pass: the newest records about it, or NULL. */
     const struct journal_record *contest, *review, *version;
-    size_t first_version; /* as in its pass_event */
+    size_t first_version; /* the index of the first version after it, as in its pass_event */
 };
 
 /* What the leader tells the workers to do next. */
@@ -28,10 +28,10 @@ struct order {
     enum order_kind {
         ORDER_WAIT,
         ORDER_PASS,
-        ORDER_CAUGHT_UP, /* with the journal's end */
+        ORDER_CAUGHT_UP, /* the job has reached the journal's end */
         ORDER_CHECKPOINT,
         ORDER_ROLL_BACK,
-        /* These end the stage with a checkpoint. */
+        /* The remaining orders end the stage with a checkpoint. */
         ORDER_NEXT_STAGE,
         ORDER_FINISH,
         ORDER_STOP
@@ -51,29 +51,29 @@ struct follow_run {
     bool first_taken;           /* the stage has had a pass */
     struct store_spares spares; /* the last pass's memory, while passes follow at once */
 
-    /* At the leader. */
+    /* Only the leader has the members below. */
     struct journal *journal;
-    uint64_t mirrored; /* its end when the mirror was last told of it */
+    uint64_t mirrored; /* the journal's end when the mirror was last told of it */
     struct stage *stage;
     struct held_vectors *vectors; /* of held_vectors.c, or NULL */
-    struct buffer pass_bytes;     /* that the session's training data borrows, or empty */
+    struct buffer pass_bytes;     /* the bytes that the session's training data borrows, or empty */
     struct versions {
-        uint64_t pass;             /* the stage's newest that was trained on, or 0 */
-        uint64_t tried;            /* the version that it has last asked for, or 0 */
+        uint64_t pass;             /* the stage's newest pass that was trained on, or 0 */
+        uint64_t tried;            /* the version that the stage has last asked for, or 0 */
         bool has_failed;           /* the newest version could not be written */
         bool is_last_try;          /* the job is finishing */
-        double retry_at, retry_s;  /* by clock_seconds(), and the pause before that */
-        bool is_uncontested;       /* as of the last contest_read() */
+        double retry_at, retry_s;  /* the next try, by clock_seconds(), and the pause before it */
+        bool is_uncontested;       /* the last contest_read() found no need for a comparison */
         bool has_same_model;       /* the next version has the model of the last one */
         struct table_watch *watch; /* of early_tables.c, or NULL */
-        double look_at;            /* at the side tables, by clock_seconds() */
+        double look_at;            /* when to check the side tables next, by clock_seconds() */
     } versions;
     bool caught_up, is_idle, has_new_files, retention_due;
     size_t n_accepts_tried;     /* of the earlier passes that the newest one accepts */
     char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
 };
 
-/* orders.c, at the leader. It waits for at most FOLLOW_TICK_S. */
+/* Chooses the next order (orders.c), at the leader. It waits for at most FOLLOW_TICK_S. */
 enum status order_next(struct follow_run *f, struct order *out, struct error *err) MUST_USE;
 /* Tells the mirror if the journal has grown. */
 void order_update_mirror(struct follow_run *f);

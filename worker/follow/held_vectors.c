@@ -1,5 +1,5 @@
-/* The leader remembers which files the servers hold. If files only come or only go, it reads just
- * these. Otherwise, and for a new model, it compares the whole table. */
+/* Updates the servers' vectors (held_vectors.h). The leader remembers which files the servers hold. If files only
+ * come or only go, it reads just these. Otherwise, and for a new model, it compares the whole table. */
 #include "worker/follow/held_vectors.h"
 
 #include <string.h>
@@ -84,7 +84,8 @@ static enum status remove_vectors(const struct vector_fill *fill, struct error *
     return ST_OK;
 }
 
-/* The first vectors fix the mean of a centred table for good, so only a pass may bring them. */
+/* Tells whether every centred table has its mean. The first vectors fix that for good, so only a pass may bring
+ * them. */
 static enum status has_all_means(const struct vector_fill *fill, struct arena *arena, bool *out, struct error *err)
 {
     static const uint64_t mean_key = VECTOR_MEAN_KEY;
@@ -105,7 +106,8 @@ static enum status has_all_means(const struct vector_fill *fill, struct arena *a
     return ST_OK;
 }
 
-/* `whole` has all files of `next`. The copies of those that go may have been deleted. */
+/* Changes the servers' vectors from the files `held` to `next`. `whole` has all files of `next`. The copies of those
+ * that go may have been deleted. */
 static enum status change_files(const struct vector_fill *whole, const struct held_files *held, struct held_files *next,
                                 struct error *err)
 {
@@ -126,8 +128,8 @@ static enum status change_files(const struct vector_fill *whole, const struct he
     return vectors_put(whole, &counts, err);
 }
 
-/* The files have passed their trial, and the journal has them. So a new encoder, which only a hot start
- * or many small changes can bring here, must not stop the job. */
+/* Puts the vectors of join j on the servers. The files have passed their trial, and the journal has them. So a new
+ * encoder, which only a hot start or many small changes can bring here, must not stop the job. */
 static enum status set_join(struct follow_run *f, const struct data_cfg *tables, size_t j, bool learns,
                             struct error *err)
 {

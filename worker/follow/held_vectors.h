@@ -11,13 +11,13 @@
 
 #include "worker/follow/follow_run.h"
 
-/* At the leader, before the stage's first pass. */
+/* Sets up f->vectors, at the leader, before the stage's first pass. */
 enum status held_vectors_open(struct follow_run *f, struct error *err) MUST_USE;
 /* Collective. Sets the vectors for the pass that is about to be learnt. */
 enum status held_vectors_learn(struct follow_run *f, struct error *err) MUST_USE;
-/* At the leader. Sets those of a version's side tables. */
+/* At the leader. Puts the vectors of a version's side tables on the servers. */
 enum status held_vectors_borrow(struct follow_run *f, const struct data_cfg *tables, struct error *err) MUST_USE;
-/* Collective. Undoes that. */
+/* Collective. Restores the learnt vectors after held_vectors_borrow(). */
 enum status held_vectors_take_back(struct follow_run *f, struct error *err) MUST_USE;
 void held_vectors_close(struct follow_run *f);
 

@@ -1,4 +1,5 @@
-/* Each part is an array of the checkpoint, which is left out if the job has no use for it. */
+/* Stores and loads the state of log_state.h. Each part is an array of the checkpoint, which is left out if the job
+ * has no use for it. */
 #include "worker/follow/log_state.h"
 
 #include <inttypes.h>
@@ -16,8 +17,8 @@
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
 
-/* A clock of the other kind of times is of no use. Where none is stored, the timeline says
- * what time it is. */
+/* Reads the stored clock, unless it has the other kind of times. Where none is stored, the timeline says what time
+ * it is. */
 static struct log_clock read_clock(struct text bytes, const struct timeline *t, bool by_rows)
 {
     struct stored_clock stored = {.by_rows = t->by_rows};
@@ -56,7 +57,7 @@ enum status load_log(struct run_parts *state, struct ckpt *from, struct error *e
     return open_joins(settings, from, &clock, &out->joins, err);
 }
 
-/* The log of another run is not this one. Its counts arrive with the part "counters". */
+/* Begins an empty state, since the log of another run is not this one. Its counts arrive with the part "counters". */
 enum status inherit_log(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     return load_log(state, NULL, err);
@@ -97,7 +98,7 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
-/* While the present is not known, a pass counts as a part of the next one. */
+/* Evicts the expired rows. While the present is not known, a pass counts as a part of the next one. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err)
 {
@@ -138,7 +139,7 @@ static enum status count_lists(struct log_state *s, const struct data_cfg *data,
     return ST_OK;
 }
 
-/* The name of a copy tells its contents. */
+/* Renews the statistics of the side tables' lists if the files have changed. The name of a copy tells its contents. */
 static enum status update_lists(struct log_state *s, struct session *session, struct error *err)
 {
     const struct data_cfg *data;

@@ -18,24 +18,23 @@ struct log_state {
         uint64_t by_rows; /* its times are those of the rows, not of the journal */
         struct log_clock clock;
     } saved_clock;
-    struct ckpt_erasure erasure; /* the newest, which each checkpoint passes on */
+    struct ckpt_erasure erasure; /* the newest erasure, which each checkpoint passes on */
     struct buffer counted_files; /* the side tables that `lists` describes */
     struct arena lists;
-    struct buffer joined_files; /* those that the catalogue has read (pass_items.h) */
+    struct buffer joined_files; /* the side tables that the catalogue has read (pass_items.h) */
 };
 
-/* state_start() opens it. Close it also if that has failed. */
+/* Frees the state, which state_start() opens. Call it also if that has failed. */
 void log_state_close(struct log_state *s);
 
-/* Says so if the time of the pass at work is far from the clock, or has made it jump. */
+/* Reports if the time of the current pass is far from the clock, or has made it jump. */
 void log_state_report_time(const struct log_state *s, uint64_t pass);
-/* After that pass has been trained on: evicts the rows whose time is up. `step` counts like their
- * last_step. */
+/* Evicts the rows whose time is up, after the current pass has been trained on. `step` counts like their last_step. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* After log_state_evict(): the steps before this one lie further back than the period, in seconds.
- * It is 0 while the present is not known, and without a period. */
+/* Returns the step before which all steps lie further back than the period, in seconds. Call it after
+ * log_state_evict(). It is 0 while the present is not known, and without a period. */
 uint64_t log_state_expired(const struct log_state *s, double period);
 
 /* Before a checkpoint, and with none on its way: gives the session the statistics of the current

@@ -38,8 +38,8 @@ void order_update_mirror(struct follow_run *f)
     f->mirrored = journal_end(f->journal);
 }
 
-/* Only the job that holds the lock may write. A granted request is answered once its record is in
- * the journal. */
+/* Appends a record to the journal, which only the job that holds the lock may do. A granted request is answered once
+ * its record is there. */
 static enum status add_record(struct follow_run *f, const struct journal_record *record, struct error *err)
 {
     if (!lock_is_ours(f->spec->lock))
@@ -53,7 +53,7 @@ static enum status add_record(struct follow_run *f, const struct journal_record 
     return st;
 }
 
-/* The first pass of a configuration brings its text and its columns. */
+/* Records the first pass of a configuration, with the configuration's text and its columns. */
 static enum status add_first_pass(struct follow_run *f, struct journal_record record, struct error *err)
 {
     char *config;
@@ -80,7 +80,7 @@ enum status order_record(struct follow_run *f, const struct follow_pass *p, stru
     return ST_OK;
 }
 
-/* The stage may have taken its first item already. */
+/* Gives the intake's next item. The stage may have taken its first one already. */
 static enum status next_item(struct follow_run *f, struct intake_item *out, struct error *err)
 {
     *out = f->stage->first_item;
@@ -157,7 +157,7 @@ static uint64_t next_guard_accept(struct follow_run *f)
     return last->pass.accepts.v[f->n_accepts_tried++];
 }
 
-/* ST_USAGE only says that the pass has been learnt or rolled back meanwhile. */
+/* Orders a pass that the guard has accepted. ST_USAGE only says that it has been learnt or rolled back meanwhile. */
 static void order_guard_accept(struct follow_run *f, uint64_t pass, struct order *out)
 {
     struct error why;
@@ -172,8 +172,8 @@ static enum status refuse(const struct follow_run *f, const struct request *requ
     return request_answer(f->spec->run_dir, request->name, why, err);
 }
 
-/* The stage ends with a checkpoint, and the next one erases the ids from that (start.h). So nothing
- * that was made with them stays in memory, and the next version is a full one. */
+/* Serves a request to erase ids. The stage ends with a checkpoint, and the next one erases the ids from that
+ * (start.h). So nothing that was made with them stays in memory, and the next version is a full one. */
 static enum status serve_forget(struct follow_run *f, const struct request *request, struct order *out,
                                 struct error *err)
 {
@@ -187,7 +187,7 @@ static enum status serve_forget(struct follow_run *f, const struct request *requ
     return st;
 }
 
-/* A request that is granted is answered later, when the journal has it. */
+/* Serves a request. One that is granted is answered later, when the journal has it. */
 static enum status serve_request(struct follow_run *f, const struct request *request, struct order *out,
                                  struct error *err)
 {
@@ -261,16 +261,16 @@ static enum status order_live(struct follow_run *f, struct order *out, struct er
     return ST_OK;
 }
 
-/* A rollback does not wait for the journal's end, since it may be the way past a pass on which the
- * job fails. */
+/* Chooses the order during a replay. A rollback does not wait for the journal's end, since it may be the way past a
+ * pass on which the job fails. */
 static enum status order_replayed(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct request request = request_next(f->spec->run_dir);
     return request.kind == REQUEST_ROLLBACK ? serve_request(f, &request, out, err) : order_recorded(f, out, err);
 }
 
-/* A job that has done train.max_steps learns no more, but it must still erase ids, and publish the
- * model without them. */
+/* Chooses the order for a job that has done train.max_steps. It learns no more, but must still erase ids, and
+ * publish the model without them. */
 static enum status order_last(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct stage *s = f->stage;

@@ -1,5 +1,5 @@
-/* After each pass, every item has the cells that the current side tables give it. Reading the
- * tables again therefore changes nothing, and a stage may begin with that. */
+/* Updates the catalogue and the histories (pass_items.h). After each pass, every item has the cells that the current
+ * side tables give it. Reading the tables again therefore changes nothing, and a stage may begin with that. */
 #include "worker/follow/pass_items.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "worker/retrieval/session_retrieval.h"
 #include "worker/retrieval/session_trends.h"
 
-/* Counted like the last_step of embedding rows. */
+/* Returns the current step, counted like the last_step of embedding rows. */
 static uint64_t current_step(const struct follow_run *f)
 {
     return f->run.state.past.steps + f->run.state.step;
@@ -19,8 +19,8 @@ static uint64_t current_step(const struct follow_run *f)
 
 /* ---- before a pass ---- */
 
-/* At the leader. The name of a copy tells its contents. A pass that is accepted later may have
- * been joined with older tables. */
+/* At the leader. Finds the current side tables, and whether the catalogue must read them. The name of a copy tells
+ * its contents. A pass that is accepted later may have been joined with older tables. */
 static enum status find_tables(struct follow_run *f, const struct follow_pass *p, const struct data_cfg **data,
                                bool *is_due, struct error *err)
 {
@@ -38,7 +38,7 @@ static enum status find_tables(struct follow_run *f, const struct follow_pass *p
     return ST_OK;
 }
 
-/* At the leader. No row of the catalogue is later than this, whatever its time says. */
+/* At the leader. Returns the latest time that a row of the catalogue may have, whatever its own time says. */
 static double latest_believed(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct log_state *log = &f->stage->log;
@@ -49,7 +49,7 @@ static double latest_believed(const struct follow_run *f, const struct follow_pa
     return isnan(now) ? (double)INFINITY : now + log_clock_reach(clock);
 }
 
-/* A log lags, so views go on arriving after an item was taken down. */
+/* Whether an item has been erased. A log lags, so views go on arriving after an item was taken down. */
 static bool is_erased(void *catalogue, const struct catalogue *c, size_t place)
 {
     const uint64_t mark = side_table_erased_mark(side_table_hash(catalogue_id(c, place)));

@@ -9,8 +9,8 @@
 /* Before a pass is learnt: takes up its items and its side tables, so that they are among its
  * negatives. */
 enum status pass_items_before(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
-/* After its review: adds its rows to the histories, so that a row has seen only earlier passes, as
- * a request has. Old items and groups then leave. */
+/* After a pass's review: adds its rows to the histories, so that a row has seen only earlier passes, as a request
+ * has. Old items and groups then leave. */
 enum status pass_items_after(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
 #endif

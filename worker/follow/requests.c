@@ -41,9 +41,7 @@ static void request_path(const char *run_dir, const char *name, const char *suff
     snprintf(out, PATH_MAX, "%s/" RUN_REQUESTS "/%s%s", run_dir, name, suffix);
 }
 
-/* A file that cannot be read or parsed gives an invalid request, which is answered like any
- * other. */
-/* *out is one block (mem_free). */
+/* Parses the request with this name. *out is one block (mem_free). */
 static enum status parse_request(const char *run_dir, const char *name, struct request **out, struct error *err)
 {
     char path[PATH_MAX], *text;
@@ -55,6 +53,7 @@ static enum status parse_request(const char *run_dir, const char *name, struct r
     return st;
 }
 
+/* Reads a request. A file that cannot be read or parsed gives an invalid one, which is answered like any other. */
 static struct request read_request(const char *run_dir, struct text name)
 {
     struct request *read, request = {.kind = REQUEST_INVALID};
@@ -143,7 +142,7 @@ static enum status restore_pass(const struct schema *schema, const struct pass_r
     return st;
 }
 
-/* The prepared rows of a pass cannot change, so they must have no id that has been erased since. */
+/* Checks that a pass has no id that has been erased since, because its prepared rows cannot change. */
 static enum status check_erasures(const struct schema *schema, const struct history *h, const struct pass_event *e,
                                   struct error *err)
 {
@@ -238,8 +237,8 @@ static enum status check_files(struct file_entries files, struct error *err)
     return ST_OK;
 }
 
-/* A pass whose prepared rows are gone needs its raw files, and the side tables and events of all
- * passes up to it. */
+/* Checks that the passes after `restart` can be repeated. One whose prepared rows are gone needs its raw files, and
+ * the side tables and events of all passes up to it. */
 static enum status check_repeatable(const char *run_dir, const struct history *h, uint64_t restart, struct error *err)
 {
     bool needs_joins = false;

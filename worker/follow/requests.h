@@ -37,7 +37,7 @@ extern const struct codec REQUEST_CODEC, REQUEST_ANSWER_CODEC;
 
 /* The first request by name, or REQUEST_NONE. */
 struct request request_next(const char *run_dir);
-/* `why` is NULL if it was granted. */
+/* Writes the answer to a request. `why` is NULL if it was granted. */
 enum status request_answer(const char *run_dir, const char *name, const struct error *why, struct error *err) MUST_USE;
 
 /* Makes the `accept` record of a pass that was set aside, or with `dropped_too` rolled back,

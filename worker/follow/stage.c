@@ -36,8 +36,8 @@ static const char *assign(struct arena *arena, const char *key, const char *valu
     return set;
 }
 
-/* The stage's config.yaml is printed from what is parsed here, and `mtps passes` starts the job
- * from that file. So it must name the folder of versions and the mirror that the user asks for. */
+/* Parses a stage's recorded configuration. Its config.yaml is printed from the result, and `mtps passes` starts the
+ * job from that file. So it must name the folder of versions and the mirror that the user asks for. */
 static enum status parse_config(const char *config, const struct settings *wanted, struct settings **out,
                                 struct error *err)
 {
@@ -88,7 +88,8 @@ static const char *changed_numerics(const struct settings *a, const struct setti
     return NULL;
 }
 
-/* The same for the shape of a step. The lanes are left out, since each pass records its own. */
+/* Gives the first key that differs among the batch settings, or NULL. The lanes are left out, since each pass
+ * records its own. */
 static const char *changed_shape(const struct settings *a, const struct settings *b)
 {
     if (a->train.batch_size != b->train.batch_size) return "train.batch_size";
@@ -99,9 +100,9 @@ static const char *changed_shape(const struct settings *a, const struct settings
 }
 
 struct differences {
-    char *text; /* lists those other than in the lanes (mem_free); NULL if there are none */
+    char *text; /* the differences other than in the lanes (mem_free); NULL if none */
     bool only_shape;
-    bool loses_tables; /* a hot start would load none of them */
+    bool loses_tables; /* a hot start would load no embedding table */
     bool loses_all;    /* only one model is `lr`, so it would load no dense tensor either */
     struct needed_resize resize;
     /* If only the spelling of files differs, this has "KEY: PATTERNS" as the run spells them. Else it is empty. */
@@ -253,8 +254,7 @@ static enum status is_same_model(const struct follow_request *r, const struct hi
     return st;
 }
 
-/* A replay begins with a copy of the other run's journal, which is rewritten if the user asks for
- * another model. */
+/* Begins a replay with a copy of the other run's journal, which is rewritten if the user asks for another model. */
 static enum status copy_journal(const struct follow_request *r, struct error *err)
 {
     struct history h;
@@ -283,7 +283,7 @@ static enum status refuse_unfollowed(const char *checkpoint, const char *run_dir
     return earlier_run_hint(err, ST_MISMATCH, "leave --follow out", run_dir);
 }
 
-/* A journal in the folder of another kind of run would keep that run from resuming. */
+/* Refuses to begin a journal in the folder of another kind of run, which could then not resume. */
 static enum status check_before_journal(const char *run_dir, struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;
@@ -563,7 +563,7 @@ void stage_close(struct stage *s)
 
 /* ---- starting ---- */
 
-/* Packed columns are texts that each end with a zero. */
+/* Packs the texts as columns, each ending with a zero. */
 enum status stage_columns(struct text_list texts, struct raw_columns *out, struct error *err)
 {
     struct buffer packed = {0};
@@ -588,8 +588,8 @@ static enum status list_columns(struct stage *s, const struct raw_columns *c, st
     return ST_OK;
 }
 
-/* A stage takes its columns from the journal if it builds a recorded model again, and from the
- * checkpoint if it goes on with a model. A new model gets them later, from its first pass. */
+/* Reads the stage's columns: from the journal if it builds a recorded model again, and from the checkpoint if it
+ * goes on with a model. A new model gets them later, from its first pass. */
 static enum status read_columns(struct stage *s, struct ckpt *past, struct error *err)
 {
     if (s->start.state == START_REBUILD) {
@@ -626,8 +626,8 @@ enum status stage_count_pass(struct stage *s, struct error *err)
     return join_state_count(s->log.joins, err);
 }
 
-/* The intake restores the rows of the stage's passes that may be trained on, and follows the joins
- * of all. Passes before the stage's first are not trained on, but their joins may have changed. */
+/* Tells the intake of the stage's passes. It restores the rows of those that may be trained on, and follows the
+ * joins of all. Passes before the stage's first are not trained on, but their joins may have changed. */
 static enum status hand_out_passes(struct stage *s, struct intake_spec *spec, struct error *err)
 {
     struct pass_record *recorded, *later;

@@ -16,13 +16,13 @@
 struct follow_request {
     const struct settings *settings;
     size_t lanes;
-    bool lanes_auto; /* then `lanes` is for a new job, or for one with too few */
+    bool lanes_auto; /* `lanes` applies only to a new job, or to one with too few */
     size_t n_workers;
     const char *build;                  /* of this program */
     const char *replay;                 /* the run directory whose journal is replayed, or NULL */
-    struct postponed_change *change;    /* which lasts from stage to stage */
+    struct postponed_change *change;    /* a change of the configuration that waits from stage to stage */
     bool follows;                       /* new files are wanted after the journal's end */
-    bool requests_only;                 /* but the job ends once it has served the requests */
+    bool requests_only;                 /* the job ends once it has served the requests */
     struct first_file_check first_file; /* for a run that has learnt nothing */
 };
 
@@ -31,27 +31,27 @@ enum status stage_open_journal(const struct follow_request *r, struct journal **
 
 struct stage {
     struct start start;
-    char *checkpoint; /* or NULL */
-    bool borrowed;    /* it is that of the replayed run */
+    char *checkpoint; /* the path of the one that it starts from, or NULL */
+    bool borrowed;    /* the checkpoint is that of the replayed run */
     char *config;     /* as text; NULL: the user's */
     bool changes;     /* the user's configuration is to become the run's */
     struct history history;
     struct journal_position at; /* of the model as it is now */
-    size_t next;                /* the first event of the history that it has not had */
+    size_t next;                /* the first event of the history that the model has not had */
     struct arena arena;
 
-    /* From stage_start() on. */
+    /* The members below are valid from stage_start() on. */
     struct log_state log;
     struct intake *intake;
     struct raw_columns columns;
-    struct text_list column_texts; /* the same, as the journal has them */
-    /* If it builds the model: the pass that gives the statistics, once stage_await() has it. */
+    struct text_list column_texts; /* the columns as the journal has them */
+    /* If the stage builds the model: the pass that gives the statistics, once stage_await() has it. */
     uint64_t first_pass;
     struct intake_item first_item;
-    struct held_rows held; /* as of stage_idle_reason() */
+    struct held_rows held; /* the rows that waited at the last stage_idle_reason() */
 };
 
-/* Deletes the checkpoints that a rollback has undone. ST_MISMATCH if the configuration has
+/* Plans the next stage, and deletes the checkpoints that a rollback has undone. ST_MISMATCH if the configuration has
  * changed without a hot start. Close the stage also after a failure. */
 enum status stage_plan(const struct follow_request *r, struct stage *out, struct error *err) MUST_USE;
 void stage_close(struct stage *s);
@@ -64,7 +64,7 @@ enum status stage_settings(const char *config, const struct settings *wanted, st
 /* The columns of a pass record, or of a stage (raw_columns_close). ST_DATA if they are none. */
 enum status stage_columns(struct text_list texts, struct raw_columns *out, struct error *err) MUST_USE;
 
-/* Starts the intake. */
+/* Starts the intake, which turns arriving files into passes. */
 enum status stage_start(struct stage *s, const struct follow_request *r, const struct settings *settings,
                         struct state_origin origin, const struct journal *journal, size_t threads,
                         struct error *err) MUST_USE;
@@ -86,8 +86,8 @@ bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
 
-/* If only the shape of a step has changed since the job's own checkpoint, the hot start carries the
- * whole model, whatever s->hot_start says for other changes. */
+/* Makes the hot start carry the whole model if only the batch settings have changed since the job's own checkpoint,
+ * whatever s->hot_start says for other changes. */
 enum status stage_adapt_hot_start(const struct ckpt *own, struct settings *s, struct error *err) MUST_USE;
 
 /* Whether a job with the stored configuration goes on under these settings without a hot start. */

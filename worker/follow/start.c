@@ -10,7 +10,8 @@ static bool has_beginning(const struct history *h)
     return h->n_events ? h->events[0].configures : h->first_record <= 1;
 }
 
-/* The journal must have every record after the checkpoint, and the checkpoint none after it. */
+/* Whether the journal and the checkpoint fail to meet. The journal must have every record after the checkpoint, and
+ * the checkpoint none after the journal. */
 static bool has_gap(const struct start_facts *f)
 {
     const struct history *h = f->history;
@@ -19,17 +20,17 @@ static bool has_gap(const struct start_facts *f)
     return h->first_record > f->position + 1 || f->position > end;
 }
 
-/* A change needs a hot start, and new files to take effect with. The same command as before a
- * rollback is no change by the user, although the rollback has undone its configuration. */
+/* Whether the user's configuration is allowed. A change needs a hot start, and new files to take effect with. The
+ * same command as before a rollback is no change by the user, although the rollback has undone its configuration. */
 static bool is_config_allowed(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return true;
     return f->follows && (f->hot_start || f->config == CONFIG_UNDONE);
 }
 
-/* A new model does not exist before its first pass, which may be far off. So the earlier one goes
- * on whenever something needs a model now: a request, the version after a rollback, or files that
- * lack the new columns. Without a hot start it goes on for good. */
+/* Whether a changed configuration must wait. A new model does not exist before its first pass, which may be far off.
+ * So the earlier one goes on whenever something needs a model now: a request, the version after a rollback, or files
+ * that lack the new columns. Without a hot start it goes on for good. */
 static bool must_postpone(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return false;
@@ -91,7 +92,8 @@ static struct start repeat_recorded(const struct start_facts *f, struct start s,
     return s;
 }
 
-/* No recorded pass changes the model any more. A model that is built anew skips the others. */
+/* Plans a stage for new files, once no recorded pass changes the model any more. A model that is built anew skips
+ * the other passes. */
 static struct start go_on_to_new_files(const struct start_facts *f, struct start s)
 {
     const struct history *h = f->history;

@@ -7,7 +7,7 @@
 
 struct start_facts {
     const struct history *history;
-    bool has_undone_checkpoint; /* one has learnt from a pass that was rolled back */
+    bool has_undone_checkpoint; /* a checkpoint has learnt from a pass that was rolled back */
     /* The newest checkpoint that is whole, and where it lies in the journal. */
     enum checkpoint_kind {
         CHECKPOINT_NONE,
@@ -24,22 +24,22 @@ struct start_facts {
         CONFIG_CHANGED,
         CONFIG_UNDONE /* it is the one that a rollback has undone */
     } config;
-    bool hot_start;   /* it allows a change */
+    bool hot_start;   /* a hot start allows a change of the configuration */
     bool postponed;   /* the change waits for a file with its columns */
     bool rolled_back; /* since this process last decided, a rollback has undone a change */
 
     bool follows;     /* new files are wanted after the journal's end */
     bool can_replay;  /* a replayed run may have a checkpoint */
-    bool has_request; /* one waits, or the job runs only for requests */
+    bool has_request; /* a request waits, or the job runs only for requests */
 
     size_t lanes, batch_size;
-    bool lanes_auto;  /* then `lanes` is for a new job, or for one with too few */
+    bool lanes_auto;  /* `lanes` applies only to a new job, or to one with too few */
     size_t n_workers; /* 0 unless the last process stopped in good order */
 };
 
-/* The first state whose rule holds is taken. */
+/* The outcomes of the decision. The first state whose rule holds is taken. */
 enum start_state {
-    /* These change the facts, and the decision is then made again. */
+    /* States that change the facts, after which the decision is made again. */
 
     /* A checkpoint has learnt from passes that were rolled back, and must be deleted. */
     START_ROLL_BACK,
@@ -48,7 +48,7 @@ enum start_state {
     /* The checkpoint has all passes before an erasure, and must be rewritten without its ids. */
     START_ERASE,
 
-    /* These end the job. */
+    /* States that end the job. */
 
     /* The checkpoint belongs to a run that did not follow a log. */
     START_REFUSE_UNFOLLOWED,
@@ -59,7 +59,7 @@ enum start_state {
     /* There is no pass to repeat, no model, and no new file is wanted. */
     START_REFUSE_IDLE,
 
-    /* These begin a stage. */
+    /* States that begin a stage. */
 
     /* The next recorded pass began a configuration, whose model is built as it was then. */
     START_REBUILD,
@@ -77,16 +77,16 @@ enum start_state {
     START_RESUME
 };
 
-/* The members after the state are set if it begins a stage. */
+/* The decision. The members after `state` are set only if it begins a stage. */
 struct start {
     enum start_state state;
     bool builds_model; /* from scratch, or by a hot start if there is a checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
-    bool postpones;        /* the user's configuration */
-    bool precedes_erasure; /* it goes no further than the next one */
+    bool postpones;        /* the user's configuration has to wait */
+    bool precedes_erasure; /* the stage goes no further than the next erasure */
     size_t lanes;
-    size_t first, end;                                       /* the history's events that the stage goes through, ... */
-    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* ... and what comes after them */
+    size_t first, end;                                       /* the history's events that the stage goes through */
+    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* what comes after those events */
 };
 
 struct start start_decide(const struct start_facts *f);

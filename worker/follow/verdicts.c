@@ -16,11 +16,11 @@
 struct verdicts {
     struct guard *guard;
     struct verdict verdict; /* on the pass at work */
-    /* At the leader. */
+    /* Only the leader has the members below. */
     struct pass_report *report;
 };
 
-/* Every worker has a guard, but only the leader's has a past and a report. */
+/* Creates the guard. Every worker has one, but only the leader's has a past and a report. */
 static enum status open_guard(struct follow_run *f, struct scorer_spec scorer, struct error *err)
 {
     const struct run_spec *run = f->spec;
@@ -121,7 +121,7 @@ static enum spelling spelling_in_pass(void *new_pass, const char *column)
     return spelling;
 }
 
-/* The guard decides only on a new pass. Of any other it is told what has been decided. */
+/* Returns who decides on a pass. The guard decides only on a new one; of any other it is told what has been decided. */
 static enum guard_order guard_order_of(const struct follow_pass *p)
 {
     if (p->accepted) return GUARD_ACCEPTED;

@@ -12,18 +12,19 @@
 enum status verdicts_open(struct follow_run *f, struct scorer_spec scorer, struct error *err) MUST_USE;
 void verdicts_close(struct verdicts *g);
 
-/* Collective. It may set a new pass aside, and gives the record of that pass its verdict. */
+/* Collective. Lets the guard judge a pass. It may set a new pass aside, and gives the record of that pass its
+ * verdict. */
 enum status verdicts_judge(struct follow_run *f, struct follow_pass *p, struct error *err) MUST_USE;
 /* Shows the guard the scores of step `index` of the pass. */
 void verdicts_after_step(struct verdicts *g, const struct trainer *t, uint64_t index, uint64_t n_steps);
 /* Collective. Reviews the model after a pass that was learnt. */
 enum status verdicts_after_pass(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
-/* The rest is for the leader. */
+/* The functions below are for the leader. */
 
 /* Whether the model as it is now may be published, and without which tasks. */
 const struct review *verdicts_review(const struct verdicts *g);
-/* These two come after the model has been offered for publishing. */
+/* Report a pass, and a version. Call them after the model has been offered for publishing. */
 void verdicts_report_pass(const struct follow_run *f, const struct follow_pass *p);
 void verdicts_report_version(const struct follow_run *f);
 /* Reports where the job stands, once the guard has its state. */

@@ -102,8 +102,8 @@ static enum status publish(struct follow_run *f, const struct version_record *v,
     return publisher_publish(f->spec->publisher, &request, err);
 }
 
-/* A number never gets other side tables than its record names. If these are lost, it is left
- * out. */
+/* Writes a recorded version. A number never gets other side tables than its record names. If these are lost, the
+ * version is left out. */
 static enum status write_version(struct follow_run *f, const struct version_record *v, struct error *err)
 {
     struct error why;
@@ -250,7 +250,7 @@ static enum status offer_version(struct follow_run *f, const struct version_reco
 
 /* ---- side tables without a pass ---- */
 
-/* Only the model of the last version is published again. One that has learnt more since was
+/* Whether the model is that of the last version, which alone is published again. One that has learnt more since was
  * held back, and a change of a table is no reason to release it. */
 static bool is_model_published(const struct follow_run *f)
 {
@@ -258,7 +258,8 @@ static bool is_model_published(const struct follow_run *f)
     return last && !last->failed && last->step == f->run.state.step && !is_outdated(f);
 }
 
-/* A job that has rows to work on takes up its side tables with them. */
+/* Whether an idle job may publish changed side tables now. One that has rows to work on takes up its side tables
+ * with them. */
 static bool may_take_tables(const struct follow_run *f)
 {
     bool follows = f->caught_up && f->stage->start.then == THEN_FOLLOW && !f->follow->request->requests_only;
@@ -354,7 +355,7 @@ enum status versions_idle(struct follow_run *f, struct error *err)
     return ST_OK;
 }
 
-/* No later version of a job that finishes would make up for damage in its last one. */
+/* Checks the last version of a job that finishes, and replaces it if it is damaged, since no later one would. */
 static enum status replace_damaged(struct follow_run *f, struct error *err)
 {
     const char *dir = f->settings->follow.publish;

@@ -19,14 +19,14 @@ struct version_facts {
     bool is_past;         /* its pass is being replayed */
     bool is_fit;          /* the guard's review finds it as good as the job's last version */
     bool is_sound;        /* that review finds it usable at all */
-    bool loses;           /* it must match the served version (contest.h), and has not */
+    bool loses;           /* the model must match the served version (contest.h), and has not */
     bool serves_other_job;
-    bool serves_dropped_passes; /* which a rollback has undone */
+    bool serves_dropped_passes; /* the served version has learnt passes that a rollback has undone */
 };
 
 enum version_decision {
     VERSION_NONE,     /* the guard reports an unfit model itself */
-    VERSION_RECORDED, /* it is written, unless the folder has it */
+    VERSION_RECORDED, /* the recorded version is written, unless the folder has it */
     VERSION_NEW,
     VERSION_NEW_BUT_POOR, /* with guard.models: warn */
     VERSION_HELD
@@ -36,7 +36,8 @@ enum version_decision version_decide(struct version_facts facts);
 /* Whether ids have been erased since the last version. */
 bool versions_lack_erasure(const struct follow_run *f);
 
-/* Before and after a pass that is trained on. */
+/* Do the work for versions before and after a pass that is trained on: comparing the model with the served one, and
+ * offering it for publishing. */
 enum status versions_before_pass(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 enum status versions_after_pass(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 /* At the journal's end: offers the model if the folder lacks it, as after a rollback. */
@@ -44,8 +45,8 @@ enum status versions_caught_up(struct follow_run *f, struct error *err) MUST_USE
 /* Between passes: from time to time, tries again to write a version that has failed, and
  * publishes the served model with side tables that have changed (early_tables.h). */
 enum status versions_idle(struct follow_run *f, struct error *err) MUST_USE;
-/* Waits for the last version of a stage. If the job `finishes` with it, a version that still
- * cannot be written is an error, and the side tables get a last look. */
+/* Waits for the last version of a stage. If the job `finishes` with it, a version that still cannot be written is an
+ * error, and the side tables are checked for changes once more. */
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err) MUST_USE;
 void versions_close(struct follow_run *f);
 

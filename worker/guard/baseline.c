@@ -32,7 +32,7 @@ void baseline_close(struct baseline *base)
     *base = (struct baseline){0};
 }
 
-/* NULL if the rule has had no reading of this subject. */
+/* Finds the track of a rule and subject; NULL if there has been no such reading. */
 static struct track *find_track(const struct baseline *base, enum rule rule, uint64_t subject)
 {
     uint32_t i = key_set_find(&base->keys, rule_key(rule, subject));
@@ -159,8 +159,8 @@ static struct finding continue_run(const struct track *t, const struct reading *
     return f;
 }
 
-/* An explained reading breaks no rule. A model that is out of date may take several passes to catch
- * up, so the level that it had is forgotten. */
+/* Returns the finding that counts for an explained reading, which breaks no rule. A model that is out of date may
+ * take several passes to catch up, so the level that it had is forgotten. */
 static struct finding excuse_explained(struct track *t, const struct reading *r, struct finding f)
 {
     if (!r->is_explained || !f.direction) return f;
@@ -175,8 +175,8 @@ static bool is_lasting(const struct track *t, const struct reading *r, size_t pa
     return t->approved || (has_outlasted_patience && rule_may_last(r));
 }
 
-/* A model that has learnt some of a leak does badly on the sound rows after its repair, so its
- * scores then say nothing against them. */
+/* Lets RULE_SIGNAL start anew after a leak. A model that has learnt some of the leak does badly on the sound rows
+ * after its repair, so its scores then say nothing against them. */
 static void excuse_repair(struct baseline *base, const struct reading *r, const struct track *t)
 {
     if ((r->rule == RULE_LEAK || r->rule == RULE_TOO_GOOD) && t->direction)
@@ -199,7 +199,8 @@ static void add_broken(struct broken *b, const struct reading *r, struct finding
     b->finding = f;
 }
 
-/* The scores cannot match the labels of ids that the model has not learnt. */
+/* Whether a reading of the model's quality only follows from unknown ids. The scores cannot match the labels of ids
+ * that the model has not learnt. */
 static bool is_effect_of(const struct broken *cause, const struct reading *r)
 {
     return rule_needs_model(r->rule) && cause->n && cause->first->rule == RULE_KNOWN;

@@ -43,14 +43,14 @@ struct verdict {
     bool aside;
     bool changed;           /* a lasting change is accepted with this pass */
     const char *rule;       /* the name of the first broken rule, or NULL */
-    char why[VERDICT_TEXT]; /* its finding, or "" */
+    char why[VERDICT_TEXT]; /* that rule's finding, or "" */
     /* With `changed`: the passes that were set aside for that change alone, oldest first. */
     uint64_t cleared[BASELINE_ASIDE];
     size_t n_cleared;
     struct text_list new_ids; /* as in a pass_record; the guard owns the list */
 };
 
-/* Precedes the first pass of each period. */
+/* Begins a new period. Call it before the period's first pass. */
 void baseline_begin_period(struct baseline *base);
 /* What a reading of the next pass would break, unless it is explained. */
 struct finding baseline_check(const struct baseline *base, const struct reading *r, size_t n_tasks);

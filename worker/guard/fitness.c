@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
-static const double RECENT_ROWS = 8192; /* that a record remembers */
+static const double RECENT_ROWS = 8192; /* rows that a record remembers */
 /* A leap is this many times the usual movement, and this many times the tolerance. */
 static const double LEAP = 5;
 enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
@@ -42,8 +42,8 @@ static bool unfit_by_bias(const struct task_evidence *e, char *why, size_t size)
     return false;
 }
 
-/* A new task is served once its recent scores are unbiased and clearly better than a constant. It
- * learns quickly, so its earlier passes fade. */
+/* Whether a new task may be served: its recent scores must be unbiased and clearly better than a constant. It learns
+ * quickly, so its earlier passes fade. */
 static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e, char *why, size_t size)
 {
     const struct loss_pair *s = &r->skill;
@@ -61,8 +61,8 @@ bool task_is_harmed(const struct task_evidence *e, double tolerance)
     return is_worse(&e->unlearnt, allowed) || is_worse(&e->learnt, allowed);
 }
 
-/* A pass has done harm if the loss is worse than before it, on rows not yet learnt or on all, or
- * if it has moved biased scores further from the labels. */
+/* Checks that a pass has done no harm. It has if the loss is worse than before it, on rows not yet learnt or on all,
+ * or if it has moved biased scores further from the labels. */
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why, size_t size)
 {
     const struct loss_pair *p = is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
@@ -81,8 +81,8 @@ static double movement_of(const struct task_evidence *e)
     return e->learnt.other > 0 ? e->movement / e->learnt.other : 0;
 }
 
-/* Scores that have moved far more than usual are believed only if enough rows that the model had
- * not learnt can vouch for them. A held model is judged by its recovery instead. */
+/* Whether the scores have moved far more than usual, without enough unlearnt rows to vouch for them. A held model is
+ * judged by its recovery instead. */
 static bool is_unproven_leap(const struct task_record *r, const struct task_evidence *e, double tolerance)
 {
     bool is_measurable = r->movement > 0 && e->learnt.rows >= LEAST_UNLEARNT;
@@ -91,8 +91,8 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
     return r->state != TASK_HELD && is_leap && lacks_proof;
 }
 
-/* A model that is clearly ahead of the served version may lose that lead in the pass. Otherwise one
- * whose every pass does a little harm would never replace a version that has decayed. */
+/* Raises the tolerance for a model that is clearly ahead of the served version, so it may lose that lead in the
+ * pass. Otherwise one whose every pass does a little harm would never replace a version that has decayed. */
 static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
     if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
@@ -117,8 +117,8 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
-/* Only a fit model adds to what is usual, since it is the one that is served. A new task stays new
- * until it is fit. */
+/* Updates a task's state and its usual movement. Only a fit model adds to what is usual, since it is the one that is
+ * served. A new task stays new until it is fit. */
 static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
 {
     if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
@@ -145,8 +145,8 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct st
     return fit;
 }
 
-/* Rows accumulate only until they show the model to be worse, since it keeps learning. Proof
- * takes a margin for noise, or so many rows that more would make a rare label wait for ever. */
+/* Compares a model with the served one. Rows accumulate only until they show the model to be worse, since it keeps
+ * learning. Proof takes a margin for noise, or so many rows that more would make a rare label wait for ever. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size)
 {

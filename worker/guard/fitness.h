@@ -25,10 +25,10 @@
 bool task_falls_short(const struct loss_pair *p, bool needs_proof, double tolerance);
 
 enum task_state {
-    TASK_NEW,     /* it is not served yet */
+    TASK_NEW,     /* the task is not served yet */
     TASK_TRUSTED, /* the model before the pass was fit */
-    TASK_DOUBTED, /* it was, but a hot start has changed it since */
-    TASK_HELD     /* it was worse than the served one */
+    TASK_DOUBTED, /* the model was fit, but a hot start has changed it since */
+    TASK_HELD     /* the model was worse than the served one */
 };
 
 /* What is known about one task. It is plain data; a zeroed struct is a new task. */
@@ -40,7 +40,7 @@ struct task_record {
     double movement;        /* relative to the loss, in recent passes */
 };
 
-/* For a task whose labels have a new meaning: it stays served if it was, but starts anew. */
+/* Resets the record of a task whose labels have a new meaning. The task stays served if it was. */
 void task_record_forget(struct task_record *r);
 
 /* How the model before the pass has fared against the served version. It is zeroed if they were

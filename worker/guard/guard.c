@@ -94,7 +94,7 @@ void guard_pack(const struct guard *g, struct buffer *out)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
 
-/* The names of the offered scores fill the rest of the state. */
+/* Reads the names of the offered scores, which fill the rest of the stored state. */
 static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
@@ -242,9 +242,9 @@ static void explain_repeat(struct pass_overlap o, struct verdict *v)
                  percent, o.first, o.last);
 }
 
-/* A certain repeat is the verdict at once: rows that come again are no observation of the log, so
- * they can confirm no change. Otherwise the baseline judges. A minor repeat or missing rows are
- * only reported, since they do not spoil the other rows. */
+/* Finds the verdict on a pass. A certain repeat is the verdict at once: rows that come again are no observation of
+ * the log, so they can confirm no change. Otherwise the baseline judges. A minor repeat or missing rows are only
+ * reported, since they do not spoil the other rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass, const struct census *census,
                                 const struct pass_origin *from, const struct pass_files *files, enum guard_order order,
                                 struct verdict *v, struct error *err)

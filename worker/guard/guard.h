@@ -18,15 +18,15 @@
 #include "worker/guard/spelling.h"
 
 struct guard;
-/* Every worker has a guard. The spec is copied, and its `data` is not used. */
+/* Creates a guard, which every worker has. The spec is copied, and its `data` is not used. */
 enum status guard_create(const struct scorer_spec *spec, struct guard **out, struct error *err) MUST_USE;
 void guard_destroy(struct guard *g);
 
-/* The leader's state between passes, for checkpoints. */
+/* Packs the leader's state between passes, for checkpoints. */
 void guard_pack(const struct guard *g, struct buffer *out);
-/* Restores it in a new guard. The bytes are aligned to 8. Features and tasks are matched by
- * name and definition. If a hot start has changed the model since, `then` has the settings before it, and
- * otherwise it is NULL. */
+/* Restores the state of guard_pack() in a new guard. The bytes are aligned to 8. Features and tasks are matched by
+ * name and definition. If a hot start has changed the model since, `then` has the settings before it, and otherwise
+ * it is NULL. */
 enum status guard_unpack(struct guard *g, struct text bytes, const struct settings *then, struct error *err) MUST_USE;
 
 /* Who decides whether a pass is learnt. */
@@ -44,12 +44,12 @@ struct pass_files {
     enum spelling (*spelling)(void *arg, const char *column);
     void *arg;
     struct text_list new_ids;
-    bool are_learnt; /* by the checkpoint of the hot start */
+    bool are_learnt; /* the checkpoint of the hot start has learnt these files */
 };
 
-/* Collective. Every worker gets out->aside, and the leader the rest. A pass may have a `why`
- * without being set aside. Only the leader needs `from` and `files`. The data is that of pass_file_open(), and
- * stays borrowed until the review. */
+/* Collective. Judges whether a pass is sound. Every worker gets out->aside, and the leader the rest. A pass may have
+ * a `why` without being set aside. Only the leader needs `from` and `files`. The data is that of pass_file_open(),
+ * and stays borrowed until the review. */
 enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data, const struct pass_origin *from,
                         const struct pass_files *files, enum guard_order order, struct verdict *out,
                         struct error *err) MUST_USE;
@@ -61,18 +61,18 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
 struct review {
     const struct metric_result *metrics; /* [n_tasks] of the rows before they were learnt */
     bool fit;
-    bool sound; /* every served task is (fitness.h), which is enough after a rollback */
-    /* These ask for a comparison with the served version on the next pass. */
+    bool sound; /* every served task is sound, which is enough after a rollback */
+    /* Either of these two flags asks for a comparison with the served version on the next pass. */
     bool is_held;               /* a served task has been harmed, and has not recovered */
-    bool is_changed;            /* by a hot start */
-    char why[VERDICT_TEXT];     /* the model is worse than the served one, or "" */
+    bool is_changed;            /* a hot start has changed the model */
+    char why[VERDICT_TEXT];     /* why the model is worse than the served one, or "" */
     char waiting[VERDICT_TEXT]; /* why a new task is not served yet, or "" */
     const bool *withheld;       /* [n_tasks] new tasks that are not served yet */
     const bool *released;       /* [n_tasks] new tasks that have become fit with this pass */
 };
 
-/* Collective, after the last step of a pass. The leader gives the comparison of the model before the
- * pass with the served version, or NULL if there was none. */
+/* Collective. Judges whether the model is fit to be served, after the last step of a pass. The leader gives the
+ * comparison of the model before the pass with the served version, or NULL if there was none. */
 enum status guard_review(struct guard *g, const struct contest_record *contest, struct error *err) MUST_USE;
 /* At the leader: the latest review. After a restore it lacks the metrics, the texts and `released`. */
 const struct review *guard_latest(const struct guard *g);

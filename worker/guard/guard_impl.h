@@ -13,19 +13,19 @@ struct guard {
     struct scorer_spec spec;
     const struct settings *settings;
     size_t n_tasks;
-    unsigned shift; /* of the pass's sample */
+    unsigned shift; /* sample_shift() of the current pass */
     struct progressive *progressive;
     struct pass_groups groups;
     struct metric_result *metrics;
     struct retrieval_check retrieval;
     struct buffer late_rows; /* this worker's: an index in the sample, then n_tasks logits */
-    /* The rest is the leader's. */
+    /* Only the leader uses the members below. */
     struct baseline baseline;
     struct pass_search search; /* in the session's record of learnt rows */
     struct periods periods;
     struct demand demand;        /* of the learnt passes */
     const char **new_ids;        /* [n_features] for the verdict */
-    struct buffer census;        /* the bytes of the pass's */
+    struct buffer census;        /* the bytes of the pass's census */
     struct task_record *records; /* [n_tasks] */
     bool has_served;             /* some model has been fit */
     struct ranking *ranking;

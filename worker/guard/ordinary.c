@@ -79,8 +79,8 @@ static double usual_rows(const struct series *history)
     return rows;
 }
 
-/* Newcomers who join the known ids replace nothing, however many they are. After a gap, anything
- * may have changed. */
+/* Tells what has become of a feature's usual ids. Newcomers who join the known ids replace nothing, however many
+ * they are. After a gap, anything may have changed. */
 static enum replacement replacement_of(const struct guard *g, const struct readings *all, const struct reading *r,
                                        double usual)
 {
@@ -100,7 +100,8 @@ struct unknown_ids {
     size_t n, n_explained;
 };
 
-/* The raw files may be gone in a replay, so the journal says what they have shown. */
+/* Finds the features with unusually many unknown ids, and those in which they look like new users or items. The raw
+ * files may be gone in a replay, so the journal says what they have shown. */
 static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_files *files, struct readings *all)
 {
     struct unknown_ids found = {.look_new = {g->new_ids, 0}};

@@ -13,7 +13,7 @@
 
 enum { MOST_ROWS = 32768 }; /* about so many rows of a larger pass are measured */
 
-/* A row travels as one of these for each task. */
+/* One task's score of a row. A row travels as one of these for each task. */
 struct grouped_score {
     uint64_t row, group;
     uint32_t task;
@@ -71,7 +71,7 @@ static int by_task_and_row(const void *a, const void *b)
     return (x->row > y->row) - (x->row < y->row);
 }
 
-/* Only the order of the scores matters here. */
+/* Adds a block of scored rows to a metric. Only the order of the scores matters here. */
 static enum status add_block(struct metric *m, uint64_t block, const struct grouped_score *v, size_t n,
                              struct error *err)
 {

@@ -10,16 +10,16 @@
 #include "model/metrics/metric.h"
 #include "worker/session/session.h"
 
-/* A zeroed struct is ready for a pass. */
+/* The scored rows of a pass. A zeroed struct is ready for one. */
 struct pass_groups {
-    struct buffer rows; /* that this worker has scored */
+    struct buffer rows; /* the rows that this worker has scored */
 };
 void pass_groups_close(struct pass_groups *g);
 
 /* Adds a lane's batch of the session's training data. It does nothing without data.group. */
 void pass_groups_add(struct pass_groups *g, const struct session *s, const struct batch *b, const float *logits);
 
-/* Collective. Sets those metrics in results[n_tasks] at the leader, and forgets the rows. */
+/* Collective. Sets the metrics within groups in results[n_tasks] at the leader, and forgets the rows. */
 enum status pass_groups_take(struct pass_groups *g, const struct session *s, struct metric_result *results,
                              struct error *err) MUST_USE;
 

@@ -11,7 +11,7 @@
 #include "common/math/fmath.h"
 
 static const double MINUTE = 60, HOUR = 3600, DAY = 24 * 3600;
-static const double LEAST_SHORTFALL = 0.5; /* of the logarithm, which is 40 % of the rows */
+static const double LEAST_SHORTFALL = 0.5; /* as a logarithm, so 40 % of the rows are missing */
 enum { LEAST_PERIODS = 3, LEAST_ROWS = 30, REMEMBERED = 72 };
 
 static size_t n_kept(const struct periods *p)
@@ -58,8 +58,8 @@ static bool is_written_with(const struct periods *p, const struct pass_origin *f
     return p->writing && p->writing == name_writing(from->path);
 }
 
-/* Late rows belong to the open period. Much earlier times begin a new one, so that a period with
- * a wrong clock does not last for ever. */
+/* Whether a pass belongs to the open period, as late rows do. Much earlier times begin a new one, so that a period
+ * with a wrong clock does not last for ever. */
 static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 {
     if (!p->n) return false;

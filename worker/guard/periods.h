@@ -28,12 +28,12 @@ struct period {
 };
 
 struct periods {
-    uint64_t n;                    /* so far; the last one is open */
+    uint64_t n;                    /* periods so far; the last one is open */
     struct period v[PERIODS_KEPT]; /* the newest replaces the oldest */
-    double end;                    /* of the open one, in data.time or else in `written` */
-    double written;                /* of its last pass */
-    uint64_t writing;              /* names its files, or 0 */
-    uint64_t follows_pause;        /* it began minutes after the last file before it */
+    double end;                    /* of the open period, in data.time or else in `written` */
+    double written;                /* when the open period's last pass was written */
+    uint64_t writing;              /* a hash that names the open period's files, or 0 */
+    uint64_t follows_pause;        /* the open period began minutes after the last file before it */
     uint64_t counted;              /* periods whose rows have been checked */
     double shortfall;              /* the mean square of log(rows / expected) below 0 */
     double begun[PERIODS_KEPT];    /* `earliest` of each, or else when it was first written */

@@ -19,7 +19,8 @@
 #define NO_VALUE UINT64_MAX
 
 enum { LEAST_ROWS = 20 }; /* for a correlation */
-/* A longer list counts as several, so that a constant data.group does not hide other faults. */
+/* The most rows of a cluster. A longer list counts as several, so that a constant data.group does not hide other
+ * faults. */
 enum { LONGEST_CLUSTER = 32 };
 /* The most readings of the whole pass, of one feature, and of one task. */
 enum { PASS_READINGS = 3, FEATURE_READINGS = 5, TASK_READINGS = 6 };
@@ -51,9 +52,9 @@ struct task_profile {
         float low, high;
     } sums;
 
-    /* In the sample. */
+    /* The task's rows in the sample. */
     struct task_row *rows;
-    bool is_scored;    /* by a model that is known to be good */
+    bool is_scored;    /* a model that is known to be good has scored the task */
     struct tally high; /* without weights, which would make rare positives count for less */
     struct reading leak;
 };
@@ -74,12 +75,12 @@ struct profile {
     double rows;
     size_t n;                   /* rows in the sample */
     float factors[SAMPLE_ROWS]; /* the rows that each stands for */
-    uint64_t *groups;           /* of those rows if they come in lists; else NULL */
+    uint64_t *groups;           /* the groups of the sample's rows if they come in lists; else NULL */
     struct readings readings;
     struct demand demand;
     struct known_ids known;
 
-    /* Of the feature that is being read. */
+    /* The values of the feature that is being read. */
     struct key_set distinct;
     uint32_t codes[SAMPLE_ROWS];
     struct bin bins[SAMPLE_ROWS];
@@ -91,7 +92,7 @@ struct known_ids *profile_known_ids(struct profile *p)
     return &p->known;
 }
 
-/* `subject` tells the ids of different features apart. */
+/* Notes an id as known. `subject` tells the ids of different features apart. */
 static void add_id(struct profile *p, uint64_t subject, uint64_t id)
 {
     uint64_t hash = hash_mix(id + subject);
@@ -127,8 +128,8 @@ static void describe_feature(struct profile *p, size_t feature)
     if (own->checked) ARENA_WITH(mem_array, &p->arena, own->values, SAMPLE_ROWS);
 }
 
-/* Gives a task its subject likewise. The labels of a task without weight reach the model only
- * through a funnel, so without one they are not checked. */
+/* Gives a task its subject, a hash of its name and definition. The labels of a task without weight reach the model
+ * only through a funnel, so without one they are not checked. */
 static void describe_task(struct profile *p, size_t task)
 {
     const struct task_cfg *t = &p->settings->tasks[task];
@@ -588,8 +589,8 @@ static void read_labels(struct profile *p, size_t task, struct reading r)
     add_mean(p, r, RULE_SIZE, t->sums.sizes);
 }
 
-/* The leak's readings come first, as baseline_judge() needs. They are as precise as the rarer
- * class of the labels allows. */
+/* Takes the readings of a task. Those of the leak come first, as baseline_judge() needs. They are as precise as the
+ * rarer class of the labels allows. */
 static void read_task(struct profile *p, size_t task)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -604,7 +605,8 @@ static void read_task(struct profile *p, size_t task)
     add_reading(p, r, RULE_SIGNAL, correlation, t->high.w);
 }
 
-/* Rows whose items do not belong to their users look sound in every other way. */
+/* Takes the reading of a retrieval task's recall. Rows whose items do not belong to their users look sound in every
+ * other way. */
 static void read_recall(struct profile *p, size_t task, struct point recall)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -659,7 +661,8 @@ static double share_known_as(const struct profile *p, const struct feature_profi
     return known / (double)p->n;
 }
 
-/* Small numbers are ids of many features, so it takes evidence in both directions. */
+/* Tells whether two features are swapped. Small numbers are ids of many features, so it takes evidence in both
+ * directions. */
 bool profile_is_swapped(const struct profile *p, size_t feature)
 {
     const struct feature_profile *a = &p->features[feature];

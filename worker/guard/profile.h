@@ -12,7 +12,7 @@
 #include "worker/guard/sample.h"
 
 struct profile;
-/* The schema is borrowed. */
+/* Creates a profile, which borrows the schema. */
 enum status profile_create(const struct schema *s, struct profile **out, struct error *err) MUST_USE;
 void profile_destroy(struct profile *p);
 
@@ -30,7 +30,7 @@ enum status profile_read(struct profile *p, const struct pass_search *search, co
                          const struct task_record *records, struct point recall, struct readings **out,
                          struct error *err) MUST_USE;
 
-/* Adds the ids of the measured pass. */
+/* Adds the ids of the measured pass to the known ids. */
 void profile_remember(struct profile *p);
 
 /* The ids of the learnt passes, which checkpoints store. */
@@ -41,7 +41,7 @@ struct known_ids {
 };
 struct known_ids *profile_known_ids(struct profile *p);
 
-/* The rest is about the pass that was read last. */
+/* The functions below are about the pass that was read last. */
 
 /* The items of the sample's positive rows. It has none without a retrieval task. */
 const struct demand *profile_demand(const struct profile *p);

@@ -1,4 +1,5 @@
-/* Each user costs a product with the whole catalogue, so a pass gives only a sample of them. */
+/* Measures the recall of a pass (retrieval.h). Each user costs a product with the whole catalogue, so a pass gives
+ * only a sample of them. */
 #include "worker/guard/retrieval.h"
 
 #include <assert.h>
@@ -8,7 +9,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/retrieval/catalogue.h"
 
-enum { MOST_ROWS = 4096 }; /* positive ones, on average */
+enum { MOST_ROWS = 4096 }; /* positive rows of the sampled users, on average */
 
 void retrieval_check_close(struct retrieval_check *c)
 {
@@ -45,8 +46,8 @@ static enum status note_unused_items(struct retrieval_check *c, const struct cat
     return ST_OK;
 }
 
-/* The items that a side table has brought with this pass, and that have no row in it, are nobody's
- * target. They took no places before the pass, so they must take none after it. */
+/* Finds the items that a side table has brought with this pass, and that have no row in it. They are nobody's target
+ * and took no places before the pass, so they must take none after it. */
 static enum status find_new_items(const struct retrieval_check *c, const struct catalogue *items, bool **out,
                                   struct error *err)
 {

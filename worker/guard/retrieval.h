@@ -12,15 +12,16 @@
 #include "worker/guard/fitness.h"
 #include "worker/guard/rules.h"
 
-/* A zeroed struct is ready. Only the leader has the users. */
+/* The recalls before and after a pass. A zeroed struct is ready. Only the leader has the users. */
 struct retrieval_check {
     struct metric_result *metrics; /* [retrieval tasks] before the pass */
     struct user_recalls before, after;
-    struct key_set unused_items; /* hashes of those that had no rows before the pass */
+    struct key_set unused_items; /* hashes of the items that had no rows before the pass */
 };
 void retrieval_check_close(struct retrieval_check *c);
 
-/* Both are collective, and do nothing without a retrieval task. spec->data is the pass. */
+/* Measure the recall before and after the pass spec->data is learnt. Both are collective, and do nothing without a
+ * retrieval task. */
 enum status retrieval_check_before(struct retrieval_check *c, const struct scorer_spec *spec,
                                    struct error *err) MUST_USE;
 enum status retrieval_check_after(struct retrieval_check *c, const struct scorer_spec *spec,

@@ -27,8 +27,8 @@ static size_t n_offered(const struct guard *g)
     return n;
 }
 
-/* Clients rely on the served named scores, and on the first one as the default of ranking. So
- * a model is not fit while such a score would be left out because it reads a withheld task. */
+/* Marks the model as unfit while a served named score would be left out because it reads a withheld task. Clients
+ * rely on those scores, and on the first one as the default of ranking. */
 static void keep_scores(struct guard *g)
 {
     for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++) {
@@ -114,8 +114,8 @@ static struct standing standing_of(const struct contest_record *c, const char *t
     return s;
 }
 
-/* A model that was harmed or hot-started may go on at a lower level. How well the earlier one fitted
- * its passes is then no standard for the next, even if models are not checked. */
+/* Forgets how well the earlier model fitted its passes. A model that was harmed or hot-started may go on at a lower
+ * level, so that is no standard for the next, even if models are not checked. */
 static void forget_earlier_model(struct guard *g, size_t task)
 {
     uint64_t subject = profile_task_subject(&g->settings->tasks[task]);
@@ -123,8 +123,8 @@ static void forget_earlier_model(struct guard *g, size_t task)
     baseline_forget(&g->baseline, RULE_RECALL, subject);
 }
 
-/* Late scores come from the raw weights, so they are compared with those. Against a mean, the noise that
- * it removes would count as the harm of every pass. */
+/* Collects the evidence about task k. Late scores come from the raw weights, so they are compared with those.
+ * Against a mean, the noise that it removes would count as the harm of every pass. */
 static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
 {
     const struct model_task *task = model_task(g->spec.session->model, k);

@@ -103,8 +103,9 @@ static int large_change(const struct reading *r, const struct series *history, d
     }
 }
 
-/* Features of time, such as the hour, may be constant in a pass and jump between passes. So
- * two rules for features need a value that is far from all earlier ones. */
+/* Whether a reading is far enough from the earlier values to break its rule. Features of time, such as the hour, may
+ * be constant in a pass and jump between passes. So two rules for features need a value that is far from all earlier
+ * ones. */
 static bool may_be_broken(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -114,7 +115,7 @@ static bool may_be_broken(const struct reading *r, const struct series *history)
     return from_low || from_high;
 }
 
-/* A different mix of traffic changes the label rate, but the model sees that coming. */
+/* Whether the model has predicted a changed label rate, as it does for a different mix of traffic. */
 static bool was_predicted(const struct reading *r, double usual)
 {
     double value = (double)r->point.value;
@@ -136,8 +137,8 @@ static struct series after_rise(const struct series *history)
     return later;
 }
 
-/* A recall rises many times over while the model learns. The forecast would take that for noise,
- * and then excuse a fall to the recall of chance. */
+/* Forecasts a rule's next value, for a recall without its initial rise. A recall rises many times over while the
+ * model learns. The forecast would take that for noise, and then excuse a fall to the recall of chance. */
 static struct forecast forecast_of(enum rule rule, const struct series *history, struct point next)
 {
     if (rule != RULE_RECALL) return series_forecast(history, rules[rule].kind, next);
@@ -171,8 +172,8 @@ static struct finding check_level(const struct reading *r, const struct series *
     return was_predicted(r, f.level) ? holds : (struct finding){direction, f.level, false};
 }
 
-/* A user's session is a large share of a small pass, so a flood must also have unusually many
- * rows. */
+/* Whether the frequent id also has unusually many rows. A user's session is a large share of a small pass, but no
+ * flood. */
 static bool has_rows_of_flood(const struct reading *r, const struct series *history)
 {
     double usual_rows = 0;
@@ -181,9 +182,9 @@ static bool has_rows_of_flood(const struct reading *r, const struct series *hist
     return (double)r->point.value * (double)r->point.rows > 2 * usual_rows;
 }
 
-/* An id that takes far more than the usual largest share is a flood if its labels are far from
- * expected. Otherwise it is popular, and worth a look only if it has come from nowhere.
- * Chance alone gives some id a large share of a small pass, which earlier peaks are cleared of. */
+/* Checks for a flood: an id that takes far more than the usual largest share, and whose labels are far from
+ * expected. With ordinary labels it is popular, and suspect only if it has come from nowhere. Chance alone gives
+ * some id a large share of a small pass, which earlier peaks are cleared of. */
 static struct finding check_flood(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -199,9 +200,9 @@ static struct finding check_flood(const struct reading *r, const struct series *
     return f;
 }
 
-/* A leak removes much of the labels' variance that was left unexplained. It is compared with
- * the older half of the history, which a gradual rise has not reached. A model that is still
- * improving has no such level yet. */
+/* Checks for a leak, which removes much of the labels' variance that was left unexplained. It is compared with the
+ * older half of the history, which a gradual rise has not reached. A model that is still improving has no such level
+ * yet. */
 static struct finding check_leak(const struct reading *r, const struct series *history)
 {
     size_t older = (history->n + 1) / 2, first_alike = 0;
@@ -243,7 +244,8 @@ struct finding rule_check(const struct reading *r, const struct series *history,
 
 /* ---- pending changes ---- */
 
-/* Labels that were replaced by a constant of the usual size have no level of their own. */
+/* Whether the points of a change lie at a level apart from the usual one. Labels that were replaced by a constant of
+ * the usual size do not. */
 static bool has_own_level(const struct reading *r, const struct series *history, const struct series *changed,
                           struct finding f)
 {

@@ -8,8 +8,8 @@
 
 #include "worker/guard/series.h"
 
-/* Causes come before their effects, because a verdict names the first broken rule. For
- * example, ids in another spelling also find nothing in a side table. */
+/* The rules. Causes come before their effects, because a verdict names the first broken rule. For example, ids in
+ * another spelling also find nothing in a side table. */
 enum rule {
     RULE_SEEN,     /* the share of an overlap that is not certain (seen.h) */
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
@@ -23,7 +23,7 @@ enum rule {
     RULE_RATE,     /* the mean of binary labels; for others, the share that is not 0 */
     RULE_SIZE,     /* the mean of log2 |y| over real labels other than 0 */
     RULE_LEAK,     /* the largest share of the labels' variance that one feature explains */
-    RULE_TOO_GOOD, /* the share of it that the model's scores explain */
+    RULE_TOO_GOOD, /* the share of the labels' variance that the model's scores explain */
     RULE_SIGNAL,   /* the correlation of a task's labels with the model's scores */
     RULE_RECALL,   /* the recall of the retrieval task */
     N_RULES
@@ -51,16 +51,16 @@ struct reading {
     struct point point;
     double predicted; /* RULE_RATE: the mean score of the model; 0 if it is not known */
     bool all_equal;   /* RULE_RATE, RULE_SIZE: the task has the same label in all rows */
-    /* RULE_LEAK: that feature. RULE_FLOOD: a task whose labels for that id are far from
-     * expected, or NULL. */
+    /* RULE_LEAK: the feature that explains the labels. RULE_FLOOD: a task whose labels for the frequent id are far
+     * from expected, or NULL. */
     const char *culprit;
     bool has_many_ids;            /* RULE_LEAK: a small pass could not have examined that feature */
-    size_t feature;               /* RULE_KNOWN, RULE_PAIRS: its index */
+    size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
     double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
     enum replacement replacement; /* RULE_KNOWN */
     bool has_effect;              /* RULE_KNOWN: the model does worse too, so it needs no more evidence than that */
     uint32_t gap;                 /* periods that are missing before the pass, in which any level drifts */
-    bool is_explained;            /* by an ordinary change of the log, so it breaks no rule */
+    bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
 };
 
 struct finding {
@@ -69,16 +69,17 @@ struct finding {
     bool is_suspect; /* the rule holds, but the user should look */
 };
 
-/* The tasks of a pass share one chance of a false alarm, so n_tasks affects the limits. */
+/* Checks a reading against its history. The tasks of a pass share one chance of a false alarm, so n_tasks affects
+ * the limits. */
 struct finding rule_check(const struct reading *r, const struct series *history, size_t n_tasks);
 
-/* For a reading that rule_check() lets pass while a change in this direction is pending, whose
- * points are `changed`. The finding has that direction unless the reading is back at the usual
- * level: it takes less evidence to continue a change than to begin one. */
+/* Checks a reading that rule_check() lets pass while a change in this direction is pending, whose points are
+ * `changed`. The finding has that direction unless the reading is back at the usual level: it takes less evidence to
+ * continue a change than to begin one. */
 struct finding rule_check_pending(const struct reading *r, const struct series *history, const struct series *changed,
                                   int direction);
 
-#define RULE_RATE_FACTOR 1.35 /* by which RULE_RATE must change */
+#define RULE_RATE_FACTOR 1.35 /* by which a rate must change to break RULE_RATE */
 
 /* Whether RULE_SIGNAL has fallen far enough to matter. The caller must rule out noise. */
 bool rule_signal_is_lost(double value, double usual);

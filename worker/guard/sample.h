@@ -12,7 +12,8 @@
 
 enum { SAMPLE_BATCH = 1024, SAMPLE_BATCHES = 2, SAMPLE_ROWS = SAMPLE_BATCHES * SAMPLE_BATCH };
 
-/* A stretch has 2^shift rows, and row r has the index r >> shift in the sample. */
+/* Returns the shift for a pass of so many rows: a stretch has 2^shift rows, and row r has the index r >> shift in
+ * the sample. */
 static inline unsigned sample_shift(uint64_t pass_rows)
 {
     unsigned shift = 0;
@@ -26,7 +27,7 @@ static inline bool sample_has(unsigned shift, uint64_t row)
 }
 
 struct sample;
-/* The arguments are borrowed. */
+/* Creates an empty sample, which borrows the arguments. */
 enum status sample_create(const struct schema *s, const struct fit *fit, struct sample **out,
                           struct error *err) MUST_USE;
 void sample_destroy(struct sample *s);
@@ -37,7 +38,8 @@ enum status sample_add(struct sample *s, const struct page_slice *rows, struct e
 enum status sample_end(struct sample *s, struct error *err) MUST_USE;
 
 size_t sample_rows(const struct sample *s);
-/* All batches but the last have SAMPLE_BATCH rows. They are valid until the next sample. */
+/* Returns the sample's batches, of which all but the last have SAMPLE_BATCH rows. They are valid until the next
+ * sample. */
 const struct batch *const *sample_batches(const struct sample *s, size_t *n);
 
 #endif

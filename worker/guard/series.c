@@ -10,7 +10,7 @@
 #include "common/math/divergence.h"
 #include "common/math/fmath.h"
 
-/* The grid. Scatter and drift are standard deviations relative to the level, and clustering
+/* One value of the grid of filters. Scatter and drift are standard deviations relative to the level, and clustering
  * multiplies the sampling variance. */
 struct choice {
     double size, prior;
@@ -80,7 +80,7 @@ static struct units units_of(const struct series *s, enum series_kind kind)
 
 struct filter {
     double scatter, drift, sampling; /* variances; the last for one observation */
-    double level, earlier, variance; /* the last of the level */
+    double level, earlier, variance; /* `variance` is that of the level */
     double log_weight;
 };
 

@@ -24,9 +24,9 @@ enum series_kind {
 };
 
 struct point {
-    float value;    /* a mean, ... */
-    float n;        /* ... over this many observations, ... */
-    float variance; /* ... each with this variance; not used for shares, but see RULE_LEAK */
+    float value;    /* the measured mean */
+    float n;        /* the observations that the mean is over */
+    float variance; /* of one observation; not used for shares, but see RULE_LEAK */
     float rows;     /* of the pass */
     uint32_t turn;  /* the number of its period (periods.h) */
 };
@@ -38,18 +38,18 @@ struct series {
     struct point points[SERIES_POINTS]; /* oldest first */
 };
 
-/* A full series forgets its oldest point. */
+/* Appends a point. A full series forgets its oldest one. */
 void series_add(struct series *s, struct point p);
 
 struct series_range {
     double low, high, mean;
 };
-/* Of the points [first, end). This function and the next need at least one. */
+/* Returns the range of the points [first, end). This function and series_forecast() need at least one point. */
 struct series_range series_range(const struct series *s, size_t first, size_t end);
 
 struct forecast {
     double level;   /* the expected value */
-    double earlier; /* the same without the newest point */
+    double earlier; /* the expected value without the newest point */
     double chance;  /* of a value that is at least as far from the level, on its side */
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);

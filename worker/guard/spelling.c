@@ -9,7 +9,7 @@
 
 enum {
     MOST_PREFIX = 32,
-    MORE_DIGITS = 2 /* by which serial numbers may grow or differ */
+    MORE_DIGITS = 2 /* digits by which serial numbers may grow or differ */
 };
 static const double LEAST_ALIKE = 0.75;
 
@@ -21,7 +21,7 @@ struct form {
     size_t n_tried, n_alike; /* of the new ids */
 };
 
-/* Digits, small letters, capitals and all beyond ASCII are one kind each. */
+/* Returns a character's kind. Digits, small letters, capitals and all beyond ASCII are one kind each. */
 static unsigned char kind_of(char c)
 {
     if (c >= '0' && c <= '9') return '0';
@@ -86,7 +86,7 @@ static enum status read_entry(struct id_reader *r, const struct file_entry *e, s
     return st;
 }
 
-/* A file that cannot be read gives no ids. */
+/* Reads the ids of these files. A file that cannot be read gives none. */
 static void read_entries(struct id_reader *r, struct file_entries files)
 {
     struct error why;

@@ -13,8 +13,8 @@ enum spelling {
     SPELLING_CHANGED
 };
 
-/* The ids of `now` are spelt like those of `earlier` if most have the text with which all of these
- * begin, no other kinds of characters, and about their length. */
+/* Compares the spelling of a column's ids in two sets of files. Those of `now` are spelt like those of `earlier` if
+ * most have the text with which all of these begin, no other kinds of characters, and about their length. */
 enum spelling spelling_compare(const struct data_cfg *data, const char *column, struct file_entries earlier,
                                struct file_entries now);
 

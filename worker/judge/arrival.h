@@ -8,14 +8,14 @@
 
 #include <stddef.h>
 
-enum { ARRIVAL_TESTS = 7 }; /* earlier ones that are remembered */
+enum { ARRIVAL_TESTS = 7 }; /* earlier tests that are remembered */
 
-/* Of one task. A value that is unknown is NaN. */
+/* What is known about the arrival of one task's labels. An unknown value is NaN. */
 struct label_arrival {
     double tonight; /* the test's mean label */
     double *parts;  /* the mean labels of the log, in parts as large as the test */
     size_t n_parts;
-    /* An earlier test's mean label then, over that of the same rows now. */
+    /* For each earlier test: its mean label then, over that of the same rows now. */
     double *earlier;
     size_t n_earlier;
     /* The *boost* is the mean row_weight of the labels, over that of the rows whose label is 0. These are the

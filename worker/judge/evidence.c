@@ -8,11 +8,11 @@
 #include "model/train/loss_formula.h"
 
 static const double MOST_BIAS = 1.5; /* scores over labels, or the reverse */
-/* On one row: in nats, or in mean losses of real labels. */
+/* The most by which one row counts as worse: in nats, or in mean losses of real labels. */
 static const double MOST_HARM = 10;
-/* It is added to every recall, so that a model that finds nothing can still be compared. */
+/* A floor that is added to every recall, so that a model that finds nothing can still be compared. */
 static const double RECALL_FLOOR = 1e-4;
-/* Scores are floats, which come no nearer to 1, and little nearer to 0. */
+/* The margins within which scores are kept. They are floats, which come no nearer to 1, and little nearer to 0. */
 static const double LEAST_SHARE = 1e-7, LEAST_AMOUNT = 1e-30;
 
 /* ---- losses ---- */
@@ -33,8 +33,8 @@ double task_logit(const struct model_task *task, double score)
     return score;
 }
 
-/* Losses are compared by their ratio, but a formula may leave out a term without a gradient, and so be
- * negative. It is then raised until a perfect prediction has a loss of 0. */
+/* Returns a row's loss by the task's formula. Losses are compared by their ratio, but a formula may leave out a term
+ * without a gradient, and so be negative. It is then raised until a perfect prediction has a loss of 0. */
 static double formula_loss(const struct model_task *task, double logit, double target)
 {
     const bool is_log = loss_entries[task->loss]->link == LINK_EXPM1;
@@ -107,8 +107,8 @@ static double most_harm(const struct model_task *task, const struct scored_row *
     return task_most_harm(task, sum, (double)n);
 }
 
-/* Half a positive and half a negative keep it finite. Amounts get them only if all are 0, because
- * a half may be huge in their unit. */
+/* Returns the logit of a mean target. Half a positive and half a negative keep it finite. Amounts get them only if
+ * all are 0, because a half may be huge in their unit. */
 double task_constant_logit(const struct model_task *task, double mean, double n)
 {
     if (target_is_share(task->loss) || !isfinite(target_logit(task->loss, mean))) mean = (mean * n + 0.5) / (n + 1);
@@ -142,7 +142,7 @@ void task_evidence_add_level(struct task_evidence *e, const struct model_task *t
     e->variance += fmax(error * error, weight * weight * least);
 }
 
-/* Of a binary task. */
+/* Returns one row's term of task_evidence.movement, for a binary task. */
 static double movement(const struct scored_row *r)
 {
     const double after = (double)r->after, before = (double)r->before;
@@ -186,7 +186,8 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
 
 /* ---- what they prove ---- */
 
-/* The rows alone understate it if they happen to have no positives. */
+/* Returns the standard deviation of the difference. The rows alone understate it if they happen to have no
+ * positives. */
 double loss_pair_deviation(const struct loss_pair *p)
 {
     double difference = p->own - p->other;

@@ -10,7 +10,7 @@
 #include "common/store/records.h"
 #include "model/model.h"
 
-enum { EVIDENCE_LEAST_ROWS = 20 }; /* or users, of any verdict */
+enum { EVIDENCE_LEAST_ROWS = 20 }; /* rows or users that any verdict needs */
 
 /* One labelled row, for one task. */
 struct scored_row {
@@ -21,11 +21,11 @@ struct scored_row {
 };
 
 struct task_evidence {
-    bool finite;               /* all of the new model's scores are */
-    struct loss_pair unlearnt; /* late : before */
-    struct loss_pair learnt;   /* after : before */
-    struct loss_pair skill;    /* late, or else before : a constant */
-    struct loss_pair worth;    /* after : a constant */
+    bool finite;               /* all of the new model's scores are finite */
+    struct loss_pair unlearnt; /* the losses of `late` and of `before` */
+    struct loss_pair learnt;   /* the losses of `after` and of `before` */
+    struct loss_pair skill;    /* the losses of `late`, or else `before`, and of a constant */
+    struct loss_pair worth;    /* the losses of `after` and of a constant */
     double agreement;          /* of `after` with the targets, in standard deviations */
     /* The sums of the targets and of their predictions, and the variance of after - labels. They
      * are 0 if they were not measured. */
@@ -46,8 +46,8 @@ double task_constant_logit(const struct model_task *task, double mean, double n)
 /* The most by which one row may count as worse. The losses of real labels have no natural unit, so
  * the mean of these `losses` of n rows under the earlier model is taken as one. */
 double task_most_harm(const struct model_task *task, double losses, double n);
-/* A row counts as worse by at most `most`. Otherwise the few rows on which a diverged model is
- * wrong by far would pass for noise. */
+/* Adds a row's losses under two logits to the pair. It counts as worse by at most `most`. Otherwise the few rows on
+ * which a diverged model is wrong by far would pass for noise. */
 void loss_pair_add(struct loss_pair *p, const struct model_task *task, const struct scored_row *r, double own_logit,
                    double other_logit, double most);
 /* Adds the recalls that two rankers have for one user. More is better here, so each takes the
@@ -85,7 +85,8 @@ double task_tolerance(const struct task_evidence *e, double tolerance);
 
 /* Whether the new model's predictions differ from the labels beyond noise, and by this factor. */
 bool task_is_off_by(const struct task_evidence *e, double factor);
-/* The same for a factor of 1.5, which no sound model has on sound rows. */
+/* Whether the new model's predictions differ from the labels beyond noise and by a factor of 1.5, as no sound
+ * model's do on sound rows. */
 bool task_is_biased(const struct task_evidence *e);
 
 /* The least that is asked of any model: finite scores that are neither upside down nor clearly

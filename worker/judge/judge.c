@@ -12,10 +12,15 @@ static const double LEAST_SHORTFALL = 1.1;
 
 enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
 
-/* The sums of each visit. */
+/* Indexes of the sums that a visit of the rows keeps in a judge_tally. */
 enum { NOT_ZERO };
-enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE };                 /* of the rows that are there */
-enum { ALL_ROWS = NOT_FINITE + 1, WEIGHT, WEIGHTED_TARGETS, LOSSES }; /* that they stand for */
+enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* sums over the sampled rows */
+enum {
+    ALL_ROWS = NOT_FINITE + 1,
+    WEIGHT,
+    WEIGHTED_TARGETS,
+    LOSSES
+}; /* sums over the rows that the sample stands for */
 enum { PAIR_SUMS = 6 };
 enum {
     LEARNT,
@@ -52,7 +57,7 @@ void judge_merge(struct judge_tally *to, const struct judge_tally *more)
 
 /* ---- odd rows ---- */
 
-/* The losses of magnitude i are below magnitude_limit(i). */
+/* Returns the magnitude of a loss. The losses of magnitude i are below magnitude_limit(i). */
 static size_t magnitude_of(double loss)
 {
     if (!(loss > 0)) return 0;
@@ -65,8 +70,8 @@ static double magnitude_limit(size_t i)
     return ldexp(2, (int)i - MAGNITUDE_OF_ONE);
 }
 
-/* Rare sales also dwarf the other rows' losses, but they are all that the task is about. So only the
- * rows with a label other than 0 say how many are few. */
+/* Finds the loss above which a row is odd. Rare sales also dwarf the other rows' losses, but they are all that the
+ * task is about. So only the rows with a label other than 0 say how many are few. */
 static double find_odd_loss(const struct judge_tally *t)
 {
     double n_above = 0, losses_below = 0;
@@ -82,7 +87,7 @@ static double find_odd_loss(const struct judge_tally *t)
 
 /* ---- the means ---- */
 
-/* Here and below, the row stands for n rows. */
+/* Adds a row to the sums for the means. Here and below, the row stands for n rows. */
 static void add_to_means(const struct scored_row *r, double n, double loss, struct judge_tally *t)
 {
     add(t, ROWS, 1);
@@ -98,7 +103,7 @@ static void add_to_means(const struct scored_row *r, double n, double loss, stru
         add(t, NOT_FINITE, 1);
 }
 
-/* A formula or a loss with a limited slope, such as huber, does not aim at the mean. */
+/* Whether the task's loss aims at the mean. A formula or a loss with a limited slope, such as huber, does not. */
 bool judge_predicts_mean(const struct model_task *task)
 {
     return !task->formula && !loss_entries[task->loss]->largest_slope;
@@ -117,7 +122,8 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 
 /* ---- the losses ---- */
 
-/* `squares` also has the noise of the sampling. `noise` is that of the whole test's labels. */
+/* Adds a row to the sums of a loss_pair, which begin at `first`. `squares` also has the noise of the sampling.
+ * `noise` is that of the whole test's labels. */
 static void add_pair(const struct judging *j, const struct scored_row *r, double n, double other, size_t first,
                      struct judge_tally *t)
 {
@@ -170,7 +176,7 @@ static void take_losses(struct task_evidence *e, const struct judge_tally *t)
     e->variance = total(t, LEVEL_VARIANCE);
 }
 
-/* Without a signal, 2 AUC - 1 has the variance 1 / (3 n p (1 - p)), and a correlation has 1 / n. */
+/* Sets j->signal. Without a signal, 2 AUC - 1 has the variance 1 / (3 n p (1 - p)), and a correlation has 1 / n. */
 static void take_signal(struct judging *j, const struct judge_tally *t)
 {
     const double n = j->evidence.worth.rows, targets = total(t, TARGET_SQUARES);
@@ -183,7 +189,7 @@ static void take_signal(struct judging *j, const struct judge_tally *t)
 
 /* ---- visits ---- */
 
-/* A new task has no served model, so its own scores tell which rows are odd. */
+/* Converts a row's scores to logits. A new task has no served model, so its own scores tell which rows are odd. */
 static struct scored_row score_row(const struct judging *j, const struct judged_row *row)
 {
     const enum loss_kind loss = j->task->loss;

@@ -27,12 +27,12 @@
 struct judged_row {
     float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
     float candidate, served;       /* a server's scores, through factors_for_loss() */
-    float stands_for;              /* so many rows: 1, or more in a sample (sample.h) */
+    float stands_for;              /* rows that it stands for: 1, or more in a sample (sample.h) */
 };
 
 enum { JUDGE_SUMS = 22, JUDGE_MAGNITUDES = 256 };
 
-/* Plain data, which may be sent. A zeroed struct has no rows. */
+/* The sums of one visit over some rows. Plain data, which may be sent. A zeroed struct has no rows. */
 struct judge_tally {
     uint64_t magnitudes[JUDGE_MAGNITUDES];
     struct exact_sum sums[JUDGE_SUMS];
@@ -46,24 +46,24 @@ struct label_signal {
 struct judging {
     const struct model_task *task;   /* of the new model */
     const struct fit_limits *limits; /* of its labels, or NULL */
-    bool has_served;                 /* otherwise the task is new, and gets only `worth` */
+    bool has_served;                 /* without a served model the task is new, and gets only `worth` */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;
     struct task_evidence evidence; /* the result */
-    struct label_signal signal;    /* likewise */
+    struct label_signal signal;    /* also a result */
     /* What the earlier visits have found. */
     size_t visit;
     double odd_loss, constant, most_harm, mean_logit, mean_target;
     bool has_levels;
 };
 
-/* Thread-safe. */
+/* Adds a row to a tally of the current visit. Thread-safe. */
 void judge_add(const struct judging *j, const struct judged_row *row, struct judge_tally *to);
 void judge_merge(struct judge_tally *to, const struct judge_tally *more);
 /* Takes the tally of all rows, and returns whether they must be visited again. */
 bool judge_end_visit(struct judging *j, const struct judge_tally *all);
 
-/* All visits at once, for rows that one thread has. */
+/* Makes all visits at once, for rows that one thread has. */
 void judge_rows(struct judging *j, const struct judged_row *rows, size_t n);
 
 /* Whether the best prediction is the mean target. */
@@ -73,7 +73,8 @@ const char *judge_measure(const struct model_task *task);
 
 enum judge_verdict { JUDGE_TOO_FEW, JUDGE_OK, JUDGE_WORSE };
 
-/* For a test that is made once. A new task is held to a constant. `tolerance` is guard.tolerance. */
+/* Returns the verdict of a test that is made once. A new task is compared with a constant. `tolerance` is
+ * guard.tolerance. */
 enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served, double tolerance);
 
 /* Whether the rows follow the new model's order, but have fewer or smaller labels than it predicts,

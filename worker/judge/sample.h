@@ -10,20 +10,21 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A sample has one to two times as many ordinary rows, and as many labels of each kind, if the test has them. */
+/* The sizes of a sample: it has one to two times SAMPLE_ROWS ordinary rows, and SAMPLE_LABELS labels of each kind,
+ * if the test has them. */
 enum { SAMPLE_ROWS = 500000, SAMPLE_LABELS = 50000 };
 enum { SAMPLE_MOST_TASKS = 64 };
 
-/* Otherwise the models are compared on all rows. */
+/* Whether a test is sampled. Otherwise the models are compared on all rows. */
 bool sample_is_due(uint64_t rows, size_t n_tasks);
 
-/* Plain data, which may be sent. A zeroed struct has no rows. */
+/* The numbers of a test's rows and labels. Plain data, which may be sent. A zeroed struct has no rows. */
 struct label_census {
     uint64_t rows;
-    uint64_t labels[SAMPLE_MOST_TASKS][2]; /* those that are 0, and the others */
+    uint64_t labels[SAMPLE_MOST_TASKS][2]; /* each task's labels that are 0, and its others */
 };
 
-/* A label of NaN is absent. `labels` is NULL for a row that cannot be read. */
+/* Counts one row. A label of NaN is absent. `labels` is NULL for a row that cannot be read. */
 void sample_count(struct label_census *c, const float *labels, size_t n_tasks);
 void sample_merge(struct label_census *to, const struct label_census *more);
 

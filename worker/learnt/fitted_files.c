@@ -1,4 +1,4 @@
-/* The array has the format of the record of learnt files. */
+/* Stores and checks the files of a calibration, in the format of the record of learnt files. */
 #include "worker/learnt/fitted_files.h"
 
 #include <inttypes.h>

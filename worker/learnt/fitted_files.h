@@ -6,7 +6,7 @@
 
 #define FITTED_FILES_ARRAY "calibration_files"
 
-/* Leader. Appends the bytes of that array, for a calibration on all rows of `d`. */
+/* Leader. Appends the bytes of FITTED_FILES_ARRAY, for a calibration on all rows of `d`. */
 enum status fitted_files_pack(const struct dataset *d, struct buffer *out, struct error *err) MUST_USE;
 /* Collective. Warns if the checkpoint at `path` was calibrated on rows of `d`, which messages call `name`. */
 enum status fitted_files_check(const struct session *s, const char *path, struct dataset *d, const char *name,

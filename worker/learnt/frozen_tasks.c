@@ -1,4 +1,4 @@
-/* As in worker/hot/plan/rates.c, the last pattern that fits a tensor applies. */
+/* Finds the frozen tasks of a hot start. As in worker/hot/plan/rates.c, the last pattern that fits a tensor applies. */
 #include "worker/learnt/frozen_tasks.h"
 
 #include <stdio.h>

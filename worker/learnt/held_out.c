@@ -1,4 +1,5 @@
-/* Only the leader has the record. Every worker knows which data sets have been checked. */
+/* Checks that held-out rows are new (held_out.h). Only the leader has the record. Every worker knows which data sets
+ * have been checked. */
 #include "worker/learnt/held_out.h"
 
 #include <assert.h>
@@ -26,7 +27,7 @@ struct finding {
 
 struct held_out {
     struct finding train, valid, eval;
-    struct repeated_rows repeats; /* until they are told */
+    struct repeated_rows repeats; /* kept until they are reported */
 };
 
 static bool leads(const struct session *s)
@@ -34,7 +35,7 @@ static bool leads(const struct session *s)
     return !team_self(s->team);
 }
 
-/* Other sessions score, or only make a model to look at it. */
+/* Whether the session trains. Other sessions score, or only make a model to look at it. */
 static bool is_training(const struct session *s)
 {
     return s->spec.carried != NULL;
@@ -63,7 +64,7 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
     return ST_OK;
 }
 
-/* `from` is NULL for a model that has learnt nothing. */
+/* Creates the session's state of the check and its record. `from` is NULL for a model that has learnt nothing. */
 static enum status begin(struct session *s, struct ckpt *from, struct error *err)
 {
     assert(!s->held_out && !s->learnt);
@@ -76,7 +77,8 @@ static enum status begin(struct session *s, struct ckpt *from, struct error *err
     return from ? read_record(from, s->learnt, err) : ST_OK;
 }
 
-/* Collective. A training without earlier runs has had these very files. */
+/* Collective. Gives each learnt file its old split into training and validation rows. A training without earlier
+ * runs has had these very files. */
 static enum status keep_split(struct session *s, struct error *err)
 {
     const struct learnt none = {0};
@@ -354,7 +356,8 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     return held_out_check(s, err);
 }
 
-/* Leader. A job keeps its passes through any change, because its guard must know them. */
+/* Leader. Adapts the earlier run's record to a hot start. A followed job keeps its passes through any change,
+ * because its guard must know them. */
 static enum status hand_on(struct session *s, struct ckpt *from, struct error *err)
 {
     struct learnt *l = s->learnt;

@@ -12,11 +12,13 @@
 
 /* Checks the open data sets that have not been checked yet, which may leave rows out of them. */
 enum status held_out_check(struct session *s, struct error *err) MUST_USE;
-/* The same for a command that measures the checkpoint at this path. `eval_name` is what messages call the
- * test rows, and is borrowed; NULL stands for their key. A server's session is NULL. */
+/* Checks the open data sets for rows that the checkpoint at this path has learnt, for a command that measures it.
+ * `eval_name` is what messages call the test rows, and is borrowed; NULL stands for their key. A server's session is
+ * NULL. */
 enum status held_out_check_model(struct session *s, const char *path, const char *eval_name,
                                  struct error *err) MUST_USE;
-/* After that, counts the learnt rows of data.train for held_out_add_json(). They are usual, so it does not warn. */
+/* Counts the learnt rows of data.train for held_out_add_json(), after held_out_check_model(). They are usual, so it
+ * does not warn. */
 enum status held_out_count_train(struct session *s, struct error *err) MUST_USE;
 /* Whether a hot start from the leader's checkpoint would know some of the test rows, or of those
  * of data.valid.where. */
@@ -29,9 +31,9 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 void held_out_warn(const struct session *s);
 /* The sentence that belongs to the metrics on s->valid or s->eval, or NULL if none is needed. */
 const char *held_out_note(const struct session *s, const struct dataset *d);
-/* Whether the metrics on those rows are, or may be, about learnt ones. */
+/* Whether the metrics on s->valid or s->eval are, or may be, about learnt rows. */
 bool held_out_is_spoilt(const struct session *s, const struct dataset *d);
-/* How many of those rows the model has learnt, and how many there were. Both are 0 without a note. */
+/* How many rows of s->valid or s->eval the model has learnt, and how many there were. Both are 0 without a note. */
 struct learnt_share {
     uint64_t learnt, rows;
 };

@@ -17,8 +17,8 @@
 #include "worker/hot/plan/hot_names.h"
 
 enum {
-    MANY_LABELS = 25,     /* chance does not explain the lack of so many */
-    MANY_POSITIVES = 100, /* nor does a quiet day of a rare task */
+    MANY_LABELS = 25,     /* chance does not explain the lack of so many labels */
+    MANY_POSITIVES = 100, /* a quiet day of a rare task does not explain the lack of so many */
     FAR_FEWER = 20,       /* the factor by which a class has shrunk if it counts as gone */
     FEW_NEW = 100,        /* fewer new rows than one in so many cannot hold the old tasks in place */
     LONG_STRETCH = 10     /* a stretch is long if it has one of so many labels */
@@ -86,7 +86,7 @@ static double count_early_zeros(const struct tally *t, size_t task, bool has_clo
     return lack_of(worst, all) >= MANY_LABELS ? worst.n : 0;
 }
 
-/* The task's first n labels lack their positives. */
+/* Refuses a task whose first n labels lack their positives, unless n is 0. */
 static enum status check_early_zeros(const struct task_cfg *cfg, double n, struct error *err)
 {
     if (n == 0 || (cfg->present.text && !strcmp(cfg->present.text, "true"))) return ST_OK;
@@ -157,7 +157,8 @@ static bool user_decides(const struct settings *s)
            h->lr_scale.n || h->n_perturb;
 }
 
-/* A new network would learn to trust embeddings that have memorised these rows, frozen or not. */
+/* Refuses a new network on loaded embeddings. It would learn to trust those that have memorised these rows, frozen
+ * or not. */
 static enum status check_network_is_loaded(const struct session *s, uint64_t n_rows, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -221,7 +222,8 @@ enum status learners_choose(const struct session *s, const struct learner_facts 
     return ST_OK;
 }
 
-/* New weights need the learnt rows, and loaded ones overfit on them. Only a test could tell which matters more. */
+/* Refuses a changed model that would mostly repeat learnt rows. New weights need those, and loaded ones overfit on
+ * them. Only a test could tell which matters more. */
 enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -263,15 +265,17 @@ static enum status count_pass_labels(const struct session *s, struct pass_labels
     return st;
 }
 
-/* The first pass waits for a positive label, so it has all older files with zeros. Its rows have lost their times, and
- * their order must stand in. Rows that are sorted by their label have only positives after the zeros. */
+/* Returns the number of labels before the first positive one if there are suspiciously many, or else 0. The first
+ * pass waits for a positive label, so it has all older files with zeros. Its rows have lost their times, and their
+ * order must replace them. Rows that are sorted by their label have only positives after the zeros. */
 static double count_leading_zeros(struct pass_labels l)
 {
     const bool is_sorted = 2 * l.all.n_positive > l.all.n - l.first.n;
     return !is_sorted && 3 * l.first.n >= l.all.n && lack_of(l.first, l.all) >= MANY_LABELS ? l.first.n : 0;
 }
 
-/* A job without an end cannot freeze a task for the sake of one pass. */
+/* Refuses a first pass without negative labels of the task. A job without an end cannot freeze a task for the sake
+ * of one pass. */
 static enum status refuse_first_pass(const struct task_cfg *task, struct error *err)
 {
     error_set(err, ST_DATA, "hot start: the first pass has next to no negative label of task %s, so it would ruin it",

@@ -14,22 +14,23 @@ struct learner_facts {
     const struct tally *tally;
     const struct learnt_verdict *of_old_tasks;
     uint64_t n_rows;
-    uint64_t n_new;     /* of those, the old tasks have not learnt so many */
-    bool is_same_model; /* it is loaded whole, and has at most gained tasks and features */
+    uint64_t n_new;     /* rows that the old tasks have not learnt */
+    bool is_same_model; /* the model is loaded whole, and has at most gained tasks and features */
     bool is_reordered;  /* learnt rows are among the new ones, and cannot be told from them */
 };
 
 /* The tasks (learnt_task_bit()) that the session's hot start adds to a trained model. */
 uint64_t learners_added(const struct session *s);
 
-/* Collective. ST_DATA if the rows would ruin a task, and freezing cannot prevent that. The reason is in the settings'
- * arena. */
+/* Collective. Chooses the tasks that learn. ST_DATA if the rows would ruin a task, and freezing cannot prevent that.
+ * The reason is in the settings' arena. */
 enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
                             struct error *err) MUST_USE;
-/* Leader, for a changed model. ST_DATA if there are new rows, but an old task would mostly learn old ones, unasked. */
+/* Leader, for a changed model. Fails with ST_DATA if there are new rows, but an old task would mostly learn old
+ * ones, unasked. */
 enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err) MUST_USE;
-/* ST_DATA if a new followed job would ruin a task with its first pass, which the guard takes on trust. The session has
- * its statistics. */
+/* Fails with ST_DATA if a new followed job would ruin a task with its first pass, which the guard takes on trust.
+ * The session has its statistics. */
 enum status learners_check_first_pass(const struct session *s, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,5 @@
-/* The record keeps the plan and the periods of earlier runs, so a resume needs no earlier checkpoint. */
+/* Chooses the rows that a hot start learns (new_rows.h). The record keeps the plan and the periods of earlier runs,
+ * so a resume needs no earlier checkpoint. */
 #include "worker/learnt/new_rows.h"
 
 #include <inttypes.h>
@@ -94,9 +95,9 @@ static enum status forget_periods(struct session *s, struct error *err)
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* A run of a chain keeps the periods through a change of the model, since its result may be the model that it has
- * loaded. It must take the sums anew for that. One pass does so only if it may skip rows, and a run without steps
- * would leave it to its resume, which does not know of the change. */
+/* Whether the record's periods outlast this change of the model. A run of a chain keeps them, since its result may
+ * be the model that it has loaded. It must take the sums anew for that. One pass does so only if it may skip rows,
+ * and a run without steps would leave it to its resume, which does not know of the change. */
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
@@ -104,7 +105,8 @@ static bool keeps_periods_through(const struct settings *s, enum model_change ch
     return !s->follow.enabled && !(s->train.has_max_steps && !s->train.max_steps);
 }
 
-/* Only a warning depends on this, so a checkpoint without a readable state counts as finished. */
+/* Whether the checkpoint's run ended within its first epoch. Only a warning depends on this, so a checkpoint without
+ * a readable state counts as finished. */
 static bool ends_in_first_epoch(struct ckpt *ckpt)
 {
     struct train_state progress;
@@ -164,7 +166,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
 
 /* ---- comparing the rows with that ---- */
 
-/* Every worker has the same, except for `files`. */
+/* The state of the choice of rows. It is equal on every worker, except for `files`. */
 struct choice {
     struct session *session;
     struct learnt_plan *plan;
@@ -173,8 +175,8 @@ struct choice {
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
     enum model_change change;
     bool lacks_learnt_files;
-    bool replaces_sums;    /* the change may have made them stale */
-    bool has_lost_feature; /* that they cover */
+    bool replaces_sums;    /* the change of the model may have made the sums stale */
+    bool has_lost_feature; /* a feature that the sums cover is gone */
     struct learnt *files;  /* the checkpoint's own record, for those tasks */
     struct buffer message;
     uint64_t *listed;
@@ -223,7 +225,7 @@ static enum status judge(const struct choice *c, uint64_t tasks, struct learnt_v
     return team_agree(s->team, st, err);
 }
 
-/* A task with the weight 0 learns nothing. */
+/* Compares the training rows with the record's periods. A task with the weight 0 learns nothing. */
 static enum status compare_listed(struct choice *c, struct tally spec, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -251,7 +253,8 @@ static bool renames_more_than_tasks(const struct hot_start_cfg *h)
     return false;
 }
 
-/* After a change of the model, the sums cover today's features. Chunks begin at hashes of the former ones. */
+/* Finds whether a change of the model makes the sums stale. After it, the sums cover today's features. Chunks begin
+ * at hashes of the former ones. */
 static void review_features(struct choice *c)
 {
     const struct schema *s = c->session->schema;
@@ -286,8 +289,8 @@ static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
     *b = was;
 }
 
-/* Some runs have stored no sums, as after one pass or a followed job. They are taken now, from those files of
- * that run which are unchanged. */
+/* Computes the sums that a run has not stored, as after one pass or a followed job. They are taken from those files
+ * of that run which are unchanged. */
 static enum status recover_sums(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -313,7 +316,8 @@ static enum status recover_sums(struct choice *c, struct error *err)
 
 /* ---- telling ---- */
 
-/* Collective. The samples also know rows that the periods do not, but may only warn of them. */
+/* Collective. Looks for repeated rows in the record's samples. These also know rows that the periods do not, but may
+ * only warn of them. */
 static enum status look_for_repeats(const struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -336,7 +340,8 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     return ST_OK;
 }
 
-/* An unchanged file proves that its labels are the learnt ones, unless they come from other files. */
+/* Counts the skipped rows whose labels may have changed unnoticed. An unchanged file proves that its labels are the
+ * learnt ones, unless they come from other files. */
 static uint64_t count_unchecked(const struct choice *c)
 {
     const struct schema *s = c->session->schema;
@@ -347,7 +352,8 @@ static uint64_t count_unchecked(const struct choice *c)
     return c->verdict.n_unlisted;
 }
 
-/* Leader. The samples cover features too, so after a change of the model the periods may know more. */
+/* Leader. Counts the repeated rows by the periods, which may know more after a change of the model, because the
+ * samples cover features too. */
 static enum status add_repeats_of_change(const struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -364,7 +370,8 @@ static enum status add_repeats_of_change(const struct choice *c, struct error *e
     return ST_OK;
 }
 
-/* The record of such a release cannot prove that the rows still have the labels that were learnt. */
+/* Warns if rows are skipped by the record of an earlier release, which cannot prove that they still have the labels
+ * that were learnt. */
 static void warn_of_trust(const struct choice *c)
 {
     const struct session *s = c->session;
@@ -452,8 +459,8 @@ static size_t count_features_of_log(const struct schema *s)
     return n;
 }
 
-/* The record cannot tell whether its limits have changed the choice. A sound job may meet them every night, so only
- * a run that learns nothing warns. */
+/* Logs the limits of the record, which cannot tell whether they have changed the choice. A sound job may meet them
+ * every night, so only a run that learns nothing warns. */
 static void log_limits_of_record(const struct choice *c)
 {
     const struct learnt_slots *record = &c->before;
@@ -486,7 +493,8 @@ static bool has_old_labels(const struct choice *c)
     return false;
 }
 
-/* If all features come from side tables, the sums of rows without times and old labels only count those rows. */
+/* Whether the sums can recognise rows. If all features come from side tables, the sums of rows without times and old
+ * labels only count those rows. */
 static bool can_recognise_rows(const struct choice *c)
 {
     return c->listed || c->before.features[0] || seen_clock(&c->session->spec.settings->data) || has_old_labels(c);
@@ -502,13 +510,14 @@ static enum status find_repeats(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* A part of the learnt rows may have cut slots at its ends. They are no news if all rows are trained then. */
+/* Whether some rows are new. A part of the learnt rows may have cut slots at its ends. They are no news if all rows
+ * are trained then. */
 static bool has_new_rows(const struct settings *s, const struct learnt_verdict *v)
 {
     return v->n_skipped + (s->hot_start.has_relearn ? 0 : v->n_cut) < v->n_rows;
 }
 
-/* A new day may lie wholly among the validation rows, so these are settled first. */
+/* Settles the plan from the verdict. A new day may lie wholly among the validation rows, so these are settled first. */
 static enum status decide(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -528,8 +537,9 @@ static enum status decide(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* Whether a freeze outlasts the first epoch is known only once the rows are chosen. This changes what
- * is recorded, and not what is skipped. A task that the rows cannot teach must never catch up on them. */
+/* Records the tasks that stay frozen. Whether a freeze outlasts the first epoch is known only once the rows are
+ * chosen. This changes what is recorded, and not what is skipped. A task that the rows cannot teach must never catch
+ * up on them. */
 static enum status record_frozen(struct choice *c, struct error *err)
 {
     const struct session *s = c->session;
@@ -541,7 +551,8 @@ static enum status record_frozen(struct choice *c, struct error *err)
     return judge(c, UINT64_MAX, &c->verdict, err);
 }
 
-/* The label of a funnel's step is the product of the labels up to it. Later steps have no part in it. */
+/* Returns the tasks that this task's label depends on. The label of a funnel's step is the product of the labels up
+ * to it. Later steps have no part in it. */
 static uint64_t tasks_tied_to(const struct settings *s, size_t task)
 {
     uint64_t steps = 0;
@@ -552,7 +563,8 @@ static uint64_t tasks_tied_to(const struct settings *s, size_t task)
     return learnt_task_bit(task);
 }
 
-/* These tasks share one verdict. If there are several, one may repeat rows for the sake of another. */
+/* Warns if the tasks beyond MOST_MASKED_TASKS learn periods again. They share one verdict, so if there are several,
+ * one may repeat rows for the sake of another. */
 static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -567,8 +579,8 @@ static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
     return ST_OK;
 }
 
-/* A task would overfit if it learnt a period again for the sake of another task (tests/bench/studies.md).
- * Tasks that skip the same rows share a mask. */
+/* Masks the labels that a task has learnt. It would overfit if it learnt a period again for the sake of another task
+ * (tests/bench/studies.md). Tasks that skip the same rows share a mask. */
 static enum status mask_learnt_labels(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -615,8 +627,9 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* A model that keeps its weights through a change continues only if it gets both new and learnt rows, or if it gains
- * features together with a task. Otherwise it is trained on all rows, like any changed model. */
+/* Decides whether a model that keeps its weights through a change continues. It does only if it gets both new and
+ * learnt rows, or if it gains features together with a task. Otherwise it is trained on all rows, like any changed
+ * model. */
 static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -650,7 +663,8 @@ static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *ou
     return ST_OK;
 }
 
-/* Collective, once the rows are selected. The samples also know a part of a period or a file, which its sum does not. */
+/* Collective. Chooses the tasks that learn, once the rows are selected. The samples also know a part of a period or
+ * a file, which its sum does not. */
 static enum status choose_learners(struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -685,7 +699,7 @@ static bool freezes_loaded(const struct choice *c)
            (n_frozen > 0 && n_frozen >= (double)dataset_expected_rows(c->session->train));
 }
 
-/* Collective. */
+/* Collective. Records and logs the choice, and looks for repeated rows. */
 static enum status tell_choice(const struct choice *c, bool may_skip, struct error *err)
 {
     const struct session *s = c->session;
@@ -700,7 +714,8 @@ static enum status tell_choice(const struct choice *c, bool may_skip, struct err
     return team_agree(s->team, st, err);
 }
 
-/* Collective. One pass reads its files a second time only if it may have rows to skip or tasks to spare. */
+/* Collective. Tells whether the rows are worth comparing with the record. One pass reads its files a second time
+ * only if it may have rows to skip or tasks to spare. */
 static enum status is_worth_reading(const struct choice *c, bool may_skip, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -764,7 +779,8 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
     return st;
 }
 
-/* The start of a run reports a record that cannot be read. */
+/* Whether the checkpoint's run continues a model. A record that cannot be read is left for the start of a run to
+ * report. */
 bool new_rows_continue(struct ckpt *ckpt)
 {
     struct learnt *l;

@@ -13,7 +13,8 @@ struct repeated_rows {
     uint64_t n_unchecked; /* skipped rows in which that change may hide corrected labels */
 };
 
-/* Warns if they are most of the rows, or are repeated because the model has changed, and of the unchecked rows. */
+/* Warns if the repeated rows are most of the rows, or are repeated because the model has changed. It also warns of
+ * the unchecked rows. */
 void repeated_rows_warn(const struct settings *s, struct repeated_rows repeats);
 
 #endif

@@ -1,4 +1,4 @@
-/* One version is on its way at a time. Its thread alone uses the version writer until it is
+/* Publishes versions (publisher.h), one at a time. A version's thread alone uses the version writer until it is
  * joined, which the next request does first. */
 #include "worker/publish/publisher.h"
 
@@ -31,7 +31,7 @@ struct publication {
     struct version_contents contents;
     enum version_rows rows;
     uint64_t *server_counts; /* [n_servers, n_tables] of the listed rows */
-    uint64_t *counts;        /* [n_tables] of those that the leader writes */
+    uint64_t *counts;        /* [n_tables] of the rows that the leader writes */
     uint64_t n_rows;
     char slice_folder[PATH_MAX]; /* temporary; empty: there is none */
     struct row_queue queue;
@@ -49,8 +49,8 @@ struct publisher {
     uint64_t requested;    /* the highest number so far */
     uint64_t failed;       /* the last number that could not be written */
     _Atomic uint64_t newest;
-    uint64_t compared_rows; /* that comparisons have written for the next version */
-    bool slices_fail;       /* the servers could not write the last ones */
+    uint64_t compared_rows; /* rows that comparisons have written for the next version */
+    bool slices_fail;       /* the servers could not write their last slices */
     struct publication current;
     enum status status; /* of the last version */
     struct error err;
@@ -257,7 +257,7 @@ static enum status copy_statistics(struct publication *v, const struct publish_r
     return arena_status(&v->arena, "statistics to publish", err);
 }
 
-/* A pull without keys brings only the dense parameters. */
+/* Copies the dense parameters from the servers, by a pull without keys. */
 static enum status copy_dense(struct publication *v, const struct publish_request *r, struct error *err)
 {
     const struct model *model = r->session->model;
@@ -280,8 +280,8 @@ static enum status copy_dense(struct publication *v, const struct publish_reques
     return arena_status(&v->arena, "parameters to publish", err);
 }
 
-/* Servers that cannot tell what has changed, as after loading a checkpoint or moving buckets, list
- * all keys and compare their rows with the published ones. */
+/* Has the servers list the version's embedding rows. Those that cannot tell what has changed, as after loading a
+ * checkpoint or moving buckets, list all keys and compare their rows with the published ones. */
 static enum status choose_rows(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -382,7 +382,8 @@ enum status publisher_lead(const struct session *session, packing_work *work, vo
     return packing_team_lead(&packers, work, arg, err);
 }
 
-/* Servers own ascending ranges of the mixed hash, so their rows follow one another. */
+/* Copies the listed embedding rows from the servers. These own ascending ranges of the mixed hash, so their rows
+ * follow one another. */
 static enum status copy_tables(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -399,8 +400,8 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
     return ST_OK;
 }
 
-/* Only a followed job numbers its erasures. In any other run, an id may have been erased again
- * since the served version, so its parts are not continued. */
+/* Returns a number that identifies the model's erasures, or 0 without any. Only a followed job numbers its erasures.
+ * In any other run, an id may have been erased again since the served version, so its parts are not continued. */
 static uint64_t name_erasures(const struct publish_request *r)
 {
     const struct carried *carried = r->session->spec.carried;
@@ -423,7 +424,7 @@ static void name_run(const struct publish_request *r, char out[SERVED_JOB])
     manifest_close(&m);
 }
 
-/* ST_STOPPED if the thread has failed first. */
+/* Begins to write a version. ST_STOPPED if its thread has failed first. */
 static enum status begin_publication(struct publisher *p, const struct publish_request *r, uint64_t number,
                                      const struct served_comparison *c, struct error *err)
 {

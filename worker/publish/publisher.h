@@ -19,11 +19,11 @@
 #include "worker/session/session.h"
 
 struct publisher;
-/* Takes the folder or the address, and removes what a killed job has left. The local copy of an address lies in
- * run_dir. `mirror` is the job's checkpoint.mirror, or NULL. build is borrowed. */
+/* Opens a publisher on a folder or an address, and removes what a killed job has left. The local copy of an address
+ * lies in run_dir. `mirror` is the job's checkpoint.mirror, or NULL. build is borrowed. */
 enum status publisher_open(const char *place, const char *run_dir, const char *mirror, const char *build,
                            struct publisher **out, struct error *err) MUST_USE;
-/* Waits for the version that is being written. NULL is fine. */
+/* Waits for the version that is being written, and frees the publisher. NULL is fine. */
 void publisher_close(struct publisher *p);
 
 /* From now on a version is written only once the mirror has the journal with its record, and no
@@ -43,35 +43,35 @@ uint64_t publisher_newest(const struct publisher *p);
  * valid until the next request. */
 const struct served_version *publisher_served(struct publisher *p);
 
-/* Everything is borrowed only during the call. */
+/* The model to publish. Everything is borrowed only during the call. */
 struct publish_request {
     struct session *session; /* its histories note what has been published */
     struct client *client;
-    /* 0: the next. One that is not above the folder's newest is skipped. */
+    /* The version's number; 0: the next. One that is not above the folder's newest is skipped. */
     uint64_t version;
     uint64_t step;
-    const struct skew_profile *skew; /* or NULL */
+    const struct skew_profile *skew; /* the profile of the training rows, or NULL */
     const char *run_uuid;            /* what new checkpoints get, or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
-    uint64_t erasure;                /* the mark of that job's newest erasure, or 0 */
-    bool is_tried_again;             /* if it fails, so it need not wait long for a store */
-    bool is_staged;                  /* it is written whole, but waits for publisher_commit() */
+    uint64_t erasure;                /* the mark of the followed job's newest erasure, or 0 */
+    bool is_tried_again;             /* a failure is retried, so it need not wait long for a store */
+    bool is_staged;                  /* the version is written whole, but waits for publisher_commit() */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
-    /* Its joins name the files of the side tables; NULL: the session's. */
+    /* Data settings whose joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
-    bool takes_uploads, has_same_model; /* as in a side_source (side_parts.h) */
+    bool takes_uploads, has_same_model; /* a table can gain files; the model is the last version's */
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct followed_counts *counts;
     bool has_packers; /* the request is made within publisher_lead() */
 };
-/* Collective, and for all workers. The leader calls `work`, while the others stand by to pack their shares of the
+/* Collective over all workers. The leader calls `work`, while the others stand by to pack their parts of the
  * counters' states. */
 enum status publisher_lead(const struct session *session, packing_work *work, void *arg, struct error *err) MUST_USE;
-/* Call it while the servers have no step to do (trainer_settle). It fails only if a server
- * is lost. Any other failure is a notice, which lasts until a version is written. */
+/* Begins to publish the model as a version. Call it while the servers have no step to do (trainer_settle). It fails
+ * only if a server is lost. Any other failure is a notice, which lasts until a version is written. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r, struct error *err) MUST_USE;
-/* Writes the model likewise, but only to score rows with it and with the served version. It
+/* Writes the model as publisher_publish() does, but only to score rows with it and with the served version. It
  * returns when that is done. The embedding rows that it has written serve the next version. */
 enum status publisher_compare(struct publisher *p, const struct publish_request *r, const struct served_comparison *c,
                               struct error *err) MUST_USE;
@@ -81,7 +81,7 @@ bool publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
-/* These follow a successful publisher_wait() for a staged version (version_writer.h). */
+/* Describe, discard and commit a staged version (version_writer.h), after a successful publisher_wait(). */
 const struct staged_version *publisher_staged(const struct publisher *p);
 void publisher_discard(struct publisher *p); /* its number is free again */
 enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;

@@ -1,4 +1,4 @@
-/* Each piece is one block: its description, then keys, weights and flags. */
+/* A queue of embedding rows (row_queue.h). Each piece is one block: its description, then keys, weights and flags. */
 #include "worker/publish/row_queue.h"
 
 #include <string.h>
@@ -73,7 +73,7 @@ enum status row_queue_put(struct row_queue *q, const struct row_piece *piece, si
     return open ? ST_OK : ended(err);
 }
 
-/* NULL once the queue has ended. */
+/* Takes the next piece from the queue; NULL once the queue has ended. */
 static struct queued_rows *take(struct row_queue *q)
 {
     pthread_mutex_lock(&q->lock);

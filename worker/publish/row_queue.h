@@ -20,9 +20,9 @@ struct row_queue {
 
 void row_queue_init(struct row_queue *q);
 void row_queue_close(struct row_queue *q);
-/* Either side gives up: the other's calls fail with ST_STOPPED. */
+/* Ends the queue when either side gives up. The other side's calls then fail with ST_STOPPED. */
 void row_queue_end(struct row_queue *q);
-/* Copies f32 rows of this dim. */
+/* Appends a copy of a piece of f32 rows with this dim. */
 enum status row_queue_put(struct row_queue *q, const struct row_piece *piece, size_t dim, struct error *err) MUST_USE;
 /* The row_feed of a queue. It waits for the rows. */
 enum status row_queue_feed(void *queue, size_t table, struct table_output *out, struct error *err) MUST_USE;

@@ -33,7 +33,8 @@ static enum status read_settings(const char *path, const char *home, struct sett
     return st == ST_OK ? present_paths_anchor(*out, home, err) : st;
 }
 
-/* A bundle can leave out only those rows of the training files that the run itself has held out. */
+/* Refuses test rows in the training files unless the run itself has held them out. A bundle can leave out only
+ * those. */
 static enum status check_held_out(const struct source_cfg *eval, const struct data_cfg *trained, struct error *err)
 {
     size_t n_common = 0;
@@ -69,7 +70,8 @@ static bool lacks_served(const struct metric_result *m)
     return m->retrieval.users && isnan(m->retrieval.served[0].recall);
 }
 
-/* The workers know the share of repeats only if their lists leave out all of a user's items. */
+/* Whether users may have enough repeats to measure. The workers know the share of repeats only if their lists leave
+ * out all of a user's items. */
 static bool may_repeat(const struct settings *s, const struct metric_result *results)
 {
     const struct metric_retrieval *r = &results[s->n_ranking_tasks].retrieval;

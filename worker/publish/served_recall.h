@@ -8,15 +8,15 @@
 #include "worker/client/client.h"
 #include "worker/session/session.h"
 
-/* For the leader of a job that will not ask the servers for rows again. They free their tables of
- * vectors, which makes room for the bundle's index of the catalogue. */
+/* Has the servers free their tables of vectors, which makes room for the bundle's index of the catalogue. It is for
+ * the leader of a job that will not ask them for rows again. */
 enum status served_recall_make_room(const struct session *session, struct client *client, struct error *err) MUST_USE;
 
-/* For the leader, after evaluate() of session->eval. It fills in the `served` metrics that the
- * results lack, and those of repeats. If that is not possible, it warns and leaves them out. */
+/* Fills in the `served` metrics that the results lack, and those of repeats. If that is not possible, it warns and
+ * leaves them out. The leader calls it after evaluate() of session->eval. */
 void served_recall_measure(const struct session *session, const char *ckpt, struct metric_result *results);
 
-/* ST_USAGE if a bundle of the checkpoint would have counted the rows of data.eval. */
+/* Fails with ST_USAGE if a bundle of the checkpoint would have counted the rows of data.eval. */
 enum status served_recall_check_rows(const struct settings *s, const char *ckpt, struct error *err) MUST_USE;
 
 #endif

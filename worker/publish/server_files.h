@@ -19,7 +19,7 @@ enum status server_files_subtract(struct client *c, const struct row_chain *chai
 enum status server_files_write(struct client *c, const struct row_shape *shape, const char *temp,
                                struct chain_part *out, struct error *err) MUST_USE;
 
-/* Answers such a request at a server. It is the server_spec.version_files of ps/server.h. */
+/* Answers one of these requests at a server. It is the server_spec.version_files of ps/server.h. */
 enum status server_files_answer(const struct listed_rows *rows, size_t server, struct wire_reader *r,
                                 struct buffer *reply, struct error *err) MUST_USE;
 

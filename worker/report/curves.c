@@ -1,4 +1,4 @@
-/* metrics.jsonl is only ever appended to, so the reader has to undo the steps that a
+/* Reads the curves from metrics.jsonl. That is only ever appended to, so the reader has to undo the steps that a
  * resumed run repeats. */
 #include "worker/report/curves.h"
 
@@ -40,7 +40,7 @@ static void insert_line(json_t *lines, json_t *line, bool truncates)
     json_array_insert(lines, n, line);
 }
 
-/* A train or valid line shows where the run is, so later steps are obsolete. An eval line
+/* Adds a line of any kind. A train or valid line shows where the run is, so later steps are obsolete. An eval line
  * does not: it is written last, but carries the step of the best checkpoint. */
 static void add_any(void *lines, const struct run_log_line *line)
 {

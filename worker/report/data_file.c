@@ -1,4 +1,5 @@
-/* The log's lines are made from the JSON, so a resumed run prints the same ones. */
+/* Reports what a training has read (data_file.h). The log's lines are made from the JSON, so a resumed run prints
+ * the same ones. */
 #include "worker/report/data_file.h"
 
 #include <math.h>
@@ -30,7 +31,7 @@ static json_t *rows_json(const struct dataset *d)
                      "rows_kept", (json_int_t)dataset_rows(d), "is_sample", dataset_expected_rows(d) > dataset_rows(d));
 }
 
-/* NULL if the time has no date. */
+/* Returns a time as JSON; NULL if it has no date. */
 static json_t *time_json(double seconds)
 {
     const double beyond_all_dates = 1e15;

@@ -15,9 +15,9 @@
 
 struct session;
 
-/* A new reference, or NULL when memory is short. */
+/* Returns what the training has read as JSON: a new reference, or NULL when memory is short. */
 json_t *data_file_json(const struct session *s);
-/* Logs the lines, and writes the file of a new run. A failure is only a warning. */
+/* Logs what the training has read, and writes data_read.json for a new run. A failure is only a warning. */
 void data_file_show(const struct session *s);
 
 #endif

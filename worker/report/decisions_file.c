@@ -171,7 +171,8 @@ static void add_rows(struct text_table *t, const struct decision *d, const char 
     }
 }
 
-/* What changes the model or its rows comes first, then the training, and last what changes no result. */
+/* The order of the decisions: what changes the model or its rows comes first, then the training, and last what
+ * changes no result. */
 enum { OF_MODEL_OR_ROWS, OF_TRAINING, OF_OPERATION, N_GROUPS };
 
 static int group_of(const char *name)

@@ -26,7 +26,7 @@ static json_t *block_json(const struct block *b, size_t parameters)
                      names_json(&b->reads, false), "features", names_json(&b->reads, true));
 }
 
-/* NULL if memory is short. */
+/* Returns the model's graph as JSON; NULL if memory is short. */
 static json_t *model_json(const struct model *m, const struct param_counts *counts)
 {
     const struct graph *g = model_graph(m);

@@ -11,7 +11,7 @@
 
 #include "model/model.h"
 
-/* A failure is only a warning. */
+/* Writes RUN/model.json. A failure is only a warning. */
 void model_file_write(const struct model *m, const char *run_dir);
 
 #endif

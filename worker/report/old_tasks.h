@@ -18,8 +18,8 @@ void old_tasks_forget(const char *run_dir);
 /* Whether the session has a task of the checkpoint with the same labels. */
 bool old_tasks_exist(const struct session *s);
 
-/* `results` are the old model's, on the session's test rows, or on its validation rows if it has
- * none. The run does not need the file, so a failure is a warning. */
+/* Writes RUN/hot_start_before.json. `results` are the old model's, on the session's test rows, or on its validation
+ * rows if it has none. The run does not need the file, so a failure is a warning. */
 void old_tasks_save(const struct session *s, const struct metric_result *results);
 
 /* Adds "old_tasks" to a result. `valid` has the resulting model's metrics, or is NULL. */

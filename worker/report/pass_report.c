@@ -165,7 +165,7 @@ static void write_line(const struct pass_report *r, const struct pass_summary *p
 
 /* ---- the log ---- */
 
-/* A restart repeats the passes after its checkpoint, which must not raise their alerts again. */
+/* Warns about a pass. A restart repeats the passes after its checkpoint, which must not raise their alerts again. */
 PRINTF_LIKE(3, 4)
 static void warn(const struct pass_report *r, enum notice_kind kind, const char *fmt, ...)
 {
@@ -217,7 +217,7 @@ static void print_lists(struct buffer *b, const struct metric_result *m)
     if (m->n_top) buffer_printf(b, " ndcg@%zu %.4f", m->top[0].k, m->top[0].ndcg);
 }
 
-/* With LOG_BRIEF, a ranking task has only its first figure. */
+/* Logs the metrics of a pass. With LOG_BRIEF, a ranking task has only its first figure. */
 static void log_metrics(struct pass_report *r, const struct pass_summary *p, enum log_level level)
 {
     char lag[DURATION_SIZE];
@@ -244,8 +244,8 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p, enu
     if (!b->failed) log_line(level, "metrics", "%s", b->text);
 }
 
-/* A young model loses for some passes, and so may any model by chance. With a named score, the pass's
- * recall is not that of the feed. */
+/* Warns if the feed keeps losing to the items that are popular lately. A young model loses for some passes, and so
+ * may any model by chance. With a named score, the pass's recall is not that of the feed. */
 static void warn_of_losing(struct pass_report *r, const struct pass_summary *p)
 {
     enum { PATIENCE = 12 };

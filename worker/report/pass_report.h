@@ -16,8 +16,8 @@ struct pass_summary {
     const char *file;   /* its first file */
     uint64_t backlog;   /* complete files that wait */
     double time, lag_s; /* when the pass ended, and how old its newest file was by then */
-    bool replayed;      /* then there is no lag */
-    bool accepted;      /* it had been set aside */
+    bool replayed;      /* a replayed pass has no lag */
+    bool accepted;      /* the pass had been set aside */
     struct event_tallies events;
     json_t *calibrated; /* its scores before and after calibration, or NULL */
     const struct verdict *verdict;
@@ -26,7 +26,7 @@ struct pass_summary {
 };
 
 struct pass_report;
-/* The arguments are borrowed. */
+/* Opens the report of passes, which borrows the arguments. */
 enum status pass_report_open(struct report *report, struct prometheus *prometheus, const struct settings *s,
                              struct pass_report **out, struct error *err) MUST_USE;
 void pass_report_close(struct pass_report *r);

@@ -78,7 +78,7 @@ static double value_of(const struct prometheus *p, enum prometheus_family family
     return json_number_value(json_object_get(series_of(p, family), label));
 }
 
-/* Without memory the series is missing from the file, which is no reason to stop training. */
+/* Sets a value. Without memory the series is missing from the file, which is no reason to stop training. */
 void prometheus_set(struct prometheus *p, enum prometheus_family family, const char *label, double value)
 {
     assert(!families[family].label == !*label);
@@ -105,9 +105,8 @@ void prometheus_clear_tasks(struct prometheus *p)
     p->changed = true;
 }
 
-/* Notices are counted from the start of this process, but their series go on from earlier
- * ones. So only what is new is added, and the time of a kind stays until it occurs
- * again. */
+/* Updates the series of notices. These are counted from the start of this process, but their series go on from
+ * earlier ones. So only what is new is added, and the time of a kind stays until it occurs again. */
 static void take_notices(struct prometheus *p)
 {
     for (enum notice_kind kind = 0; kind < N_NOTICE_KINDS; kind++) {
@@ -127,7 +126,7 @@ static void take_notices(struct prometheus *p)
 
 /* ---- the file ---- */
 
-/* The format wants UTF-8, which a path need not be. */
+/* Writes a label of a series. The format wants UTF-8, which a path need not be. */
 static void put_label(struct buffer *b, const char *name, const char *value)
 {
     bool is_utf8 = raw_text_is_utf8(raw_text_of(value));
@@ -142,8 +141,8 @@ static void put_label(struct buffer *b, const char *name, const char *value)
     buffer_puts(b, "\"");
 }
 
-/* `run` is the name of the configuration, which several runs may share. The node exporter drops
- * series that are there twice, so `run_dir` tells them apart. */
+/* Writes all series of a family. `run` is the name of the configuration, which several runs may share. The node
+ * exporter drops series that are there twice, so `run_dir` tells them apart. */
 static void put_family(const struct prometheus *p, enum prometheus_family family, struct buffer *b)
 {
     const char *name = families[family].name, *label;

@@ -9,7 +9,7 @@
 #include "worker/publish/publisher.h"
 
 struct prometheus;
-/* The arguments are borrowed. The publisher, which may be NULL, tells the newest version. */
+/* Opens a job's metrics, and borrows the arguments. The publisher, which may be NULL, tells the newest version. */
 enum status prometheus_open(const struct settings *s, const struct publisher *publisher, struct prometheus **out,
                             struct error *err) MUST_USE;
 void prometheus_close(struct prometheus *p);
@@ -24,7 +24,7 @@ enum prometheus_family {
     PROM_ROWS,
     PROM_SET_ASIDE_IN_A_ROW,
     PROM_HELD_IN_A_ROW,
-    /* These have a series for each task. */
+    /* The families from here to PROM_WITHHELD have a series for each task. */
     PROM_AUC,
     PROM_GAUC,
     PROM_LOGLOSS,
@@ -36,7 +36,7 @@ enum prometheus_family {
     PROM_RMSE,
     PROM_LABEL_MEAN,
     PROM_WITHHELD,
-    /* prometheus_write() sets these. */
+    /* prometheus_write() sets the remaining families. */
     PROM_VERSION,
     PROM_NOTICES,
     PROM_NOTICE_TIME,
@@ -45,16 +45,17 @@ enum prometheus_family {
     N_PROM_FAMILIES
 };
 
-/* `label` is the task, or "" for a family with one series. A value that is not finite is left out. */
+/* Sets the value of a series. `label` is the task, or "" for a family with one series. A value that is not finite is
+ * left out. */
 void prometheus_set(struct prometheus *p, enum prometheus_family family, const char *label, double value);
-/* Both are for a family with one series. */
+/* Read and increase the value of a family with one series. */
 double prometheus_get(const struct prometheus *p, enum prometheus_family family);
 void prometheus_add(struct prometheus *p, enum prometheus_family family, double amount);
 /* Removes the series of all tasks. */
 void prometheus_clear_tasks(struct prometheus *p);
 
-/* Call it at least every few seconds. It writes the file if a value has changed, or a sign of life
- * is due. A file that cannot be written is a warning. */
+/* Writes the file if a value has changed, or a heartbeat is due. Call it at least every few seconds. A file that
+ * cannot be written is a warning. */
 void prometheus_write(struct prometheus *p);
 
 #endif

@@ -6,7 +6,7 @@
 static const char SHARE[] = "repeats";
 
 struct contest_names {
-    const char *feed, *rival, *error; /* each is followed by K */
+    const char *feed, *rival, *error; /* names of metrics, each to be followed by K */
     const char *title, *rival_title;
 };
 

@@ -8,11 +8,11 @@
 
 #include "model/metrics/metric.h"
 
-/* Adds nothing unless they were measured. */
+/* Adds the figures of "buy again" and "discover" to a task's metrics, if they were measured. */
 void report_repeats_add(json_t *metrics, const struct metric_result *m);
-/* Whether the metric of this name is one of them. */
+/* Whether the metric of this name is a figure of "buy again" or "discover". */
 bool report_repeats_has(const char *name);
-/* `tasks` is a result of report_scores_json(), or NULL. */
+/* Prints the figures of "buy again" and "discover". `tasks` is a result of report_scores_json(), or NULL. */
 void report_repeats_print(json_t *tasks, FILE *out);
 
 #endif

@@ -48,7 +48,7 @@ static void add_value(struct text_table *t, const json_t *value)
         text_table_cell(t, fabs(v) < 1e4 ? "%.5f" : "%.7g", v);
 }
 
-/* False if no row is of that kind. */
+/* Fills a table with the rows of one kind; false if there are none. */
 static bool fill(struct text_table *t, json_t *rows, enum row_kind kind, const char *heading, bool all)
 {
     const char *name, *metric;

@@ -7,8 +7,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Prints on stdout, with `heading` above the names. Without `all`, a retrieval task shows
- * only its recalls, its ndcg and its users. */
+/* Prints the tables on stdout, with `heading` above the names. Without `all`, a retrieval task shows only its
+ * recalls, its ndcg and its users. */
 void result_table_print(json_t *rows, const char *heading, bool all);
 
 /* Logs the main metrics, for the person behind a program that takes stdout. Each row is a

@@ -9,7 +9,7 @@ struct order {
     const char *name;
 };
 
-/* k is 0 for a metric without one. */
+/* Sets the standard error of a metric. k is 0 for a metric without one. */
 static void set_error(struct order o, const char *metric, size_t k, double value, double error)
 {
     char at[TOP_NAME_BYTES] = "", key[256];

@@ -37,7 +37,7 @@ static void fill_crc_table(uint32_t crc_table[256])
     }
 }
 
-/* The format masks its CRCs, because a CRC over data that contains CRCs is weak. */
+/* Returns a CRC in the format's masked form, which it has because a CRC over data that contains CRCs is weak. */
 static uint32_t masked_crc(const struct tensorboard *tb, const void *data, size_t n)
 {
     const unsigned char *bytes = data;
@@ -47,7 +47,7 @@ static uint32_t masked_crc(const struct tensorboard *tb, const void *data, size_
     return (crc >> 15 | crc << 17) + 0xa282ead8;
 }
 
-/* TensorBoard stops reading at an incomplete record, so a record is written whole or not at all. */
+/* Writes an event as a record, whole or not at all, since TensorBoard stops reading at an incomplete one. */
 static void put_record(struct tensorboard *tb, const struct buffer *event)
 {
     struct buffer record = {0};
@@ -285,7 +285,7 @@ void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time)
     buffer_close(&event);
 }
 
-/* The names sort by time. */
+/* Deletes the oldest event files beyond max_bytes. Their names sort by time. */
 static void delete_oldest(const char *run_dir, uint64_t max_bytes)
 {
     char path[4096];

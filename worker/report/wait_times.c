@@ -1,4 +1,5 @@
-/* Ranks report running totals; the differences between two reports make a period. */
+/* Finds what workers wait for (wait_times.h). Ranks report running totals; the differences between two reports make
+ * a period. */
 #include "worker/report/wait_times.h"
 
 #include <assert.h>
@@ -11,7 +12,7 @@
 #include "common/base/mem.h"
 
 static const double MIN_SHARE = 0.1;
-static const double MIN_GAIN = 1.05;       /* by which one host must seem faster */
+static const double MIN_GAIN = 1.05;       /* factor by which one host must seem faster */
 static const double MIN_LOG_INTERVAL = 60; /* seconds */
 
 struct wait_times {
@@ -158,13 +159,14 @@ static bool overlaps(const struct settings *s)
     return s->train.staleness && s->train.network_staleness;
 }
 
-/* A stale network then costs too much quality to be advised. */
+/* Whether the batch is larger than the base batch. A stale network then costs too much quality to be advised. */
 static bool is_raised(const struct settings *s)
 {
     return s->train.batch_size > s->train.base_batch_size;
 }
 
-/* Where the servers work at the same time as the workers, the workers' times include theirs. */
+/* Whether one host would be faster. Where the servers work at the same time as the workers, the workers' times
+ * include theirs. */
 static bool one_host_is_faster(const struct wait_times *w)
 {
     double serving_s = 0;
@@ -206,7 +208,7 @@ static void advise_on_worker(const struct wait_times *w, char *out, size_t size)
                        "which can cost a rare task 0.002 of AUC");
 }
 
-/* On a slow network no single setting is enough, so this names all that are not yet in use. */
+/* Advises on a slow network. No single setting is enough there, so this names all that are not yet in use. */
 static void advise_on_traffic(const struct wait_times *w, char *out, size_t size)
 {
     const struct settings *s = w->settings;
@@ -221,7 +223,7 @@ static void advise_on_traffic(const struct wait_times *w, char *out, size_t size
                  : "");
 }
 
-/* Each advice is one that a resume accepts. */
+/* Writes the advice for the diagnosed cause. It names only changes that a resume accepts. */
 static void advise(const struct wait_times *w, char *out, size_t size)
 {
     if (w->diagnosis.cause == WAIT_READING)
@@ -278,9 +280,9 @@ json_t *wait_times_json(const struct wait_times *w)
                      w->diagnosis.share, "servers", servers, "workers", workers);
 }
 
-/* One period can mislead, so a cause is logged once two in a row agree on it. A run that has
- * logged nothing logs its last period anyway. A change of cause is logged at most once in
- * MIN_LOG_INTERVAL, except at the end. */
+/* Whether to log this cause. One period can mislead, so a cause is logged once two in a row agree on it. A run that
+ * has logged nothing logs its last period anyway. A change of cause is logged at most once in MIN_LOG_INTERVAL,
+ * except at the end. */
 static bool is_worth_logging(const struct wait_times *w, enum wait_cause cause, bool last)
 {
     bool steady = cause == w->before;

@@ -37,20 +37,19 @@ void wait_times_destroy(struct wait_times *w);
 
 /* Records a worker's times since the start. Call it for every worker in each period. */
 void wait_times_record(struct wait_times *w, size_t worker, const struct stage_times *total);
-/* Then fetches the servers' statistics and diagnoses the period. *all is their sum, as
- * from client_stats(). */
+/* Ends a period after all workers' times are recorded: fetches the servers' statistics, and diagnoses it. *all is
+ * their sum, as from client_stats(). */
 enum status wait_times_end_period(struct wait_times *w, struct client *c, struct wire_stats *all,
                                   struct error *err) MUST_USE;
 
-/* Both describe the last period. The line names the cause and the settings that would
- * help. The JSON is a new reference to {"waits_for": {"cause", "share"}, "servers":
- * [{"bytes_per_s", "keys_per_s", "busy", "rows", "resident"}], "workers": [{"lanes",
- * "busy"}]}. */
+/* The next two functions describe the last period. The line names the cause and the settings that would help. The
+ * JSON is a new reference to {"waits_for": {"cause", "share"}, "servers": [{"bytes_per_s", "keys_per_s", "busy",
+ * "rows", "resident"}], "workers": [{"lanes", "busy"}]}. */
 enum { WAIT_TIMES_LINE = 1024 };
 void wait_times_line(const struct wait_times *w, char out[WAIT_TIMES_LINE]);
 json_t *wait_times_json(const struct wait_times *w);
-/* Logs the line when two periods in a row agree on a new cause, or after the last period
- * if nothing has been logged. */
+/* Logs wait_times_line() when two periods in a row agree on a new cause, or after the last period if nothing has
+ * been logged. */
 void wait_times_log(struct wait_times *w, bool last);
 
 #endif

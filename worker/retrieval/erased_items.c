@@ -1,5 +1,6 @@
-/* An erased item leaves the catalogue and every history. An erased user loses the histories and
- * leaves the latest rows. An erased value of another column, such as an author, leaves the cells of its items. */
+/* Erases ids from the catalogue and the histories. An erased item leaves the catalogue and every history. An erased
+ * user loses the histories and leaves the latest rows. An erased value of another column, such as an author, leaves
+ * the cells of its items. */
 #include <string.h>
 
 #include "common/base/hash.h"

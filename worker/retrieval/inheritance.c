@@ -38,8 +38,8 @@ static bool select_alike(const struct source_cfg *a, const struct source_cfg *b)
     return x && y ? !strcmp(x, y) : x == y;
 }
 
-/* Without times, a user's second row with an item looks like the first, so rows are only taken for
- * repeated if the two runs share a file. */
+/* Prepares to find repeated rows without times. A user's second row with an item then looks like the first, so rows
+ * are only taken for repeated if the two runs share a file. */
 static enum status prepare_untimed(struct session *s, struct inheritance *h, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -61,7 +61,8 @@ static enum status prepare_untimed(struct session *s, struct inheritance *h, str
     return histories_merge(&h->histories, histories, HISTORIES_OWN_TURNS, err);
 }
 
-/* The session's own record lacks the rows that only the catalogue has, as in mode cold. */
+/* Finds the repeated rows by the checkpoint's record. The session's own lacks the rows that only the catalogue has,
+ * as in mode cold. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err)
 {
     struct learnt *record;
@@ -88,7 +89,8 @@ static bool is_any_user(UNUSED void *arg, UNUSED uint64_t user)
     return true;
 }
 
-/* `mtps forget` finds the users by data.user, so those of another column must not stay. */
+/* Drops the earlier users if data.user has changed. `mtps forget` finds the users by that column, so those of
+ * another must not stay. */
 static enum status drop_other_users(const struct session *s, struct inheritance *h, struct error *err)
 {
     const char *now = s->spec.settings->data.user.text, *then = h->settings->data.user.text;
@@ -96,7 +98,7 @@ static enum status drop_other_users(const struct session *s, struct inheritance 
     return catalogue_forget_users(h->rows.catalogue, is_any_user, NULL, err);
 }
 
-/* The earlier items are of no use if another column now names an item. */
+/* Takes over the earlier run's items, unless another column now names an item. */
 static enum status take_items(struct session *s, struct text bytes, struct inheritance *h, struct error *err)
 {
     const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
@@ -181,7 +183,7 @@ static enum status list_earlier_items(const struct session *s, const struct cata
     return ST_OK;
 }
 
-/* The first items of `read` are the earlier ones. */
+/* Gives the earlier items their cells of the new columns, from `read`, whose first items they are. */
 static enum status copy_new_cells(struct session *s, const struct catalogue *earlier, const struct catalogue *read,
                                   struct error *err)
 {

@@ -5,11 +5,11 @@
 #include "data/prepared/items/earlier_rows.h"
 #include "worker/session/session.h"
 
-/* It lives while the session collects its rows. A zeroed struct is that of a cold start. */
+/* What is kept of the earlier run while the session collects its rows. A zeroed struct is that of a cold start. */
 struct inheritance {
-    struct earlier_rows rows;   /* whose catalogue is owned here, and NULL if none goes on */
+    struct earlier_rows rows;   /* their catalogue is owned here, and NULL if none goes on */
     struct settings *settings;  /* the earlier run's */
-    struct histories histories; /* and its seen items, if `rows` needs them */
+    struct histories histories; /* the earlier run's seen items, if `rows` needs them */
 };
 
 /* Fills the session's catalogue and histories, which are empty, from s->hot, and s->inherited.
@@ -21,7 +21,7 @@ void inheritance_close(struct inheritance *h);
  * come again. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err) MUST_USE;
 
-/* For struct collection. */
+/* Returns the earlier rows for struct collection, or NULL if no catalogue goes on. */
 static inline struct earlier_rows *inheritance_rows(struct inheritance *h)
 {
     return h->rows.catalogue ? &h->rows : NULL;

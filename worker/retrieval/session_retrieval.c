@@ -1,4 +1,5 @@
-/* Only the leader reads side tables, and then tells the others the catalogue. */
+/* Builds a session's catalogue and histories. Only the leader reads side tables, and then tells the others the
+ * catalogue. */
 #include "worker/retrieval/session_retrieval.h"
 
 #include "common/base/hash.h"
@@ -116,7 +117,8 @@ static bool is_erased_item(void *erased_ids, const struct catalogue *c, size_t p
     return erased_lists_id(erased_ids, catalogue_columns(c, &n)[0], hash_item(c, place));
 }
 
-/* Views go on arriving for a while after an item was taken down, so not even a later one brings it back. */
+/* Removes the erased items from the catalogue. Views go on arriving for a while after an item was taken down, so not
+ * even a later one brings it back. */
 static enum status drop_erased_items(struct session *s, struct error *err)
 {
     struct catalogue *c = s->catalogue;
@@ -128,8 +130,8 @@ static enum status drop_erased_items(struct session *s, struct error *err)
     return catalogue_remove(c, is_erased_item, &carried->erased, err);
 }
 
-/* The rows count only for items that a table has named before. Those of the log are joined once
- * they are known. */
+/* Collects the catalogue from side tables and the log. With `catalogue: table`, rows count only for items that a
+ * table has named before. Those of the log are joined once they are known. */
 static enum status collect(struct session *s, struct inheritance *earlier, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -158,7 +160,7 @@ enum status session_renew_items(struct session *s, struct error *err)
     return ST_OK;
 }
 
-/* Collective. A followed job adds its rows and side tables itself. */
+/* Collective. Opens the catalogue and the histories. A followed job adds its rows and side tables itself. */
 static enum status open_items(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     const struct settings *settings = s->spec.settings;

@@ -5,12 +5,12 @@
 
 #include "worker/session/session.h"
 
-/* Both are collective, and come after session_renew_items(). There are no trends without the
- * items' biases, or without data.shuffle. */
+/* Both functions below are collective, and come after session_renew_items(). There are no trends without the items'
+ * biases, or without data.shuffle. */
 
-/* Takes them from the training rows of a finished log. */
+/* Takes the items' trends from the training rows of a finished log. */
 enum status session_trends_of_log(struct session *s, struct error *err) MUST_USE;
-/* Takes them from the rows of a pass. */
+/* Takes the items' trends from the rows of a pass. */
 enum status session_trends_of_pass(struct session *s, const struct dataset *pass, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* The counts come from preparing, fitting and evaluating, so no check reads the data
+/* Warns of suspicious data. The counts come from preparing, fitting and evaluating, so no check reads the data
  * again. */
 #include "worker/session/data_warnings.h"
 
@@ -18,9 +18,9 @@
 
 enum {
     MIN_ROWS = 20,       /* in fewer rows a column may be empty by chance */
-    FEW_OUTLIERS = 10,   /* fewer values than this decide a deviation ... */
-    RARE_OUTLIERS = 200, /* ... and at most one value in this many */
-    FAR_OUTLIER = 1000   /* nearer to the mean, they may be the ones of a rare flag */
+    FEW_OUTLIERS = 10,   /* outliers that decide a deviation are fewer than this */
+    RARE_OUTLIERS = 200, /* at most one value in this many is an outlier */
+    FAR_OUTLIER = 1000   /* values nearer to the mean may be the ones of a rare flag */
 };
 
 /* Whether a shown row has a value such as 11.0.1 or 3.1-beta in place of a number. */
@@ -80,7 +80,7 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
     }
 }
 
-/* The ratio of two means says little if one of them is mostly noise. */
+/* Whether a task's mean label is more than noise. Otherwise the ratio of two means says little. */
 static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labels *l)
 {
     enum { MIN_POSITIVES = 10 };
@@ -88,7 +88,8 @@ static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labe
     return l->weighted_mean > 0 && l->sum > 3 * sqrt(l->variance * l->rows);
 }
 
-/* sampling: by this factor, something other than row_weight may have lowered the weighted mean */
+/* Warns if row_weight moves a task's mean label. By the factor `sampling`, something else may have lowered the
+ * weighted mean. */
 static void warn_moved_mean(const struct task_cfg *t, const struct weighted_labels *l, double sampling,
                             const char *what)
 {

@@ -13,8 +13,7 @@ struct kernels {
 /* Describes the kernels that this process trains with. */
 struct kernels kernels_here(const struct train_cfg *train);
 
-/* Logs a warning if they differ from those that a checkpoint has recorded, which may be
- * NULL. */
+/* Logs a warning if this process's kernels differ from those that a checkpoint has recorded, which may be NULL. */
 void kernels_compare_resumed(const struct train_cfg *train, const char *recorded);
 
 #endif

@@ -150,7 +150,8 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
              advised < 99 ? 2 : 6, advised < 99 ? advised : round(advised));
 }
 
-/* A boost does not suffice, because a lane without a positive still has a tiny gradient. */
+/* Warns of a rare task under mgda. A boost does not suffice, because a lane without a positive still has a tiny
+ * gradient. */
 static void warn_of_mgda(const struct settings *s, const struct fit *fit)
 {
     const char *rarest = NULL;

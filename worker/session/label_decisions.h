@@ -5,8 +5,8 @@
 
 #include "data/feature/fit.h"
 
-/* For the leader, after a hot start has carried over its scales. It also warns of a regression
- * whose weight lets it drown the other tasks, or starves it. */
+/* Records the decisions on labels at the leader, after a hot start has carried over its scales. It also warns of a
+ * regression whose weight lets it drown the other tasks, or starves it. */
 void label_decisions_record(const struct settings *s, const struct fit *fit);
 
 #endif

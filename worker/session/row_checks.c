@@ -8,7 +8,7 @@
 #include "worker/checks/list_lengths.h"
 #include "worker/checks/list_runs.h"
 
-/* Long stretches of consecutive rows have an item twice, however briefly items live. */
+/* The sample consists of long stretches of consecutive rows, which have an item twice however briefly items live. */
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
 
 struct row_checks {

@@ -38,7 +38,8 @@ static bool leads(const struct session *s)
 
 /* ---- progress ---- */
 
-/* Validation rows from the training files come first, and have all of these prepared. */
+/* Whether the training files are being prepared. Validation rows from those files come first, and have all of them
+ * prepared. */
 static bool is_preparing_training_files(const struct session *s)
 {
     if (s->preparing != USE_VALID) return s->preparing == USE_TRAIN;
@@ -151,7 +152,7 @@ static bool is_read_like_training(const struct settings *s, const struct source_
     return !memcmp(&form, &training_form, sizeof form);
 }
 
-/* The first data set that counts the training files also gives the counters' states after them. */
+/* Opens a data set. The first one that counts the training files also gives the counters' states after them. */
 static enum status open_rows(const struct session *s, const struct dataset_spec *spec, struct bad_rows *bad,
                              struct dataset **out, struct error *err)
 {
@@ -165,8 +166,9 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
     return st;
 }
 
-/* A hot start often keeps cutoffs that lie before its rows. This hint has the options with which it learns them all.
- * Test and validation rows of the same files must go too, or they would be learnt. False if no condition is to blame. */
+/* Hints at the options with which a hot start learns all its rows, since it often keeps cutoffs that lie before
+ * them. Test and validation rows of the same files must go too, or they would be learnt. False if no condition is to
+ * blame. */
 static bool hint_at_old_cutoffs(const struct session *s, enum use use, struct error *err)
 {
     const struct data_cfg *d = &s->spec.settings->data;
@@ -271,7 +273,7 @@ enum status session_schema(const struct settings *settings, const struct source_
     return st;
 }
 
-/* The schema is built on the columns of the first of these sources that the session uses. */
+/* Returns the source on whose columns the schema is built: the first that the session uses. */
 static enum use use_for_schema(unsigned uses)
 {
     if (uses & SESSION_INPUT) return USE_INPUT;
@@ -340,7 +342,8 @@ static enum status on_counting(void *session, UNUSED double bytes, UNUSED uint64
     return error_set(err, ST_STOPPED, "stopped before the first step");
 }
 
-/* The files may be gone when a later run starts from this one, so its checkpoints have the states. */
+/* Arranges for the counters' states to be kept in checkpoints. The files may be gone when a later run starts from
+ * this one. */
 static enum status expect_states(struct session *s, struct finished_counts_states *spec, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -378,7 +381,7 @@ enum status session_open_eval(struct session *s, struct error *err)
     return ST_OK;
 }
 
-/* A mistake in the files or their columns should not wait for the end of training. */
+/* Checks the files and columns of data.eval early, so that a mistake does not wait for the end of training. */
 static enum status check_eval(const struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -400,7 +403,7 @@ static bool holds_out_newest(const struct session *s, const struct dataset *d, e
            dataset_unused_newest_file(d, by_time, &unused, &ignored) == ST_OK && !unused;
 }
 
-/* An upper limit that once fitted the log keeps every later day from the model. */
+/* Warns of an upper limit in data.train.where that once fitted the log, and keeps every later day from the model. */
 static enum status warn_of_fixed_limit(const struct session *s, struct error *err)
 {
     const char *where = s->spec.settings->data.train.where.text, *file = NULL;
@@ -464,7 +467,8 @@ void session_data_name(const struct session *s, char out[SESSION_DATA_NAME])
 
 /* ---- resuming ---- */
 
-/* The rows of a step follow from the data, so other data cannot continue from there. */
+/* Checks that a resume has the checkpoint's data. The rows of a step follow from the data, so other data cannot
+ * continue from there. */
 enum status session_same_data(const struct session *s, struct ckpt *ckpt, struct error *err)
 {
     const struct ckpt_meta *meta = ckpt_meta(ckpt);

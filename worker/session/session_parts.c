@@ -117,8 +117,8 @@ static struct layer1_form_choice form_choice(const struct session *s, size_t fea
                                        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
 }
 
-/* The form of each feature follows from how often its ids repeat in a lane. Without a layer 1,
- * which a first model (any form) tells, nothing is projected. */
+/* Chooses each feature's form in layer 1, by how often its ids repeat in a lane. Without a layer 1, which a first
+ * model (any form) tells, nothing is projected. */
 enum status inherit_forms(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;

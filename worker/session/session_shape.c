@@ -3,8 +3,8 @@
 #include "model/assemble/count.h"
 #include "model/assemble/describe.h"
 
-/* The statistics of the rows depend on the shape, so the choice cannot use them. A list counts as so
- * many ids that its lane has not had yet. */
+/* A list counts as so many ids that its lane has not had yet. The statistics of the rows depend on the batch
+ * settings, so the choice of these cannot use them. */
 enum { LIST_IDS = 8 };
 
 static size_t count_row_floats(const struct settings *settings, const struct schema *schema)
@@ -23,7 +23,8 @@ static size_t count_row_floats(const struct settings *settings, const struct sch
     return floats;
 }
 
-/* A model that cannot be built without the levels of its one_hot features counts as small. */
+/* Counts the model's dense parameters. One that cannot be built without the levels of its one_hot features counts as
+ * small. */
 static enum status count_params(const struct settings *settings, const struct schema *schema, size_t *params,
                                 struct error *err)
 {
@@ -49,8 +50,9 @@ static struct shape_facts facts_of_rows(const struct session *s)
                                 .continues_model = s->continues_model};
 }
 
-/* A trained network needs fewer steps than a new one, and the noise of small batches raises its log loss.
- * So a hot start of an unchanged model halves the batch at most once, and only if its checkpoint had a small one. */
+/* Chooses a smaller batch. A trained network needs fewer steps than a new one, and the noise of small batches raises
+ * its log loss. So a hot start of an unchanged model halves the batch at most once, and only if its checkpoint had a
+ * small one. */
 enum status session_small_batch(const struct session *s, const struct settings *settings, size_t workers,
                                 struct run_shape shape, struct small_batch *out, struct error *err)
 {

@@ -1,17 +1,17 @@
-/* The shape that a new run gets on the data of a session (common/config/shape.h). */
+/* The batch settings, or *shape*, that a new run gets on the data of a session (common/config/shape.h). */
 #ifndef MTPS_WORKER_SESSION_SESSION_SHAPE_H
 #define MTPS_WORKER_SESSION_SESSION_SHAPE_H
 
 #include "common/config/small_batch.h"
 #include "worker/session/session.h"
 
-/* The session has opened its training rows, and needs no model yet. `settings` may differ from its
- * own in `model` and `train`. Not collective. */
+/* Chooses the batch settings. The session has opened its training rows, and needs no model yet. `settings` may
+ * differ from its own in `model` and `train`. Not collective. */
 enum status session_shape(const struct session *s, const struct settings *settings, size_t workers,
                           struct run_shape *out, struct error *err) MUST_USE;
-/* What that choice rests on, without the dense parameters. */
+/* Returns the facts that session_shape() decides on, without the dense parameters. */
 struct shape_facts session_shape_facts(const struct session *s, const struct settings *settings);
-/* small_batch_choose() for the session's rows. */
+/* Lowers the batch of `shape` for the session's rows, by small_batch_choose(). */
 enum status session_small_batch(const struct session *s, const struct settings *settings, size_t workers,
                                 struct run_shape shape, struct small_batch *out, struct error *err) MUST_USE;
 

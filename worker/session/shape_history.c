@@ -45,7 +45,8 @@ uint64_t shape_history_first_epoch(const struct session *s)
     return p.epoch_step == s->shape_step ? p.epoch_step : p.end_step;
 }
 
-/* The first shape that lasts until the end decides, so a finished run stays finished. */
+/* Returns the step at which so many epochs end. The first shape that lasts until then decides, so a finished run
+ * stays finished. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
 {
     uint64_t end = 0;
@@ -88,7 +89,7 @@ static enum status stored_shapes(const struct ckpt *from, struct step_shapes *ou
     return ST_OK;
 }
 
-/* Numbers and their buckets cannot memorise examples. */
+/* Whether the model has ids. Numbers and their buckets do not count, since they cannot memorise examples. */
 static bool has_ids(const struct schema *schema)
 {
     for (size_t i = 0; i < schema->n_features; i++)
@@ -96,7 +97,8 @@ static bool has_ids(const struct schema *schema)
     return false;
 }
 
-/* The resume that adds epochs decides, and its checkpoints carry the rate to later resumes. */
+/* Loads the factor on the network's learning rate after the first epoch. The resume that adds epochs decides it, and
+ * its checkpoints carry it to later resumes. */
 static enum status load_later_rate(struct session *s, struct ckpt *from, struct error *err)
 {
     const struct named_array *a = ckpt_find_state(from, "later_rate");

@@ -1,17 +1,17 @@
-/* The shapes of a run's steps (common/base/step_shapes.h). A job has one shape, that of its
- * settings. If the checkpoint that it resumes has another, the list grows by one at that step.
- * A followed job changes only between passes, and has its journal in place of the list. */
+/* The batch settings, or *shapes*, of a run's steps (common/base/step_shapes.h). A job has one shape, that of its
+ * settings. If the checkpoint that it resumes has another, the list grows by one at that step. A followed job
+ * changes only between passes, and has its journal in place of the list. */
 #ifndef MTPS_WORKER_SESSION_SHAPE_HISTORY_H
 #define MTPS_WORKER_SESSION_SHAPE_HISTORY_H
 
 #include "common/base/step_shapes.h"
 #include "worker/session/session.h"
 
-/* The earlier shapes are known after session_model(), and belong to the session. */
+/* Returns the run's list of shapes. The earlier ones are known after session_model(), and belong to the session. */
 struct step_shapes shape_history(const struct session *s);
-/* Whether checkpoints need the list, because their configuration does not imply it. */
+/* Whether checkpoints need the list of shapes, because their configuration does not imply it. */
 bool shape_history_is_stored(const struct session *s);
-/* step_shapes_shift() for the session's training rows. */
+/* Returns what to add to a step to count it as if the run had always had the present shape (step_shapes_shift()). */
 int64_t shape_history_shift(const struct session *s);
 /* The first step of the present shape that begins an epoch. */
 uint64_t shape_history_first_epoch(const struct session *s);

@@ -1,5 +1,5 @@
-/* Parsing has counted the matches of whole files. Rows are read again only if these counts are
- * suspicious, and then only a sample of them. */
+/* Compares the matches of side tables (table_matches.h). Parsing has counted those of whole files. Rows are read
+ * again only if these counts are suspicious, and then only a sample of them. */
 #include "worker/session/table_matches.h"
 
 #include "common/base/log.h"
@@ -8,7 +8,7 @@
 #include "data/prepared/read/cursor.h"
 #include "data/raw/join/join_warnings.h"
 
-enum { MOST_PLACES = 128 }; /* of a sample; each has up to PAGE_ROWS rows */
+enum { MOST_PLACES = 128 }; /* places in the data that are sampled, each with up to PAGE_ROWS rows */
 
 struct counting {
     struct skew_profile profile; /* knows what a missing value is */

@@ -19,7 +19,7 @@ enum status state_arrays_status(const struct state_arrays *list, struct error *e
     return list->failed ? mem_error(err, what, list->n * sizeof *list->v) : ST_OK;
 }
 
-/* The n arrays differ in their names, so each is compared only with those from before. */
+/* Adds borrowed arrays. They differ in their names, so each is compared only with those from before. */
 void state_arrays_lend(struct state_arrays *list, const struct named_array *v, size_t n)
 {
     size_t n_before = list->n;

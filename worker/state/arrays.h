@@ -26,7 +26,7 @@ enum status state_arrays_status(const struct state_arrays *list, struct error *e
 void state_arrays_copy(struct state_arrays *list, const struct named_array *v, size_t n);
 /* Adds arrays whose names and data stay as they are until the list is closed. */
 void state_arrays_lend(struct state_arrays *list, const struct named_array *v, size_t n);
-/* Takes the bytes over, and leaves the buffer empty. The name is borrowed. */
+/* Adds the buffer's bytes as an array. It takes them over, and leaves the buffer empty. The name is borrowed. */
 void state_arrays_take(struct state_arrays *list, const char *name, struct buffer *bytes);
 /* Removes the arrays whose names begin with the prefix. */
 void state_arrays_drop(struct state_arrays *list, const char *prefix);

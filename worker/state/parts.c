@@ -17,8 +17,8 @@ struct part {
     bool is_of_log;
     part_store *store;
     part_start *load;
-    part_start *inherit;     /* NULL: the part of a new run begins empty, ... */
-    const char *why_restart; /* ... and the plan gives this reason, unless it is NULL */
+    part_start *inherit;     /* NULL: the part of a new run begins empty */
+    const char *why_restart; /* the plan's reason for beginning empty, or NULL */
     part_describe *describe;
     part_erase *erase; /* NULL: `mtps forget` leaves the part as it is */
 };
@@ -46,7 +46,7 @@ static const struct part PARTS[] = {
      .inherit = inherit_log,
      .erase = erase_log},
 
-    /* It leaves learnt rows out of the test rows, before the catalogue reads those. */
+    /* This part leaves learnt rows out of the test rows, before the catalogue reads those. */
     {.name = "learnt files",
      .arrays = STATE_OF_LEARNT,
      .moment = STATE_BEFORE_SHAPE,
@@ -55,7 +55,7 @@ static const struct part PARTS[] = {
      .inherit = inherit_learnt,
      .describe = describe_learnt},
 
-    /* Every start finds these out anew, but for the earlier shapes. Exports and later runs read them. */
+    /* Every start finds the layout anew, but for the earlier shapes. Exports and later runs read it. */
     {.name = "layout",
      .arrays = STATE_OF_LAYOUT,
      .moment = STATE_BEFORE_MODEL,
@@ -69,7 +69,7 @@ static const struct part PARTS[] = {
      .load = load_calibration,
      .describe = describe_calibration},
 
-    /* The plan describes them with their features and tasks. */
+    /* The plan describes the statistics with their features and tasks. */
     {.name = "statistics",
      .arrays = STATE_OF_STATISTICS,
      .moment = STATE_BEFORE_MODEL,
@@ -91,7 +91,7 @@ static const struct part PARTS[] = {
      .load = load_forms,
      .inherit = inherit_forms},
 
-    /* One reading of the rows collects both. */
+    /* One reading of the rows collects both the catalogue and the seen items. */
     {.name = "catalogue and seen items",
      .arrays = STATE_OF_ITEMS,
      .moment = STATE_BEFORE_MODEL,
@@ -108,7 +108,7 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
-    /* The leader reads them when it compares the settings. */
+    /* The leader reads the changes of rates when it compares the settings. */
     {.name = "changes of learning rates",
      .arrays = STATE_OF_RATE_CHANGES,
      .moment = STATE_AFTER_MODEL,
@@ -158,7 +158,7 @@ static const struct part PARTS[] = {
      .store = store_evidence,
      .load = load_evidence},
 
-    /* A run whose data has an end measures it anew for each checkpoint. */
+    /* A run whose data has an end measures the profile anew for each checkpoint. */
     {.name = "profile of the rows",
      .arrays = STATE_OF_SKEW,
      .moment = STATE_BEFORE_PASSES,

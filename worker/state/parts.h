@@ -21,7 +21,7 @@ struct run_parts {
     struct session *session;
     const struct hot_plan *plan;
     struct train_state *progress;
-    const struct calibration *calibration; /* that a checkpoint gets */
+    const struct calibration *calibration; /* the one that a checkpoint gets */
     struct dwa *dwa;
     struct stale_state *stale; /* state_start() makes it, and its caller destroys it */
     struct skew_profile *skew;
@@ -35,7 +35,7 @@ enum state_moment {
     STATE_BEFORE_DATA,   /* the leader: settings, carried */
     STATE_BEFORE_INTAKE, /* the leader of a followed job: settings, log */
     STATE_BEFORE_SHAPE,  /* all workers, collectively, and also for scoring: session */
-    STATE_BEFORE_MODEL,  /* the same, once the batch and the lanes are settled */
+    STATE_BEFORE_MODEL,  /* as for STATE_BEFORE_SHAPE, once the batch and the lanes are settled */
     STATE_AFTER_MODEL,   /* each worker: session, plan */
     STATE_WITH_WEIGHTS,  /* the leader: progress, plan */
     STATE_BEFORE_STEPS,  /* each worker: session, dwa */
@@ -44,9 +44,9 @@ enum state_moment {
 
 /* What a run starts from. With neither checkpoint, it starts from scratch. */
 struct state_origin {
-    struct ckpt *resumed; /* which has the same model; a rollback resumes an older one */
+    struct ckpt *resumed; /* has the same model; a rollback resumes an older checkpoint */
     struct ckpt *hot;     /* of a hot start, which counts only if nothing is resumed */
-    bool continues_job;   /* `hot` is the own one of a followed job with a new configuration */
+    bool continues_job;   /* `hot` is a followed job's own, which has a new configuration */
 };
 
 /* Loads, inherits or begins the parts of one moment, in the order of the table. */
@@ -62,7 +62,7 @@ struct hot_note {
     const char *name;   /* such as "feature/price", "counter/clicks" or "catalogue" */
     const char *action; /* such as "loaded", "restarted" or "refitted" */
     const char *reason; /* NULL: there is nothing to say */
-    bool warns;         /* the user may not expect it */
+    bool warns;         /* the user may not expect this action */
 };
 
 struct state_notes {
@@ -82,7 +82,7 @@ struct state_erasing {
     struct state_arrays arrays; /* the result, which borrows from the checkpoint */
     uint64_t n_groups;          /* the states of counters that were removed */
 };
-/* Close e->arrays also after a failure. */
+/* Erases the ids from every part, into e->arrays. Close those also after a failure. */
 enum status state_erase(struct state_erasing *e, struct error *err) MUST_USE;
 
 #endif

@@ -9,20 +9,20 @@
 #include "worker/session/session.h"
 
 struct batches;
-/* The session, with training data and a model, and the threads are borrowed. The spec's
- * n_slots must not be 0. */
+/* Opens the batches, which borrow the threads and the session with its training data and model. The spec's n_slots
+ * must not be 0. */
 enum status batches_open(const struct session *session, struct threads *threads, const struct stream_spec *spec,
                          struct batches **out, struct error *err) MUST_USE;
 void batches_close(struct batches *b);
 
-/* Collective, as stream_reach(): call it for each step in turn, before batches_build(). */
+/* Collective. Advances to a step, as stream_reach() does. Call it for each step in turn, before batches_build(). */
 enum status batches_reach(struct batches *b, uint64_t step, bool *ended, struct error *err) MUST_USE;
 /* Builds the batches of the step that was reached last. */
 enum status batches_build(struct batches *b, struct error *err) MUST_USE;
-/* One batch for each of the worker's lanes. */
+/* Returns a step's batches, one for each of the worker's lanes. */
 const struct batch *const *batches_of(const struct batches *b, uint64_t step);
 
-/* For stream_position() and stream_wait_s(). */
+/* Returns the underlying stream, for stream_position() and stream_wait_s(). */
 const struct stream *batches_stream(const struct batches *b);
 
 #endif

@@ -1,5 +1,5 @@
-/* The sums form a stack that works like a binary counter: a node is added to the one below it
- * whenever they are siblings. */
+/* Sums the lanes' dense gradients (dense_sums.h). The sums form a stack that works like a binary counter: a node is
+ * added to the one below it whenever they are siblings. */
 #include "worker/step/dense_sums.h"
 
 #include <assert.h>

@@ -21,14 +21,14 @@ struct dense_sums_spec {
 struct dense_sums;
 enum status dense_sums_create(const struct dense_sums_spec *spec, struct dense_sums **out, struct error *err) MUST_USE;
 void dense_sums_destroy(struct dense_sums *d);
-/* How many gradients it keeps. */
+/* Returns how many gradient vectors the sums keep in memory. */
 size_t dense_sums_vectors(struct range lanes, size_t wave);
 
 /* Begins a step, and forgets the sums of the last one. */
 void dense_sums_begin(struct dense_sums *d);
 /* Where lane i of the next wave must write its gradient. Floats that no lane writes are zeros. */
 float *dense_sums_place(const struct dense_sums *d, size_t i);
-/* Adds that wave, whose lanes had batches[wave]. It may run the threads. */
+/* Adds the gradients of the next wave, whose lanes had batches[wave]. It may run the threads. */
 void dense_sums_add(struct dense_sums *d, const struct batch *const *batches);
 /* After the last wave: the sum of each maximal aligned subtree, or NULL if it had no examples. */
 float *const *dense_sums_of_parts(const struct dense_sums *d);

@@ -21,7 +21,7 @@ enum status id_dropout_begin(struct id_dropout *d, uint64_t step, const struct w
                              const float *const *pulled, struct error *err) MUST_USE;
 /* The rows that the model reads in place of the pulled ones. */
 const float *const *id_dropout_rows(const struct id_dropout *d);
-/* Follows the backward pass of a lane. */
+/* Zeroes the gradients of the hidden ids, after the backward pass of a lane. */
 void id_dropout_clear_gradients(const struct id_dropout *d, const struct model_lane *lane);
 
 #endif

@@ -35,8 +35,8 @@ void rebalance_choose(const struct rebalance_loads *loads, struct rebalance *r);
 enum { REBALANCE_FIRST = 16 };
 bool rebalance_due(const struct client *c, uint64_t steps);
 
-/* Both are collective and need all replies to have arrived. Call the first when a check
- * is due, and the second if r->moves, once no checkpoint is being written. An incremental
+/* Decide on new boundaries, and move the rows. Both are collective and need all replies to have arrived. Call the
+ * first when a check is due, and the second if r->moves, once no checkpoint is being written. An incremental
  * checkpoint cannot build on one from before a move. */
 enum status rebalance_plan(struct client *c, const struct crew *crew, uint64_t steps, struct rebalance *r,
                            struct error *err) MUST_USE;

@@ -12,7 +12,7 @@ struct reply_queue {
     struct step_reply *ring; /* [depth] */
     size_t depth;
     uint64_t n_sent, n_received;
-    uint64_t next_pull, end;          /* the steps whose rows remain to be pulled */
+    uint64_t next_pull, end;          /* the steps [next_pull, end) still need their rows pulled */
     struct step_reply *restored_rows; /* [n_restored] from the checkpoint */
     size_t n_restored;
     struct arena arena;          /* owns the arrays */
@@ -64,8 +64,8 @@ void reply_queue_end_at(struct reply_queue *q, uint64_t end)
 
 /* ---- messages ---- */
 
-/* The rows of a step are pulled with the message after which the servers hold exactly the
- * version that the step must see. */
+/* Chooses the step to pull. Its rows are pulled with the message after which the servers hold exactly the version
+ * that the step must see. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)
 {
     const struct staleness *s = &q->spec.staleness;

@@ -27,8 +27,8 @@ struct reply_queue_spec {
     uint64_t start, end; /* steps to compute */
     size_t n_tables, n_params;
     const size_t *dim; /* [n_tables] */
-    /* From the checkpoint that the run resumes, or NULL. The queue frees its arrays once
-     * the steps have used them. */
+    /* The stale state of the checkpoint that the run resumes, or NULL. The queue frees its arrays once the steps
+     * have used them. */
     struct stale_state *restored;
 };
 enum status reply_queue_create(const struct reply_queue_spec *spec, struct reply_queue **out,
@@ -41,7 +41,7 @@ void reply_queue_end_at(struct reply_queue *q, uint64_t end);
  * version `updates`; NO_STEP when there is none. Pulls continue past the last step as far
  * as a longer run would need them, so that the final checkpoint can be resumed. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates);
-/* One past the last step whose batches must be built before that message is sent. */
+/* Returns one past the last step whose batches must be built before the next message is sent. */
 uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates);
 /* Records a message that is about to be sent. pull_step comes from reply_queue_next_pull(). */
 void reply_queue_push(struct reply_queue *q, const struct wire_step *m, uint64_t pull_step);
@@ -72,7 +72,7 @@ uint64_t reply_queue_lag(const struct reply_queue *q, uint64_t step, uint64_t *n
 enum status reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
                                  const struct wire_keys *(*keys)(void *arg, uint64_t step), void *arg,
                                  struct stale_state **out, struct error *err) MUST_USE;
-/* Adds copies of the older dense parameters to that snapshot. All workers have the same. */
+/* Adds copies of the older dense parameters to the result of reply_queue_snapshot(). All workers have the same. */
 enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step, struct stale_state *state,
                                      struct error *err) MUST_USE;
 

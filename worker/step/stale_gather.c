@@ -201,7 +201,7 @@ static enum status refill(struct merging *m, size_t list, struct error *err)
     return ST_OK;
 }
 
-/* A key has the same embedding row in all streams, since all workers pull the same version. */
+/* Merges one list of all streams. A key has the same embedding row in each, since all workers pull the same version. */
 static enum status merge_list(struct merging *m, size_t list, struct error *err)
 {
     const size_t dim = dim_of(m->state, list);

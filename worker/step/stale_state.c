@@ -93,7 +93,7 @@ static enum status split_rows(struct stale_state *state, const uint64_t *counts,
     return n == keys->rows && floats == rows->rows ? ST_OK : ST_NOINPUT;
 }
 
-/* The result takes the arrays over from the checkpoint. It is NULL if that has none. */
+/* Reads a checkpoint's stale state, and takes over its arrays. *out is NULL if it has none. */
 static enum status read_state(struct ckpt *ckpt, const struct stale_state *shape, struct stale_state **out,
                               struct error *err)
 {
@@ -174,7 +174,7 @@ enum status load_stale(struct run_parts *state, struct ckpt *from, struct error 
     return read_state(from, &shape, &state->stale, err);
 }
 
-/* The older rows may be those of the erased ids. Without them, a run resumes as it does when
+/* Drops the stale state, whose rows may be those of the erased ids. Without it, a run resumes as it does when
  * train.staleness is first set. */
 enum status erase_stale(struct state_erasing *e, UNUSED struct error *err)
 {

@@ -31,10 +31,10 @@ struct stale_state {
     uint64_t *all_keys;
     float *all_rows;
 };
-/* Takes its sizes from `shape`. The caller sets `rows`, and hands over a `network` for mem_free(). */
+/* Creates a state with the sizes of `shape`. The caller sets `rows`, and hands over a `network` for mem_free(). */
 enum status stale_state_create(const struct stale_state *shape, struct stale_state **out, struct error *err) MUST_USE;
 void stale_state_destroy(struct stale_state *state);
-/* These free the parts that a resumed run has used up. */
+/* Free the stale rows, or the older dense parameters, once a resumed run has used them up. */
 void stale_state_free_rows(struct stale_state *state);
 void stale_state_free_network(struct stale_state *state);
 /* Frees the stale state of a checkpoint that will not be resumed. */
@@ -42,7 +42,7 @@ void stale_state_forget(struct ckpt *ckpt);
 
 /* Merges the rows of all workers into the leader's state, which then owns them. Collective. */
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
-/* The same for every worker's state. Collective. */
+/* Merges the rows of all workers into every worker's state, which then owns them. Collective. */
 enum status stale_state_share(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
 
 /* Copies the rows of these keys into out[n, dim]. `step` counts from the checkpoint. A

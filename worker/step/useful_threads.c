@@ -4,7 +4,7 @@
 
 #include "common/base/partition.h"
 
-/* Each of these amounts keeps a thread busy for 50 to 150 us. */
+/* Amounts of work that each keep a thread busy for 50 to 150 us. */
 enum {
     THREAD_PRODUCTS = 2 << 20, /* examples times dense parameters */
     THREAD_PARAMS = 32 << 10,  /* dense parameters to pack, sum or update */
@@ -25,7 +25,8 @@ static double keys_per_example(const struct session *s)
     return keys;
 }
 
-/* The phases of a step divide examples, parameters or keys. The phase with the most work decides. */
+/* Counts a worker's useful threads. The phases of a step divide examples, parameters or keys, and the phase with the
+ * most work decides. */
 size_t useful_worker_threads(const struct session *s, size_t n_lanes)
 {
     if (s->items) return SIZE_MAX; /* the work on negatives grows with the catalogue */

@@ -5,12 +5,12 @@
 
 #include "worker/session/session.h"
 
-/* So few threads wake quickly, and they also load and save the tables. */
+/* The fewest threads that count as useful. So few wake quickly, and they also load and save the tables. */
 enum { LEAST_WORKER_THREADS = 16, LEAST_SERVER_THREADS = 8 };
 
-/* For a worker that has so many lanes. The session has its model. */
+/* Returns the useful threads of a worker that has so many lanes. The session has its model. */
 size_t useful_worker_threads(const struct session *s, size_t n_lanes);
-/* For each server of a job with batches of so many examples. */
+/* Returns the useful threads of each server in a job with batches of so many examples. */
 size_t useful_server_threads(const struct session *s, size_t batch_size, size_t n_workers, size_t n_servers);
 
 #endif

@@ -1,4 +1,5 @@
-/* Prepared rows keep only the keys, so the leader reads the column of vectors once more. */
+/* Loads the vectors that scored rows bring. Prepared rows keep only the keys, so the leader reads the column of
+ * vectors once more. */
 #include "worker/vectors/brought.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "worker/client/client.h"
 #include "worker/session/session.h"
 
-/* Reads those vectors from the session's files, and adds them to the loaded tables. */
+/* Reads the vectors that the rows bring from the session's files, and adds them to the loaded tables. */
 enum status vectors_put_brought(const struct session *s, struct client *client, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
-/* One thread reads the examples, so a long log is judged by its last rows. They have the
- * newest items, whose vectors are the most likely to be missing. */
+/* Counts the ids without a vector. One thread reads the examples, so a long log is judged by its last rows. They
+ * have the newest items, whose vectors are the most likely to be missing. */
 #include "worker/vectors/coverage.h"
 
 #include "common/base/log.h"

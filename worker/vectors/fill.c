@@ -1,4 +1,5 @@
-/* Each batch of the files is compared with the servers' rows, which are pulled for that. */
+/* Fills the servers' tables of vectors (fill.h). Each batch of the files is compared with the servers' rows, which
+ * are pulled for that. */
 #include "worker/vectors/fill.h"
 
 #include <stdlib.h>
@@ -47,7 +48,7 @@ static enum status list_keys(struct filling *f, struct wire_keys keys, struct er
     return ST_OK;
 }
 
-/* The first vectors fix the mean, so that later ones change no other row. */
+/* Finds the mean by which a table is centred. The first vectors fix it, so that later ones change no other row. */
 static enum status find_mean(struct filling *f, struct error *err)
 {
     const struct wire_keys key = {1, &(const uint64_t){VECTOR_MEAN_KEY}};
@@ -165,7 +166,8 @@ static enum status warn_of_own_column(const struct session *s, const char *name,
     return ST_OK;
 }
 
-/* All data sets of a session have one schema, which is usually that of the training files. */
+/* Warns of validation or test files with a vector column of their own. All data sets of a session have one schema,
+ * which is usually that of the training files. */
 static enum status warn_of_test_vectors(const struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;

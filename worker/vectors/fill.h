@@ -13,18 +13,19 @@ struct vector_fill {
     struct client *client;
     size_t join;
     const struct join_cfg *files;
-    bool is_whole;       /* these are all files of the side table */
-    bool keeps_unlisted; /* even so, an id that they lack keeps its vector */
-    /* These ids get no vectors. NULL: those that the session's training has carried. */
+    bool is_whole;       /* `files` has all files of the side table */
+    bool keeps_unlisted; /* even with is_whole, an id that the files lack keeps its vector */
+    /* The erased ids, which get no vectors. NULL: those that the session's training has carried. */
     const struct erased_ids *erased;
-    /* Unless it is NULL, it gets the message about another encoder, which is then no failure. */
+    /* Gets the message about vectors of another encoder, which is then no failure. May be NULL. */
     struct error *new_encoder;
 };
 
-/* Changes nothing. ST_DATA names a bad vector, and ST_MISMATCH says that the vectors come
- * from another encoder. */
+/* Checks the files' vectors, and changes nothing. ST_DATA names a bad vector, and ST_MISMATCH says that the vectors
+ * come from another encoder. */
 enum status vectors_check(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
-/* Sets the rows that differ. It fails like vectors_check(), but some are then set already. */
+/* Sets the servers' rows that differ from the files' vectors. It fails like vectors_check(), but some are then set
+ * already. */
 enum status vectors_put(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
 
 /* For a new run or a hot start: makes all tables equal to their files, and logs the counts. */

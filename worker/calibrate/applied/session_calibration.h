@@ -5,11 +5,11 @@
 #include "model/assemble/calibration.h"
 #include "worker/session/session.h"
 
-/* Takes c over, which may be NULL, in place of the session's. */
+/* Replaces the session's calibration by c, which may be NULL. The session then owns it. */
 void session_set_calibration(struct session *s, struct calibration *c);
 /* The session gets the calibration of a checkpoint, or none if that has none. */
 enum status session_read_calibration(struct session *s, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Collective. All workers get the leader's. */
+/* Collective. Gives all workers the leader's calibration. */
 enum status session_share_calibration(struct session *s, struct error *err) MUST_USE;
 /* Warns if the configuration asks for a calibration, but the session has none. */
 void session_warn_uncalibrated(const struct session *s, const char *checkpoint);
@@ -17,7 +17,7 @@ void session_warn_uncalibrated(const struct session *s, const char *checkpoint);
 /* The key of feature `by` in a row of a batch that has the model's tables (batch_view_set);
  * 0 if `by` is SIZE_MAX. */
 uint64_t session_segment(const struct session *s, size_t by, const struct batch *b, size_t row);
-/* Calibrates logits[b->n_rows, n_tasks] of such a batch, if there is a calibration. */
+/* Calibrates logits[b->n_rows, n_tasks] of a batch that has the model's tables, if there is a calibration. */
 void session_calibrate(const struct session *s, const struct batch *b, float *logits);
 
 #endif

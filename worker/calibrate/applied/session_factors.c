@@ -23,7 +23,7 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* `ckpt` may be NULL. */
+/* Reads the factors of a checkpoint, which may be NULL. */
 static enum status read_factors(const struct settings *s, struct ckpt *ckpt, struct factors **out, struct error *err)
 {
     const struct fit_source from = {find_state, ckpt};
@@ -83,7 +83,8 @@ enum status store_factors(const struct run_parts *state, struct state_arrays *ou
     return ST_OK;
 }
 
-/* A run that has an end finishes as it began. A followed job has none, so it always measures. */
+/* Loads the factors and their sums for a resume. A run that has an end measures them only if it began so. A followed
+ * job has no end, so it always measures. */
 enum status load_factors(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -92,7 +93,7 @@ enum status load_factors(struct run_parts *state, struct ckpt *from, struct erro
     return has_amount(s->spec.settings) && (sums || session_follows(s)) ? begin_sums(s, sums, err) : ST_OK;
 }
 
-/* A task that goes on keeps its factor, or its lack of one. Its sums go on too, unless its labels differ. */
+/* Takes over a task's factor, or its lack of one, from an earlier run. Its sums go on too, unless its labels differ. */
 static void inherit_task(struct session *s, size_t task, const struct factors *old, const struct factor_sums *sums)
 {
     const struct hot_task *t = old ? &s->changes->tasks[task] : NULL;

@@ -10,10 +10,10 @@ struct amount_sums {
     double labels, predictions;
 };
 
-/* Plain data, which checkpoints store. */
+/* The sums behind one task's factor. Plain data, which checkpoints store. */
 struct factor_sums {
     struct amount_sums earlier; /* of the runs or passes before the current one */
-    struct amount_sums all;     /* with the current one's rows; they give the factor */
+    struct amount_sums all;     /* with the current run's or pass's rows; they give the factor */
 };
 
 /* Whether training measures the task's factor. It does unless the loss calls for none, or the run

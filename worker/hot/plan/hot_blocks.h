@@ -22,7 +22,7 @@ enum status hot_graph_make(struct arena *a, const struct graph *graph, struct ho
                            struct error *err) MUST_USE;
 void hot_graph_close(struct hot_graph *g);
 
-/* NULL if there is no such block, or if the name is NULL. */
+/* Finds a block by name; NULL if there is none, or if the name is NULL. */
 const struct block *hot_graph_find(const struct hot_graph *g, const char *name);
 /* Whether the block is dense layers that serve one task alone, after any mixture of experts. */
 bool hot_graph_is_tower(const struct hot_graph *g, const struct block *b);

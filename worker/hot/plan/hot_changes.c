@@ -88,9 +88,9 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Two drafts of a growing log may differ in whether a side table's number has `default: mean`. If the
- * checkpoint's sample of training rows never needed a default for it, its weights keep their meaning. The
- * old entry then takes the new choice, so that it does not count as changed. */
+/* Lets the old entry take the new choice of `default: mean`, so that it does not count as changed. Two drafts of a
+ * growing log may differ in that for a side table's number. If the checkpoint's sample of training rows never needed
+ * a default for it, its weights keep their meaning. */
 static void align_mean(struct feature_cfg *old, const struct schema *now, size_t feature, struct ckpt *ckpt)
 {
     const struct schema_feature *f = &now->features[feature];
@@ -151,8 +151,8 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
     return false;
 }
 
-/* Statistics go with the parameters that were trained on them. So the boundaries of buckets
- * stay in every mode if their embedding rows are loaded: a row never gets another range. */
+/* Whether a feature keeps the checkpoint's statistics, which go with the parameters that were trained on them. So
+ * the boundaries of buckets stay in every mode if their embedding rows are loaded: a row never gets another range. */
 static bool keeps_statistics(const struct comparing *g, const struct fit_pair *p)
 {
     const struct hot_start_cfg *h = &g->settings->hot_start;
@@ -352,7 +352,8 @@ static enum status compare_all(struct comparing *g)
     return fit_relist(g->fit, g->err);
 }
 
-/* A trained retrieval model may have no tensors either, but it records its data's columns. */
+/* Whether a checkpoint has only imported tables. A trained retrieval model may have no tensors either, but it
+ * records its data's columns. */
 bool hot_is_imported(struct ckpt *ckpt)
 {
     return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
@@ -402,7 +403,8 @@ bool hot_has_feature(const struct settings *s, const char *name)
     return false;
 }
 
-/* Blocks that read sequences lay items, lists or heads side by side, so a larger dim moves their columns. */
+/* Whether a changed dim disturbs blocks that read sequences. These lay items, lists or heads side by side, so a
+ * larger dim moves their columns. */
 static bool disturbs_sequences(const struct schema *now, const struct settings *then)
 {
     bool has_sequences = false;
@@ -417,7 +419,8 @@ static bool disturbs_sequences(const struct schema *now, const struct settings *
     return false;
 }
 
-/* One day's rows cannot make up for what a disturbed block has lost. Each entry of `then` has one name. */
+/* Revises *change if an added or removed feature disturbs a block, since one day's rows cannot make up for what that
+ * has lost. Each entry of `then` has one name. */
 static enum status review_blocks(const struct schema *now, const struct settings *then, enum model_change *change,
                                  struct error *err)
 {
@@ -452,8 +455,8 @@ static struct settings list_features(struct arena *a, const struct schema *s)
     return view;
 }
 
-/* Only the schemas show that another `except` or pattern merely removes features. hot_changes_make() reports an
- * old schema that cannot be built. */
+/* Revises *change by the two schemas, which alone show that another `except` or pattern merely removes features.
+ * hot_changes_make() reports an old schema that cannot be built. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                                    enum model_change *change, struct error *err)
 {

@@ -22,16 +22,16 @@ struct hot_feature {
     size_t old;        /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
     bool other_ids;    /* its old embedding rows do not apply */
     bool other_input;  /* its old weights do not apply */
-    const int *inputs; /* fit_carried.inputs */
+    const int *inputs; /* each input's old index, or NULL (fit_carried.inputs) */
 };
 
 struct hot_task {
     struct hot_note note;
     size_t old;        /* index among the checkpoint's tasks; SIZE_MAX: the task is new */
-    bool other_labels; /* their definition or their scale has changed */
+    bool other_labels; /* the labels' definition or scale has changed */
     bool other_output; /* its output layer does not apply */
-    bool other_units;  /* nor does its tower, which computed in the old label's units */
-    bool is_converted; /* to another unit, so its output fits the labels as before */
+    bool other_units;  /* its tower does not apply, having computed in the old label's units */
+    bool is_converted; /* its output is converted to another unit, and fits the labels as before */
     double bias_shift; /* added to its output bias */
 };
 
@@ -40,7 +40,7 @@ struct hot_changes {
     struct schema *then;          /* the checkpoint's */
     struct hot_feature *features; /* [now->n_features] */
     struct hot_task *tasks;       /* [n_tasks] */
-    struct hot_note reading;      /* of keys such as data.values */
+    struct hot_note reading;      /* a note on changed keys such as data.values */
     bool informative;             /* some feature gives the dense layers what they have learned from */
     /* A regression of the checkpoint whose large labels shaped the shared layers, and no longer
      * do; or NULL. */
@@ -53,9 +53,9 @@ struct hot_changes {
     struct arena arena;
 };
 
-/* Compares, and gives fit the checkpoint's statistics where they still apply. *out is
- * NULL for mode cold and for a checkpoint of imported tables alone. The result borrows
- * from now and fit, but not from ckpt. ST_MISMATCH when a changed task has no labels. */
+/* Compares the features and tasks with the checkpoint's, and gives fit the checkpoint's statistics where they still
+ * apply. *out is NULL for mode cold and for a checkpoint of imported tables alone. The result borrows from now and
+ * fit, but not from ckpt. ST_MISMATCH when a changed task has no labels. */
 enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt, struct hot_changes **out,
                              struct error *err) MUST_USE;
 void hot_changes_destroy(struct hot_changes *c);
@@ -63,8 +63,8 @@ void hot_changes_destroy(struct hot_changes *c);
 /* Whether the checkpoint, whose state is read, has only imported tables and no model. */
 bool hot_is_imported(struct ckpt *ckpt);
 
-/* settings_model_change(), for which a default that no learnt row has needed is no change. An added or removed
- * feature that disturbs a block gives CHANGE_OTHER. The checkpoint's state is read. */
+/* Classifies the change of the model as settings_model_change() does, but a default that no learnt row has needed is
+ * no change. An added or removed feature that disturbs a block gives CHANGE_OTHER. The checkpoint's state is read. */
 enum status hot_model_change(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                              enum model_change *out, struct error *err) MUST_USE;
 
@@ -76,7 +76,7 @@ const struct hot_feature *hot_changes_feature(const struct hot_changes *c, struc
 
 /* For fit_compute(): the statistics of a task in the checkpoint, under its name there. */
 struct hot_past {
-    const struct settings *settings; /* the new ones */
+    const struct settings *settings; /* the new run's */
     struct ckpt *ckpt;               /* with its state read */
 };
 const struct named_array *hot_past_task(void *past, const char *name);

@@ -13,7 +13,7 @@ struct comparing {
     struct graph *graph; /* the new model's, without the numbers of levels */
     struct hot_graph blocks, old_blocks;
     struct text_set old_names; /* of the features of c->then, in order */
-    const char *other_reading; /* a key, or NULL */
+    const char *other_reading; /* a changed key of how values are read, or NULL */
     struct error *err;
 };
 

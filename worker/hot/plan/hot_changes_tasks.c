@@ -17,8 +17,8 @@
 
 enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
-    MOVED_SPREAD = 30,   /* the same for the spread, which rare amounts make unsteady */
-    MOVED_SHAPE = 3,     /* the same for the spread over the mean, in another unit */
+    MOVED_SPREAD = 30,   /* factor allowed for the spread, which rare amounts make unsteady */
+    MOVED_SHAPE = 3,     /* factor allowed for the spread over the mean, in another unit */
     STEADY_LABELS = 20,  /* effective labels whose mean is no accident */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
 };
@@ -65,7 +65,8 @@ static const char *other_output(struct comparing *g, size_t k, size_t old)
     return g->settings->model.n_blocks ? "model.blocks" : "model.type";
 }
 
-/* A mean near 0 of labels with both signs says nothing about their scale. */
+/* Whether the mean target has changed by more than MOVED_LABELS. A mean near 0 of labels with both signs says
+ * nothing about their scale. */
 static bool has_moved(enum loss_kind loss, double from, double to)
 {
     if (loss_outputs_label(loss) && (from <= 0 || to <= 0)) return false;
@@ -103,7 +104,8 @@ static bool is_listed(const struct comparing *g, const struct list_cfg *patterns
     return false;
 }
 
-/* In doubt it says yes, because loaded weights must never get another scale. */
+/* Whether the hot start may load task k's output layer. In doubt it says yes, because loaded weights must never get
+ * another scale. */
 static bool may_load_output(const struct comparing *g, size_t k)
 {
     const struct hot_start_cfg *h = &g->settings->hot_start;
@@ -117,7 +119,7 @@ static bool may_load_output(const struct comparing *g, size_t k)
     return false;
 }
 
-/* The scale of a label goes with the weights that were trained on it. */
+/* Carries over the scale of a task's label, which goes with the weights that were trained on it. */
 static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
 {
     const struct label_scale fitted = fit_label_scale(g->fit, k);
@@ -174,7 +176,8 @@ static bool has_other_unit(const struct comparing *g, size_t k, size_t old)
     return change < MOVED_SHAPE && change > 1.0 / MOVED_SHAPE;
 }
 
-/* The loaded output keeps its order of the rows, which a few steps of a restarted one would not reach. */
+/* Converts a task's loaded output to the labels' new unit. It keeps its order of the rows, which a few steps of a
+ * restarted one would not reach. */
 static void convert_unit(struct comparing *g, size_t k, struct hot_task *t)
 {
     const enum loss_kind loss = g->settings->tasks[k].loss;
@@ -259,7 +262,7 @@ static double relative_weight(const struct settings *s, size_t task)
     return others > 0 ? s->tasks[task].weight / others : 1;
 }
 
-/* The loss is that of an error as large as the mean label. */
+/* Whether an old task's loss drowned the others. Its loss is taken as that of an error as large as the mean label. */
 static bool was_dominant(const struct comparing *g, size_t old)
 {
     const struct settings *then = g->c->old_settings;

@@ -15,16 +15,16 @@
 enum { LARGE_INPUT = 100 }; /* a number that dominates the layers that read it */
 static const double SMALLEST_MEAN = 1e-4;
 
-/* These divide by the length of a vector, so their gradients can have any size. */
+/* The operations that divide by the length of a vector, so that their gradients can have any size. */
 enum normaliser { BY_COSINE = 1, BY_NORM_BLOCK = 2, BY_LAYER_NORM = 4 };
 
 struct task_gradient {
     double size;           /* 1 for a balanced binary label of weight 1 */
-    bool may_be_larger;    /* by any factor */
+    bool may_be_larger;    /* the size may be larger by any factor */
     double gain;           /* the product of its blocks' constant factors */
     unsigned normalisers;  /* enum normaliser */
-    struct text_set parts; /* that it trains */
-    /* Relative to the same task in the checkpoint. For a task of the checkpoint, this is what
+    struct text_set parts; /* the tables and blocks that the task trains */
+    /* The task's gradient relative to the same task in the checkpoint. For a task of the checkpoint, this is what
      * its removal does. */
     struct hot_factor factor;
 };
@@ -33,7 +33,7 @@ struct run_gradients {
     const struct settings *settings;
     struct task_gradient *tasks;
     size_t n_tasks;
-    struct text_set parts; /* that some task trains */
+    struct text_set parts; /* the tables and blocks that some task trains */
 };
 
 struct hot_gradients {
@@ -59,7 +59,7 @@ struct hot_factor hot_factor_up_to(double x, const char *cause)
     return (struct hot_factor){fmin(1, x), fmax(1, x), cause};
 }
 
-/* A fall to 0 counts most, because it resets every optimiser. */
+/* Returns the cause of the larger of two changes. A fall to 0 counts most, because it resets every optimiser. */
 static const char *main_cause(struct hot_factor a, struct hot_factor b)
 {
     if (a.low == 0 || b.low == 0) return a.low == 0 ? a.cause : b.cause;
@@ -102,7 +102,7 @@ static void add_gain(struct task_gradient *t, const struct block *b)
     }
 }
 
-/* These return false when memory is short. */
+/* Notes that a task trains a part. This and the functions below return false when memory is short. */
 static bool add_part(struct run_gradients *run, size_t task, const char *kind, const char *name)
 {
     char text[HOT_NAME];
@@ -281,8 +281,8 @@ static void compare_inputs(const struct estimating *e)
     }
 }
 
-/* Sampling keeps a share of the log's rows, so a batch stands for more of them. The kept
- * negatives are weighted up, which makes the gradient noisier. */
+/* Finds how an example's share of a batch has changed. Sampling keeps a share of the log's rows, so a batch stands
+ * for more of them. The kept negatives are weighted up, which makes the gradient noisier. */
 static void compare_batches(const struct estimating *e)
 {
     struct hot_gradients *g = e->g;
@@ -338,7 +338,7 @@ void hot_gradients_close(struct hot_gradients *g)
 
 /* ---- the sum over the tasks ---- */
 
-/* The gradients of different tasks count as independent, so their squares add up. */
+/* A sum over the gradients of tasks. They count as independent, so their squares add up. */
 struct task_sum {
     double then, low, high; /* sums of squared sizes */
     /* The extreme factors of those tasks that may dominate the sum. */

@@ -28,14 +28,15 @@ void hot_restart_block(struct planning *pl, struct hot_target *t, const char *re
     *is_noted = true;
 }
 
-/* The plan tells of a change only if it touches something that would be loaded. */
+/* Marks a feature's change to be reported. The plan tells of a change only if it touches something that would be
+ * loaded. */
 static void note_feature(struct planning *pl, const struct hot_feature *f)
 {
     assert((size_t)(f - pl->changes->features) < pl->changes->now->n_features);
     pl->noted[f - pl->changes->features] = true;
 }
 
-/* In pl->noted, the tasks follow the features. */
+/* Marks a task's change to be reported. In pl->noted, the tasks follow the features. */
 static void note_task(struct planning *pl, size_t task)
 {
     pl->noted[pl->changes->now->n_features + task] = true;
@@ -86,7 +87,8 @@ static bool is_renamed(const struct planning *pl, const char *name)
     return false;
 }
 
-/* The pairs of a factorization machine with one task go into its logit unweighted. */
+/* Whether embedding rows give the logit directly, as the unweighted pairs of a factorization machine with one task
+ * do. */
 static bool rows_are_output(const struct planning *pl)
 {
     const struct hot_graph *g = &pl->now.graph;
@@ -94,7 +96,8 @@ static bool rows_are_output(const struct planning *pl)
     return g->graph->n_tasks == 1 && fm && g->blocks[fm->index].output_of == 0;
 }
 
-/* Other dimensions have other layers, so nothing can be padded or cut. */
+/* Restarts a task's own part if own_dim has changed, and tells whether it did. Other dimensions have other layers,
+ * so nothing can be padded or cut. */
 static bool restart_other_own_dim(struct planning *pl, struct hot_target *t)
 {
     if (!hot_is_own(t->name)) return false;
@@ -149,8 +152,8 @@ static void change_feature(struct planning *pl, struct hot_target *t, struct tex
         t->inputs = f->inputs;
 }
 
-/* A tensor that does not say what it stands for has its features in its name. Rows stand for a
- * feature's inputs in w/F, w/F/G and v/F. In cross layers, columns do in w/G/F, u/F and b/F. */
+/* Applies the changes of its features to a tensor. One that does not say what it stands for has its features in its
+ * name. Rows stand for a feature's inputs in w/F, w/F/G and v/F. In cross layers, columns do in w/G/F, u/F and b/F. */
 static void change_features(struct planning *pl, struct hot_target *t)
 {
     const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;
@@ -187,8 +190,8 @@ static bool is_output(const struct planning *pl, const struct hot_target *t)
     return pl->now.graph.blocks[t->block->index].output_of != BLOCK_NONE && hot_is_last_layer(&pl->now, t->name);
 }
 
-/* A restarted output layer has weights of 0, so the task starts at its base rate whatever
- * the loaded layers below it compute. */
+/* Applies a task's change to one of its tensors. A restarted output layer has weights of 0, so the task starts at
+ * its base rate whatever the loaded layers below it compute. */
 static void change_task(struct planning *pl, struct hot_target *t, size_t task)
 {
     const struct hot_task *k = &pl->changes->tasks[task];
@@ -209,7 +212,8 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
     }
 }
 
-/* Shared layers that served only labels in other units have the size of those units. */
+/* Whether all old tasks have labels in other units. Shared layers that served only such labels have the size of the
+ * old units. */
 static bool all_tasks_have_other_units(const struct planning *pl)
 {
     bool any = false;
@@ -228,8 +232,8 @@ static bool had_shared_layers(const struct planning *pl)
     return false;
 }
 
-/* Shared layers grow to the size of large labels. Their outputs then switch off the units of the
- * other towers, which never recover. */
+/* Restarts a tensor that was fitted to a task's large labels. Shared layers grow to the size of those, and their
+ * outputs then switch off the units of the other towers, which never recover. */
 static void restart_dominated(struct planning *pl, struct hot_target *t)
 {
     for (size_t i = 0; i < pl->h->include.n; i++)
@@ -243,8 +247,8 @@ static void restart_dominated(struct planning *pl, struct hot_target *t)
     t->zero = false;
 }
 
-/* Layers that never saw one of today's inputs have learned nothing of use, and their
- * units may be inactive for every example. */
+/* Applies the changes to all dense tensors. Layers that never saw one of today's inputs have learned nothing of use,
+ * and their units may be inactive for every example. */
 void hot_change_tensors(struct planning *pl)
 {
     if (!pl->changes) return;

@@ -21,8 +21,8 @@ static const struct model_axis *field_axis(const struct model_tensor *m)
     return m->of_rows.field ? &m->of_rows : m->of_cols.field ? &m->of_cols : NULL;
 }
 
-/* A block's first input has the tensor STEM, and the others STEM/FIELD. So a field's tensor has
- * another name after an input is added or removed before it. STEM also goes to an input that has
+/* Finds the source of a field's tensor. A block's first input has the tensor STEM, and the others STEM/FIELD. So a
+ * field's tensor has another name after an input is added or removed before it. STEM also goes to an input that has
  * replaced the old one. */
 size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t by_name)
 {
@@ -44,7 +44,7 @@ size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t 
 
 /* ---- maps ---- */
 
-/* A failed allocation gives NULL, and shows in the arena. */
+/* Allocates a map of n places. A failure gives NULL, and shows in the arena. */
 static int *new_map(struct planning *pl, size_t n)
 {
     int *map = arena_take(pl->p->arena, n + 1, sizeof *map);
@@ -94,7 +94,7 @@ static bool is_plain_vector(const struct shape *s)
     return s->n_fields == 1 && s->fields[0].feature == BLOCK_NONE;
 }
 
-/* NULL if a shape has no fields to tell apart. */
+/* Maps the columns of a shape to those of the checkpoint's; NULL if a shape has no fields to tell apart. */
 static const int *map_columns(struct planning *pl, const struct shape *now, const struct shape *old)
 {
     if (is_plain_vector(now) && is_plain_vector(old)) return NULL;
@@ -114,7 +114,8 @@ static const int *map_columns(struct planning *pl, const struct shape *now, cons
     return any || !(is_plain_vector(now) || is_plain_vector(old)) ? map : NULL;
 }
 
-/* The pair of fields i > j stands in column i (i - 1) / 2 + j. */
+/* Maps the columns of a `pairs` block to the checkpoint's. The pair of fields i > j stands in column i (i - 1) / 2 +
+ * j. */
 static const int *map_pairs(struct planning *pl, const struct block *now, const struct block *old)
 {
     const int *fields = map_fields(pl, &now->in, &old->in);
@@ -152,7 +153,7 @@ static bool reads_the_same(struct planning *pl, const struct block *now, const s
 
 /* ---- rows ---- */
 
-/* The columns of a block without tensors mean what its inputs make them mean. */
+/* Adapts a tensor that reads a block without tensors, whose columns mean what that block's inputs make them mean. */
 static void follow_input(struct planning *pl, struct hot_target *t, const struct model_tensor *old)
 {
     const struct block *maker = hot_graph_find(&pl->now.graph, t->tensor->of_rows.field);
@@ -165,8 +166,8 @@ static void follow_input(struct planning *pl, struct hot_target *t, const struct
         hot_restart(pl, t, hot_text(pl, "its input %s is computed from other fields", maker->name));
 }
 
-/* Its first layer reads a number for each field, its last gives one, and their count decides the
- * width in between. */
+/* Maps a senet's tensor to the checkpoint's fields. Its first layer reads a number for each field, its last gives
+ * one, and their count decides the width in between. */
 static void follow_senet(struct planning *pl, struct hot_target *t, const struct block *old)
 {
     const int *fields = map_fields(pl, &t->block->in, &old->in);
@@ -177,7 +178,8 @@ static void follow_senet(struct planning *pl, struct hot_target *t, const struct
 
 /* ---- columns ---- */
 
-/* The columns are those of a layer, once for each level of a feature. `layer` maps them. */
+/* Maps a tensor that has the columns of a layer once for each level of a feature. `layer` maps the columns of one
+ * level. */
 static void follow_levels(struct planning *pl, struct hot_target *t, const struct model_tensor *old, const int *layer)
 {
     const struct hot_feature *f = feature_named(pl, t->tensor->of_cols.feature);
@@ -196,7 +198,7 @@ static void follow_levels(struct planning *pl, struct hot_target *t, const struc
     t->outputs = map;
 }
 
-/* The last layer of these kinds has a column for each column of the block's value. */
+/* Whether the tensor is of a last layer that has a column for each column of the block's value. */
 static bool gives_value(const struct hot_side *side, const struct block *b, const char *tensor)
 {
     bool has_layers = b->kind == &block_mlp || b->kind == &block_gate || b->kind == &block_chosen;

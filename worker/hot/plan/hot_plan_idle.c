@@ -17,7 +17,8 @@ static bool fits_loaded(const struct planning *pl, const char *pattern)
     return false;
 }
 
-/* Whoever types the mode means to turn off the keys of the file that depend on it. */
+/* Warns of `perturb` patterns that match nothing loaded. Whoever types the mode means to turn off the keys of the
+ * file that depend on it. */
 static void note_perturb(struct planning *pl)
 {
     const bool is_mode_typed = value_is_typed(config_node(pl->now.settings, "hot_start.mode"));
@@ -37,8 +38,8 @@ static bool has_new_expert(const struct hot_target *gate)
     return false;
 }
 
-/* A file may keep these keys for the day on which the model grows. The option table names those of
- * gates if no gate is loaded. */
+/* Warns of `new_task` keys without effect. A file may keep them for the day on which the model grows. The option
+ * table names those of gates if no gate is loaded. */
 static void note_new_task(struct planning *pl)
 {
     static const char no_task[] = "the model has no task that the checkpoint lacks; remove it";
@@ -57,7 +58,7 @@ static void note_new_task(struct planning *pl)
         warn(pl, "hot_start.new_task.open", WRITER_TYPED, "no loaded gate gets a new expert; remove it");
 }
 
-/* A followed job applies the keys again when its configuration changes. */
+/* Warns of idle keys, except in a followed job, which applies them again when its configuration changes. */
 void hot_note_idle_keys(struct planning *pl)
 {
     if (pl->now.settings->follow.enabled) return;

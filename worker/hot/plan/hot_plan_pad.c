@@ -46,7 +46,8 @@ static bool attends_to_wider_items(const struct hot_target *t)
     return !t->block && t->rows > t->source_rows && !fnmatch("attention/*/layer0/w", name, 0);
 }
 
-/* That layer reads [e, q, e - q, e q], so it keeps its outputs only if each term is padded by itself. */
+/* Pads the first layer of an attention network. It reads [e, q, e - q, e q], so it keeps its outputs only if each
+ * term is padded by itself. */
 static enum status pad_attention(struct planning *pl, struct hot_target *t)
 {
     enum { N_TERMS = 4 };
@@ -94,7 +95,7 @@ bool hot_has_interactions(const struct settings *s)
     return s->model.interactions.n && !preset_lacks_interactions(&s->model);
 }
 
-/* A draft with products has wider embeddings than an older draft of the same log. */
+/* Pads by default if products are added: a draft with them has wider embeddings than an older draft of the same log. */
 enum hot_resize hot_resize_of(const struct planning *pl)
 {
     const struct hot_plan *p = pl->p;

@@ -22,7 +22,7 @@ static void add_renames_of_biases(struct planning *pl, struct pairs_cfg *renames
     }
 }
 
-/* The checkpoint already has the new names, and a swap would be undone. */
+/* Drops the renames that the checkpoint has applied. It already has the new names, and a swap would be undone. */
 enum status hot_drop_spent_renames(struct planning *pl)
 {
     const struct pairs_cfg all = pl->h->rename;
@@ -86,7 +86,8 @@ static void warn_repeated(struct planning *pl, const char *key, const char *patt
     hot_note_once(pl, (struct hot_note){key, "repeated", reason, true});
 }
 
-/* These may be meant for every day, so they apply again. But they discard what was learnt. */
+/* Warns of repeated `exclude` and `perturb` entries. They may be meant for every day, so they apply again. But they
+ * discard what was learnt. */
 void hot_note_repeated(struct planning *pl)
 {
     const struct hot_start_cfg *h = pl->h;
@@ -96,7 +97,7 @@ void hot_note_repeated(struct planning *pl)
         if (was_perturbed(pl, h->perturb[i].name)) warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
 }
 
-/* With no new parameter, nothing at all would learn in those steps. */
+/* Ignores a repeated new_task.only_new if no parameter is new, since nothing at all would learn in those steps. */
 void hot_drop_spent_wait(struct planning *pl)
 {
     struct hot_plan *p = pl->p;

@@ -1,6 +1,6 @@
-/* Files of data.negatives.sampled were sampled by certain labels, which by default are those of the
- * binary tasks. Other tasks therefore change which rows are weighted. Only the user knows whether
- * the sampling has changed with them. */
+/* Handles a change of the tasks in data with data.negatives.sampled. Such files were sampled by certain labels,
+ * which by default are those of the binary tasks. Other tasks therefore change which rows are weighted. Only the
+ * user knows whether the sampling has changed with them. */
 #include "worker/hot/plan/hot_plan_impl.h"
 
 static bool was_decisive(const struct planning *pl, const struct hot_task *task)

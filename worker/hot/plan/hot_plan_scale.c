@@ -31,7 +31,8 @@ static enum status measure(struct ckpt *c, size_t table, const struct hot_keys *
     return st;
 }
 
-/* The weights of a linear block are logits, which do have a unit. */
+/* Whether a target is an imported table to be rescaled. The weights of a linear block are not: they are logits,
+ * which do have a unit. */
 static bool is_scaled(const struct planning *pl, const struct hot_target *t)
 {
     return t->action == HOT_LOADED && !t->holds_vectors && t->optimizer.lr > 0 && !rates_keep_rows(pl->p, t) &&

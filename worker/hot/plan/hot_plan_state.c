@@ -31,8 +31,8 @@ static struct optimizer_cfg optimizer_of(const struct settings *s, const char *n
     return is_wide ? s->model.wide_optimizer : s->train.optimizer;
 }
 
-/* The plan gives only the first reason for each action on tables, and on tensors. A reset is to be expected beside a
- * new task, and in a network that the user has not asked to load. */
+/* Notes what becomes of an optimiser's state. The plan gives only the first reason for each action on tables, and on
+ * tensors. A reset is to be expected beside a new task, and in a network that the user has not asked to load. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
@@ -62,7 +62,8 @@ static const char *part_of(struct planning *pl, const struct hot_side *side, con
     return task == SIZE_MAX ? "" : hot_text(pl, "task/%s", side->settings->tasks[task].name);
 }
 
-/* A list that is summed or weighted gives its table larger gradients than a mean does. */
+/* Adjusts the factor for changed lists. One that is summed or weighted gives its table larger gradients than a mean
+ * does. */
 static struct hot_factor with_lists(struct planning *pl, const struct hot_target *t, struct hot_factor f)
 {
     const struct schema *then = pl->changes->then;
@@ -78,7 +79,7 @@ static struct hot_factor with_lists(struct planning *pl, const struct hot_target
     return f;
 }
 
-/* A clipped gradient has the size of the limit, whatever else has changed. */
+/* Adjusts the factor for train.clip_norm. A clipped gradient has the size of the limit, whatever else has changed. */
 static struct hot_factor with_clipping(const struct planning *pl, struct hot_factor f)
 {
     const double now = pl->now.settings->train.clip_norm;
@@ -90,7 +91,8 @@ static struct hot_factor with_clipping(const struct planning *pl, struct hot_fac
                                now == then ? f.cause : "`train.clip_norm` changed"};
 }
 
-/* Embeddings must move to fit new labels, and the accumulators of the old labels slow that down. */
+/* Returns the factor for a table whose tasks have new labels. Embeddings must move to fit them, and the accumulators
+ * of the old labels slow that down. */
 static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 {
     const struct hot_gradients *g = pl->changes->gradients;
@@ -133,7 +135,8 @@ static double choose_factor(bool has_means, struct hot_factor f)
 
 /* ---- one target ---- */
 
-/* An imported table may have other slots than its checkpoint's configuration says. */
+/* Whether the stored table has the slots of this optimiser. An imported one may have other slots than its
+ * checkpoint's configuration says. */
 static bool has_slots(const struct planning *pl, const struct hot_target *t, enum optimizer_kind kind)
 {
     if (!t->is_table) return true;
@@ -191,15 +194,16 @@ static bool counts_dense_updates(const struct hot_target *t)
     return !t->is_table && optimizer_entry(&t->optimizer)->counts_updates;
 }
 
-/* FTRL takes a weight with a fresh state to stand where it is, but only without l1 and l2. */
+/* Whether the optimiser's state must be anchored to the loaded weights. FTRL takes a weight with a fresh state to
+ * stand where it is, but only without l1 and l2. */
 static bool needs_anchor(const struct hot_target *t)
 {
     if (t->action != HOT_LOADED || !optimizer_entry(&t->optimizer)->anchor) return false;
     return t->keep_state ? t->converts_state : t->optimizer.l1 + t->optimizer.l2 > 0;
 }
 
-/* Adam corrects moments of 0 only in its first updates, and its count of updates goes on. So the first steps of padded
- * weights would be several times the learning rate, unless they get a second moment of the usual size. */
+/* Gives padded weights a second moment of the usual size. Adam corrects moments of 0 only in its first updates, and
+ * its count of updates goes on. So their first steps would otherwise be several times the learning rate. */
 static void pad_squares(struct planning *pl, struct hot_target *t)
 {
     if (!t->resized || !t->keep_state || !counts_dense_updates(t) || hot_resize_of(pl) != HOT_RESIZE_PAD) return;

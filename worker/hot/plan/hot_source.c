@@ -35,7 +35,8 @@ json_t *hot_source_read_plan(const char *run_dir)
     return json_load_file(path, 0, NULL);
 }
 
-/* An erasure changes a manifest's hashes, but keeps its step and its run_uuid. */
+/* How a checkpoint compares with the source of a hot start. An erasure changes a manifest's hashes, but keeps its
+ * step and its run_uuid. */
 enum likeness { SAME_MODEL, SAME_IF_ERASED, OTHER_MODEL };
 
 static bool plan_has(const json_t *plan, const char *key, const char *value)
@@ -55,7 +56,7 @@ enum status hot_source_forget_plans(const char *run_dir, struct error *err)
 
 /* ---- whether the source has changed ---- */
 
-/* A stored plan may have only the step, or also the SHA-256. */
+/* Compares a manifest with the source that a plan names. A stored plan may have only the step, or also the SHA-256. */
 static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
 {
     char digest[33];
