@@ -16,7 +16,7 @@
 #include "data/feature/fit.h"
 
 #define CALIBRATION_PREFIX "calibration/" /* begins the names of the stored arrays */
-/* The warning about a checkpoint, %s, whose configuration asks for a calibration. */
+/* The warning about a checkpoint, %s, that lacks the calibration which its configuration asks for. */
 #define CALIBRATION_MISSING "%s has no calibration, so its scores are not calibrated; `mtps calibrate` adds one"
 
 enum {

@@ -13,7 +13,7 @@
 #include "common/config/name_match.h"
 #include "model/blocks/build.h"
 
-/* A bound on the time that untrusted patterns can take. */
+/* A bound on the time that matching untrusted patterns can take. */
 enum { MOST_COMPARISONS = 1 << 25 };
 
 static int compare_features(const void *a, const void *b, void *graph)

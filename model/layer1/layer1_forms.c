@@ -39,8 +39,8 @@ static double total_cost(const struct layer1_form_choice *features, size_t n, bo
     return cost;
 }
 
-/* A shortest path through the features, with the two forms as states. A feature's lead is by how
- * much the cheapest path that projects it beats the cheapest one that gathers it. */
+/* Chooses the forms as a shortest path through the features, with the two forms as states. A feature's lead is by
+ * how much the cheapest path that projects it beats the cheapest one that gathers it. */
 void layer1_choose_forms(struct layer1_form_choice *features, size_t n)
 {
     double lead = PASS_COST;

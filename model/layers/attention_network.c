@@ -35,7 +35,7 @@ static size_t padded(size_t width)
 /* ---- memory ---- */
 
 struct layer {
-    float *y, *pre, *dy;             /* [PIECE, ld] */
+    float *y, *pre, *dy;             /* [PIECE, ld] outputs, pre-activations, gradients */
     void *forward, *backward;        /* packed weights, from the second layer on */
     const struct bf16_kernels *bf16; /* NULL: its products are in f32 */
     size_t ld;
@@ -58,11 +58,11 @@ struct attention_network {
     float *a, *b, *p;    /* [dim, ldh]: A, B and W_p */
     float *a_t, *p_t;    /* [h, ld] transposed */
     float *own;          /* an example's matrix, its transpose or its gradient */
-    float *da, *dp;      /* [dim, ldh] */
-    float *q, *dq;       /* [BLOCK, ld] */
+    float *da, *dp;      /* [dim, ldh] the gradients of A and W_p */
+    float *q, *dq;       /* [BLOCK, ld] the targets and their gradients */
     float *pooled;       /* [BLOCK, ld] or its gradient */
     float *base, *dbase; /* [BLOCK, ldh] q B + b */
-    float *e, *de;       /* [PIECE, ld] */
+    float *e, *de;       /* [PIECE, ld] the items and their gradients */
     float *x;            /* [PIECE, 4 dim] the input of the formula; in training, a packed b */
     struct layer *layers;
     struct segment segments[BLOCK]; /* the segments of the current piece */

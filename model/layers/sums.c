@@ -218,8 +218,8 @@ static void take_stripes(struct sums *s, const struct product_sum *p, struct sha
     multiply(s, p, in, out);
 }
 
-/* The cost of a product depends on its zeros, which nobody has counted. So one that is large
- * enough is divided among all threads by itself. */
+/* Computes this thread's part of dw. The cost of a product depends on its zeros, which nobody has counted. So one
+ * that is large enough is divided among all threads by itself. */
 void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows, struct sums_rows x,
                   struct sums_rows dy)
 {

@@ -54,7 +54,7 @@ static double slope(size_t metric, struct metric_totals *totals, double *of)
     return (above - below) / (2 * step);
 }
 
-/* An example's influence is its weight times a * value + b * label + c. */
+/* Computes the error from each example's influence, which is its weight times a * value + b * label + c. */
 double metric_example_error(size_t metric, struct metric_totals totals, struct metric_moments values,
                             struct metric_moments labels, double products)
 {
@@ -148,7 +148,8 @@ void metric_placements_join(struct metric_placements *all, const struct metric_p
     all->last = rest.last;
 }
 
-/* Once x and y are centred, an example's influence is p x - n y, divided by the weight of all pairs. */
+/* Computes the AUC's error. Once x and y are centred, an example's influence is p x - n y, divided by the weight of
+ * all pairs. */
 double metric_auc_error(struct metric_placements all, double auc)
 {
     if (isnan(auc)) return (double)NAN;

@@ -27,7 +27,7 @@ struct totals {
     uint64_t rows;
 };
 
-/* A training step pushes the histogram out of the caches, so rows enter it in bulk. */
+/* The most rows that wait to enter the histogram together, since a training step pushes it out of the caches. */
 enum { MOST_WAITING = 32768 };
 struct waiting_row {
     float logit, label, weight;
@@ -148,7 +148,8 @@ void progressive_add(struct progressive *p, size_t n, const float *logits, const
 
 /* ---- joining the members ---- */
 
-/* A message has, for each task, the totals, the bins in use after their indices, and N_BINS. */
+/* Packs the sums into a message, which has for each task the totals, the bins in use after their indices, and
+ * N_BINS. */
 static void pack_sums(const struct progressive *p, struct buffer *out)
 {
     for (const struct task_sums *s = p->sums; s < p->sums + p->n_tasks; s++) {

@@ -53,7 +53,8 @@ void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
 
 /* ---- partial sums ---- */
 
-/* In training, chunks begin at a block of rows, and the buffers of a round have whole blocks. */
+/* Returns the width of a buffer for partial sums of these parameters' gradients. In training, chunks begin at a
+ * block of rows, and the buffers of a round have whole blocks. */
 size_t op_partials_width(struct range params)
 {
     return net_round(net_blocks(params.end - params.first), NET_PAD);

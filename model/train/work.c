@@ -257,7 +257,7 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     return ST_OK;
 }
 
-/* A catalogue that grows gets an eighth to spare, so that this seldom allocates. */
+/* Makes room for so many negatives. A catalogue that grows gets an eighth to spare, so that this seldom allocates. */
 enum status model_work_reserve(struct model_work *w, size_t negatives, struct error *err)
 {
     for (struct lane_work *g = w->groups; g < w->groups + w->n_groups; g++) {

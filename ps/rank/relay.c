@@ -271,8 +271,8 @@ static enum status take_answer(struct relay *r, struct error *err)
     return ST_OK;
 }
 
-/* Nothing can be forwarded until all messages have arrived, so waiting for them in a
- * fixed order costs no time. */
+/* Lists the inbox of the next message in each direction. Nothing can be forwarded until all messages have arrived,
+ * so waiting for them in a fixed order costs no time. */
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES])
 {
     size_t n = 0;

@@ -29,8 +29,8 @@ void changes_add(struct table *t, uint64_t key)
     if (make_room(t, 1)) t->changes.keys[t->changes.n++] = key;
 }
 
-/* Whether a row is listed already cannot be predicted, so each key is stored, and only the count
- * depends on that. */
+/* Lists the changed rows without a branch. Whether a row is listed already cannot be predicted, so each key is
+ * stored, and only the count depends on that. */
 void changes_add_rows(struct table *t, size_t n, struct row *const *rows)
 {
     if (!make_room(t, n)) return;

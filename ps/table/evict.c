@@ -144,7 +144,7 @@ enum status table_evict_all(struct table *t, struct error *err)
     return ST_OK;
 }
 
-/* It reads the index, because removed rows stay in the slab while a snapshot is saved. */
+/* Lists a table's keys from its index, because removed rows stay in the slab while a snapshot is saved. */
 enum status table_list_keys(const struct table *t, uint64_t **keys, size_t *n, struct error *err)
 {
     *n = 0;

@@ -168,7 +168,7 @@ void heap_close(struct heap *h)
         }
 }
 
-/* The huge pages around the released pages are given up too, or the kernel would fill the gaps again. */
+/* Releases the pages, and gives up the huge pages around them too, or the kernel would fill the gaps again. */
 void heap_release(void *memory, size_t bytes)
 {
     const size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)memory % page;

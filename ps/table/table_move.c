@@ -23,7 +23,7 @@ size_t table_stride(const struct table *t)
     return t->stride;
 }
 
-/* The scan runs backwards, because the last row fills the gap of a removed one. */
+/* Scans the rows backwards, because the last row fills the gap of a removed one. */
 const struct row *table_next_outside(const struct table *t, struct range buckets, size_t *cursor)
 {
     assert(!t->snapshot && *cursor <= t->n_rows);

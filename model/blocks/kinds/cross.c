@@ -39,8 +39,8 @@ struct cross_layer {
 enum { IN_X0, IN_X, N_IN };
 enum { OUT_X, OUT_U, OUT_V };
 
-/* Each product drives the other arrays out of the cache. So the passes between the products go
- * through a row by cache lines, and prefetch the same line of the next row. */
+/* The floats of a cache line. Each product drives the other arrays out of the cache. So the passes between the
+ * products go through a row by cache lines, and prefetch the same line of the next row. */
 enum { LINE = 16 };
 
 ALWAYS_INLINE void cross_values(size_t n, const float *restrict x0, const float *restrict u, const float *restrict x,
