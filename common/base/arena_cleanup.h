@@ -4,7 +4,8 @@
 
 #include "common/base/mem.h"
 
-/* Takes one zeroed object, for which `cleanup` is called when the arena is closed. NULL is a failure. */
+/* Allocates one zeroed object from the arena, for which `cleanup` is called when the arena is closed. Returns NULL
+ * on failure. */
 void *arena_take_with_cleanup(struct arena *a, size_t size, void (*cleanup)(void *object)) MUST_USE;
 
 #endif

@@ -26,8 +26,8 @@ static void *thread_main(void *arg)
     return result;
 }
 
-/* A fault is signalled to the thread that caused it. If that thread blocked the signal, the
- * process would die without the backtrace that MPI or a sanitizer prints. */
+/* Fills `set` with all signals but those of faults. A fault is signalled to the thread that caused it. If that
+ * thread blocked the signal, the process would die without the backtrace that MPI or a sanitizer prints. */
 static void all_but_faults(sigset_t *set)
 {
     static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS};
@@ -35,7 +35,7 @@ static void all_but_faults(sigset_t *set)
     for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) sigdelset(set, faults[i]);
 }
 
-/* Returns 0 or an errno value. */
+/* Creates the thread. Returns 0 or an errno value. */
 static int create(struct background *t)
 {
     if (t->stack_bytes) {

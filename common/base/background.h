@@ -18,7 +18,7 @@
 
 struct background {
     size_t stack_bytes; /* may be set before the start; 0: the system's default */
-    bool running;       /* it was started and not yet joined, even if it has ended */
+    bool running;       /* the thread was started and not yet joined, even if it has ended */
     /* private */
     pthread_t id;
     const char *name;
@@ -40,7 +40,7 @@ void background_join(struct background *t);
  * NULL if it is none. A child process gets these, or it could not be stopped. */
 const sigset_t *background_outer_mask(void);
 
-/* A condition on which a thread can wait until a time of clock_seconds(). The waiter holds the
+/* Initialises a condition variable on which a thread can wait until a time of clock_seconds(). The waiter holds the
  * mutex, and may also wake early. */
 void background_condition_init(pthread_cond_t *condition);
 void background_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, double seconds);

@@ -7,7 +7,7 @@ ALWAYS_INLINE uint32_t bits_of(float x)
     return u;
 }
 
-/* Faster than rounded(), for anything but NaN. */
+/* Rounds x, which is no NaN, to the nearest bfloat16. Faster than rounded(). */
 ALWAYS_INLINE float nearest(float x)
 {
     return bfloat16_value(bfloat16_upper_of_number(x));
@@ -34,12 +34,12 @@ ALWAYS_INLINE void narrow(size_t n, const float *x, uint16_t *restrict y)
     for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
 }
 
-/* A long vector goes into a message, whose memory was last used a step ago. The processor's own
- * prefetching starts anew in each small page of it, and reaches half the speed. */
+/* Rounds floats to 16 bits, and prefetches the output. A long vector goes into a message, whose memory was last used
+ * a step ago. The processor's own prefetching starts anew in each small page of it, and reaches half the speed. */
 NARROWING_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
-    enum { LINE = 32, AHEAD = 1024 }; /* elements of y */
+    enum { LINE = 32, AHEAD = 1024 }; /* in elements of y */
     size_t at = 0;
     for (; at + AHEAD + LINE <= n; at += LINE) {
         PREFETCH(x + at + AHEAD);

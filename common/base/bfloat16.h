@@ -33,7 +33,8 @@ ALWAYS_INLINE uint32_t bfloat16_upper_of_number(float x)
     return u + 0x7fffu + (u >> 16 & 1);
 }
 
-/* The same for any x. A NaN gets its quiet bit, or cutting it might leave an infinity. */
+/* Rounds any x, even NaN, into the upper half of the result. A NaN gets its quiet bit, or cutting it might leave an
+ * infinity. */
 ALWAYS_INLINE uint32_t bfloat16_upper(float x)
 {
     uint32_t u;

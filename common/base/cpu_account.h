@@ -8,28 +8,28 @@
 #define MTPS_BASE_CPU_ACCOUNT_H
 
 enum cpu_use {
-    CPU_SERIAL, /* every thread begins with this */
+    CPU_SERIAL, /* work that no other thread shares; every thread begins with this */
     CPU_POOLED, /* in threads_run() or parallel_for(), even on a single thread */
-    CPU_WAITING /* for other threads or ranks, including the polls that move messages */
+    CPU_WAITING /* waiting for other threads or ranks, including the polls that move messages */
 };
 
 /* What a larger job on more hosts does with the work. A pool's threads take this from their caller. */
 enum cpu_growth {
-    CPU_DIVIDED,  /* it grows, and the hosts that have it divide it; threads begin with this */
-    CPU_LOCAL,    /* the same, but it is known to move nothing between the hosts */
-    CPU_REPEATED, /* it grows, and each host that has it does all of it */
-    CPU_CAPPED    /* it does not grow with the rows, or a large job skips it or takes a sample */
+    CPU_DIVIDED,  /* the work grows, and the hosts that have it divide it; threads begin with this */
+    CPU_LOCAL,    /* divided work that is known to move nothing between the hosts */
+    CPU_REPEATED, /* the work grows, and each host that has it does all of it */
+    CPU_CAPPED    /* the work does not grow with the rows, or a large job skips it or takes a sample */
 };
 
 struct cpu_account {
-    double serial_s, capped_s; /* both are serial */
+    double serial_s, capped_s; /* seconds of serial work; the second is CPU_CAPPED */
     double pooled_s, waiting_s;
-    /* Parts of serial_s and pooled_s. */
+    /* The parts of serial_s and pooled_s that have a certain enum cpu_growth. */
     double local_serial_s, repeated_serial_s, repeated_pooled_s, capped_pooled_s;
-    /* A *piece* is one iteration of parallel_for(), which no threads can share. */
+    /* The seconds of the longest *piece*: one iteration of parallel_for(), which no threads can share. */
     double longest_s;
     double unbounded_s; /* the longest of the pieces that grow with the job */
-    double bounded_s;   /* how long the slowest of the others would take at its bound */
+    double bounded_s;   /* how long the slowest piece of bounded size would take at its bound */
 };
 
 void cpu_account_open(void);
@@ -37,12 +37,12 @@ void cpu_account_open(void);
  * counts as serial until then. */
 struct cpu_account cpu_account_read(void);
 
-/* These say what the calling thread does from now on, and return what it did before. */
+/* Each setter says what the calling thread does from now on, and returns what it did before. */
 enum cpu_use cpu_account_switch(enum cpu_use use);
 enum cpu_growth cpu_account_mark(enum cpu_growth growth);
 enum cpu_growth cpu_account_growth(void);
 
-/* Call these around a piece. */
+/* Time one piece, which is an iteration of parallel_for(). Pass the first call's result to the second. */
 double cpu_account_begin_piece(void);
 void cpu_account_end_piece(double began);
 /* Says that the current piece has this share of the largest size that such a piece can have. */

@@ -8,14 +8,13 @@
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
 
-/* The same as hash_id(). Compilers find XXH3_64bits() too long to inline, so this calls its part
- * for short inputs. */
+/* An inline hash_id(). Compilers find XXH3_64bits() too long to inline, so this calls its part for short inputs. */
 static inline uint64_t hash_id_inline(const void *bytes, size_t n)
 {
     return n <= 16 ? XXH3_len_0to16_64b(bytes, n, XXH3_kSecret, 0) : hash_id(bytes, n);
 }
 
-/* The same as hash_bytes(). */
+/* An inline hash_bytes(), with equal results. */
 ALWAYS_INLINE uint64_t hash_bytes_inline(const void *bytes, size_t n, uint64_t seed)
 {
     if (n <= 16) return XXH3_len_0to16_64b(bytes, n, XXH3_kSecret, seed);
@@ -23,7 +22,7 @@ ALWAYS_INLINE uint64_t hash_bytes_inline(const void *bytes, size_t n, uint64_t s
     return XXH3_len_17to128_64b(bytes, n, XXH3_kSecret, sizeof XXH3_kSecret, seed);
 }
 
-/* The same as hash_bytes(), on x86-64 processors that have AVX2. */
+/* Computes hash_bytes() on x86-64 processors that have AVX2. */
 uint64_t hash_bytes_avx2(const void *bytes, size_t n, uint64_t seed);
 
 #endif

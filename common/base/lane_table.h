@@ -8,7 +8,7 @@
 
 #include "common/base/partition.h"
 
-/* A table holds shares, so it fits any number of lanes. */
+/* Assigns lanes to workers. It holds each worker's proportion, so it fits any number of lanes. */
 struct lane_table {
     size_t n_workers;
     /* [n_workers + 1], borrowed: the sum of the shares of all earlier workers. The last is

@@ -18,7 +18,7 @@ static void put_member(struct buffer *line, const char *key, const char *value)
     json_quote((struct text){value, strlen(value)}, JSON_QUOTE_VALID, put_bytes, line);
 }
 
-/* `members` has keys and values in turn, and ends with NULL. */
+/* Writes one JSON object as a line on stderr. `members` has keys and values in turn, and ends with NULL. */
 static void write_line(const char *const *members)
 {
     const char *form = getenv("MTPS_CAUSES");

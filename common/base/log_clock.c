@@ -19,12 +19,12 @@ enum {
     PARTS_OF_JUMP = 8,
     LEAST_PROOF_S = 90 * 60,
     MOST_PROOF_S = 6 * HOUR_S,
-    /* A daily file has stragglers, and a day can have 25 hours. */
+    /* The longest period of one delivery: a daily file has stragglers, and a day can have 25 hours. */
     LONGEST_DELIVERY_S = 36 * HOUR_S,
     MOST_HOST_JUMP_S = 24 * HOUR_S
 };
 
-enum { LEAST_FOR_BULK = 32 }; /* times whose quartiles mean something */
+enum { LEAST_FOR_BULK = 32 }; /* the fewest times whose quartiles mean something */
 
 /* ---- the times of one delivery ---- */
 
@@ -48,8 +48,8 @@ struct time_span times_span(const double *sorted, size_t n, double slack)
     return (struct time_span){sorted[low], sorted[high]};
 }
 
-/* Evenly spread times end twice as far from their median as the quartiles lie. A tail pulls one
- * quartile away, so the nearer one counts. */
+/* Cuts the tails off a span by the quartiles. Evenly spread times end twice as far from their median as the
+ * quartiles lie. A tail pulls one quartile away, so the nearer one counts. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span)
 {
     if (n < LEAST_FOR_BULK) return span;
@@ -93,8 +93,8 @@ static double jump_to(const struct log_clock *c, const struct time_track *rival)
     return fabs(rival->first - c->believed.now);
 }
 
-/* Deliveries may have become rarer, so a rival may take steps about as long as its jump. It
- * cannot cross the believed track. */
+/* Whether a time continues a rival track. Deliveries may have become rarer, so a rival may take steps about as long
+ * as its jump. It cannot cross the believed track. */
 static bool continues(const struct log_clock *c, const struct time_track *rival, double time)
 {
     bool same_side = (time > c->believed.now) == (rival->now > c->believed.now);

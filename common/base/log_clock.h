@@ -12,18 +12,18 @@
 
 /* ---- the times of one delivery ---- */
 
-/* Both ends belong to it. They are NaN if there are no times. */
+/* An interval of time that includes both ends. They are NaN if there are no times. */
 struct time_span {
     double first, last;
 };
 
-/* The least span that has both. One that is NaN does not count. */
+/* Returns the least span that contains both spans. One that is NaN does not count. */
 static inline struct time_span time_spans_join(struct time_span a, struct time_span b)
 {
     return (struct time_span){fmin(a.first, b.first), fmax(a.last, b.last)};
 }
 
-/* Whether more than half of the shorter one lies within the other. */
+/* Whether more than half of the shorter span lies within the other. */
 bool time_spans_share_half(struct time_span a, struct time_span b);
 
 void times_sort(double *times, size_t n);
@@ -31,16 +31,16 @@ void times_sort(double *times, size_t n);
  * without a silence longer than that half, or than `slack`. Fewer than half of the times cannot
  * move it far, however wrong they are. */
 struct time_span times_span(const double *sorted, size_t n, double slack);
-/* The part of that span in which its rows were logged, without a tail of late ones at either end.
- * It is the whole span if the times are few, or evenly spread. */
+/* Returns the part of a span from times_span() in which the rows were logged, without a tail of late ones at either
+ * end. It is the whole span if the times are few, or evenly spread. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span);
 
 /* A part of a log between two long silences (data/raw/join/stretches.h). */
 struct time_stretch {
     double first, last;
-    double reached; /* how far it shows the log to have come; NaN if it shows nothing */
-    uint64_t n;     /* of its times */
-    bool heartbeat; /* it begins with one, which vouches for the silence before it */
+    double reached; /* how far the stretch shows the log to have come; NaN if it shows nothing */
+    uint64_t n;     /* the number of its times */
+    bool heartbeat; /* the stretch begins with a heartbeat, which vouches for the silence before it */
 };
 struct time_stretches {
     struct time_stretch *v;
@@ -56,50 +56,50 @@ struct time_spans {
 /* A series of deliveries whose times follow each other. */
 struct time_track {
     double first, now;
-    double pace;    /* the longest of its recent steps */
+    double pace;    /* the longest of the track's recent steps, in seconds */
     uint64_t steps; /* deliveries that have advanced it; 0: there is no such track */
 };
 
 enum { LOG_CLOCK_RIVALS = 3 };
 
-/* Plain data, which checkpoints store. A zeroed clock has seen no delivery. */
+/* The present time of a log. It is plain data, which checkpoints store. A zeroed clock has seen no delivery. */
 struct log_clock {
     struct time_track believed;
     /* Tracks that are far from the believed one, the most recently seen first. */
     struct time_track rivals[LOG_CLOCK_RIVALS];
     double highest; /* the latest time that the clock has shown while it was confirmed */
-    /* For measuring ages. It advances with the clock, but never goes back, and does not count a
-     * period again after the clock has gone back. */
+    /* A time for measuring ages. It advances with the clock, but never goes back, and does not count a period again
+     * after the clock has gone back. */
     double steady;
     double unbroken; /* for log_clock_follows_on() alone */
 };
 
 enum time_verdict {
     TIME_NEAR,
-    TIME_AHEAD, /* far from the clock, which it has not moved */
+    TIME_AHEAD, /* the time is far ahead of the clock, and has not moved it */
     TIME_BEHIND,
-    TIME_JUMPED /* such times have lasted, and the clock now follows them */
+    TIME_JUMPED /* far times have lasted, and the clock now follows them */
 };
 
-/* NaN before the first delivery. */
+/* Returns the log's present time, or NaN before the first delivery. */
 double log_clock_now(const struct log_clock *c);
 /* Times within so many seconds of the clock are near it: two hours, or three recent steps. */
 double log_clock_reach(const struct log_clock *c);
 /* Whether several deliveries have agreed with the clock. */
 bool log_clock_is_confirmed(const struct log_clock *c);
-/* Whether a time far from it has come since it last advanced. */
+/* Whether a time far from the clock has come since the clock last advanced. */
 bool log_clock_is_doubted(const struct log_clock *c);
 
-/* Never TIME_JUMPED. Every time is near a clock that has seen none, and NaN is near any. */
+/* Tells whether a time is near the clock, ahead of it or behind it; never TIME_JUMPED. Every time is near a clock
+ * that has seen none, and NaN is near any. */
 enum time_verdict log_clock_judge(const struct log_clock *c, double time);
 /* Tells the clock the time of a delivery that is accepted. NaN changes nothing. */
 enum time_verdict log_clock_advance(struct log_clock *c, double time);
-/* The same for a delivery whose period is known. One that begins near the clock is near, even if it
+/* Tells the clock the period of a delivery that is accepted. One that begins near the clock is near, even if it
  * lasts much longer than those before it, up to a day and a half. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
-/* The same for a log without times, with the time of day of the host. Nothing can tell a job
- * that was stopped from a host whose clock was set, so a jump adds at most a day to `steady`, or
- * the clock's reach. */
+/* Advances the clock of a log without times, by the host's time of day. Nothing can tell a job that was stopped from
+ * a host whose clock was set, so a jump adds at most a day to `steady`, or the clock's reach. */
 enum time_verdict log_clock_advance_by_host(struct log_clock *c, double time);
 
 /* Whether a delivery goes on from the clock without a jump, if those that were not accepted count

@@ -17,7 +17,8 @@ enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
 
 static struct long_wait files; /* for all of the process's calls in file_calls.h */
 
-/* Before the kernel kills at a limit, it drops the pages of programs and files, which can go on for minutes. */
+/* Warns if the job is at its memory limit. Before the kernel kills at a limit, it drops the pages of programs and
+ * files, which can go on for minutes. */
 static void warn_of_memory(void)
 {
     enum { REPEAT_S = 600 };

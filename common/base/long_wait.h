@@ -7,25 +7,26 @@
 
 #include "common/base/background.h"
 
-enum { LONG_WAIT_S = 30 }; /* between two lines about any wait */
+enum { LONG_WAIT_S = 30 }; /* seconds between two warnings about any wait */
 
-/* It starts as zeros, and stays at its address until long_wait_end(). Its fields are private. */
+/* A wait that is being watched. It starts as zeros, and stays at its address until long_wait_end(). Its fields are
+ * private. */
 struct long_wait {
     char what[400];
-    atomic_uint ticks; /* of the thread, since the last renewal */
+    atomic_uint ticks; /* counted by the thread since the last renewal */
     struct background thread;
     pthread_mutex_t mutex; /* guards `what` and `ends` */
     pthread_cond_t wake;
     bool ends;
 };
 
-/* If no thread can be started, the wait stays silent. */
+/* Starts the thread that warns of a wait for `what`. If no thread can be started, the wait stays silent. */
 void long_wait_begin(struct long_wait *w, const char *what, ...) PRINTF_LIKE(2, 3);
-/* Counts from zero again, for a loop that shows that it still turns. Any thread may call it. */
+/* Restarts the wait's timer, for a loop that shows that it still makes progress. Any thread may call it. */
 void long_wait_renew(struct long_wait *w);
-/* Counts from zero again, for something else. */
+/* Restarts the wait's timer, and names another thing that is awaited. */
 void long_wait_change(struct long_wait *w, const char *what, ...) PRINTF_LIKE(2, 3);
-/* Does nothing unless it has begun. */
+/* Stops the warnings. Does nothing unless the wait has begun. */
 void long_wait_end(struct long_wait *w);
 
 /* Starts or stops warning of any call of os/file_calls.h that hangs, and of a memory limit that

@@ -12,7 +12,7 @@
 enum { NOTICE_TEXT = 4096 };
 
 static const struct {
-    const char *name, *topic; /* of the series, and of the line in the log */
+    const char *name, *topic; /* the label of the metric series, and the topic of the log line */
 } kinds[N_NOTICE_KINDS] = {
     [NOTICE_FOLDER_UNAVAILABLE] = {"folder_unavailable", "follow"},
     [NOTICE_FILE_INCOMPLETE] = {"file_incomplete", "follow"},

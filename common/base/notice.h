@@ -14,9 +14,9 @@ enum notice_kind {
     /* Files. */
     NOTICE_FOLDER_UNAVAILABLE, /* a followed folder cannot be listed */
     NOTICE_FILE_INCOMPLETE,    /* a file has lacked its done file for long */
-    NOTICE_FILE_SKIPPED,       /* it cannot be read, or lacks a column */
+    NOTICE_FILE_SKIPPED,       /* a file cannot be read, or lacks a column */
     NOTICE_BAD_ROWS,
-    NOTICE_WRITE_FAILED,      /* to the run directory, as on a full disk */
+    NOTICE_WRITE_FAILED,      /* the run directory cannot be written, as on a full disk */
     NOTICE_STORE_UNAVAILABLE, /* requests to an object store keep failing */
     NOTICE_MIRROR_BEHIND,     /* the copy of the run at an address cannot be written */
 
@@ -26,28 +26,28 @@ enum notice_kind {
     NOTICE_LABELS_UNKNOWN, /* rows are learnt without the labels of an event log */
     NOTICE_EVENTS_DELAYED, /* events come after their rows have been learnt */
     NOTICE_WRONG_TIME,     /* some times are far from the clock of the log */
-    NOTICE_CLOCK_JUMPED,   /* such times have lasted, and are believed */
+    NOTICE_CLOCK_JUMPED,   /* far times have lasted, and are believed */
     NOTICE_COUNTERS_FULL,  /* groups are forgotten for lack of memory */
 
     /* Passes. */
     NOTICE_PASS_SET_ASIDE,
-    NOTICE_PASS_SUSPECT,    /* it breaks a rule of the guard, but is learnt */
+    NOTICE_PASS_SUSPECT,    /* a pass breaks a rule of the guard, but is learnt */
     NOTICE_CHANGE_ACCEPTED, /* a broken rule has lasted, and is the new norm */
     NOTICE_STEP_SKIPPED,
     NOTICE_CONFIG_POSTPONED,
 
     /* Versions. */
     NOTICE_MODEL_HELD,
-    NOTICE_VERSION_HELD,     /* for its side tables, or as an unsound rollback */
-    NOTICE_OTHER_JOB_SERVED, /* and this job's model does not match its version yet */
-    NOTICE_NOT_COMPARED,     /* with the served version, although it should have been */
+    NOTICE_VERSION_HELD,     /* a version is held back for its side tables, or as an unsound rollback */
+    NOTICE_OTHER_JOB_SERVED, /* another job's version is served, and this job's model does not match it yet */
+    NOTICE_NOT_COMPARED,     /* a model was not compared with the served version, although it should have been */
     NOTICE_PUBLISH_FAILED,
     NOTICE_INTERFACE_CHANGED, /* a request that works today would be refused */
 
     N_NOTICE_KINDS
 };
 
-/* The label of its series, such as "file_skipped". */
+/* Returns the label of the kind's series in metrics.prom, such as "file_skipped". */
 const char *notice_name(enum notice_kind kind);
 
 /* Warns of something that has happened once. */
@@ -56,13 +56,13 @@ void notice(enum notice_kind kind, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Warns of a state that lasts until notice_end(). It may be called again and again: only the
  * call that begins the state warns. */
 void notice_begin(enum notice_kind kind, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Does nothing unless the state has begun. */
+/* Ends the state that notice_begin() began. Does nothing if there is none. */
 void notice_end(enum notice_kind kind);
 
-/* Times are Unix seconds, or 0 for never. */
+/* The history of one kind of notice. Times are Unix seconds, or 0 for never. */
 struct notice_count {
     uint64_t total; /* warnings so far */
-    double last;    /* when the last one was given */
+    double last;    /* when the last warning was given */
     double since;   /* when the state began, while it lasts */
 };
 struct notice_count notice_count(enum notice_kind kind);

@@ -11,7 +11,7 @@ static inline int order_u64(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Neither may be NaN. */
+/* Compares two doubles, neither of which may be NaN. */
 static inline int order_doubles(const void *a, const void *b)
 {
     double x = *(const double *)a, y = *(const double *)b;
@@ -27,7 +27,7 @@ static inline uint64_t order_key_of_double(double x)
     return bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
 }
 
-/* The elements are pointers to strings. */
+/* Compares two elements of an array of pointers to strings. */
 static inline int order_strings(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);

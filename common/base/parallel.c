@@ -16,7 +16,7 @@ struct loop {
     size_t n;
     _Atomic size_t next;
     pthread_mutex_t lock; /* guards the failure and the warnings */
-    size_t failed;        /* its iteration */
+    size_t failed;        /* the iteration that has failed */
     enum status status;
     struct error *err;
     struct read_warnings *warnings; /* the caller's collection, or NULL */
@@ -62,7 +62,8 @@ static void run(void *arg, size_t thread)
     }
 }
 
-/* Each thread has a collection of its own, so that a warning for every row takes no lock. */
+/* Runs a thread's iterations with a collection of warnings of its own, so that a warning for every row takes no
+ * lock. */
 static void run_collecting(void *arg, size_t thread)
 {
     struct loop *l = arg;

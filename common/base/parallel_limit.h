@@ -5,7 +5,8 @@
 
 #include <stddef.h>
 
-/* 0 means no limit. A loop that asks for a number of threads still gets that number. */
+/* Limits the threads of loops that ask for all cores; 0 means no limit. A loop that asks for a number of threads
+ * still gets that number. */
 void parallel_set_limit(size_t threads);
 
 #endif

@@ -7,8 +7,8 @@
 enum { PHASE_EVERY_S = 5 };
 
 struct phase {
-    const char *topic, *what; /* of its log lines; borrowed */
-    uint64_t total;           /* in any unit; 0 keeps it silent */
+    const char *topic, *what; /* the words of the phase's log lines; borrowed */
+    uint64_t total;           /* all of the work, in any unit; 0 keeps the phase silent */
     double began, told;
 };
 

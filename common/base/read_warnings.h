@@ -13,13 +13,13 @@
 
 #include "common/base/compiler.h"
 
-/* In a format, these stand for the warning's path and count. They are filled in when it is logged,
- * because files may move and counts grow until then. */
+/* Placeholders in a format for the warning's path and count. They are filled in when it is logged, because files may
+ * move and counts grow until then. */
 #define WARNED_PATH "\001"
 #define WARNED_COUNT "\002"
 
-/* Every field may be 0. Warnings with the same format and subject become one line, which has the
- * first of their paths in alphabetical order and the sum of their counts. */
+/* Describes a warning about input files. Every field may be 0. Warnings with the same format and subject become one
+ * line, which has the first of their paths in alphabetical order and the sum of their counts. */
 struct read_warning {
     const char *subject; /* such as a column's name */
     const char *path;    /* a file, or the first entry of a source's `files` */
@@ -38,7 +38,7 @@ struct collected_warning {
     char topic[16], text[1024], path[PATH_MAX];
 };
 
-/* A zeroed collection is empty. One thread uses it at a time. */
+/* A collection of warnings. A zeroed one is empty. One thread uses it at a time. */
 struct read_warnings {
     struct collected_warning *v;
     size_t n, capacity;
@@ -56,9 +56,9 @@ struct read_warnings *read_warnings_current(void);
 
 void read_warnings_add(struct read_warnings *to, const struct collected_warning *w);
 void read_warnings_merge(struct read_warnings *to, const struct read_warnings *from);
-/* NULL if no warning has this key. */
+/* Returns the warning with this key, or NULL. */
 struct collected_warning *read_warnings_find(const struct read_warnings *all, uint64_t key);
-/* Logs those that this process has not logged yet. A warning with another count is a new one. */
+/* Logs the warnings that this process has not logged yet. A warning with another count is a new one. */
 void read_warnings_log(const struct read_warnings *all);
 /* Leaves the collection empty. */
 void read_warnings_close(struct read_warnings *all);

@@ -25,7 +25,7 @@
 #include <sanitizer/asan_interface.h>
 #endif
 
-/* A zone is one cache line, so that the pieces keep their alignment. */
+/* A red zone is one cache line, so that the pieces around it keep their alignment. */
 enum { RED_ZONE = HAS_RED_ZONES ? 64 : 0, RED_ZONE_FLOATS = RED_ZONE / sizeof(float) };
 
 /* Forbids the use of these bytes. They must end at a multiple of 8. */

@@ -1,5 +1,5 @@
-/* Decides which embedding rows go into a bundle. An export applies it to the rows of a
- * checkpoint and the servers apply it to theirs, so both keep the same rows at a step. */
+/* Decides which embedding rows go into a bundle. An export applies the filter to the rows of a checkpoint and the
+ * servers apply it to theirs, so both keep the same rows at a step. */
 #ifndef MTPS_COMMON_BASE_ROW_FILTER_H
 #define MTPS_COMMON_BASE_ROW_FILTER_H
 

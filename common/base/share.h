@@ -15,7 +15,7 @@
 
 struct share {
     uint64_t at;         /* the cost of the jobs so far */
-    uint64_t first, end; /* this thread's interval */
+    uint64_t first, end; /* this thread's interval of the costs */
 };
 
 static inline struct share share_of(const struct share *counted, size_t thread, size_t n)
@@ -41,7 +41,7 @@ static inline size_t share_units_before(uint64_t point, size_t units, share_cost
     return low;
 }
 
-/* Passes the next job, and returns this thread's units of it. */
+/* Advances past the next job, and returns this thread's units of it. */
 static inline struct range share_take_uneven(struct share *s, size_t units, share_cost *cost, const void *job)
 {
     uint64_t first = s->at, end = s->at += cost(job, units);
@@ -57,7 +57,7 @@ static inline uint64_t share_even_cost(const void *each, size_t i)
     return *(const uint64_t *)each * i;
 }
 
-/* The same for units that all have one cost. */
+/* Returns this thread's units of the next job, whose units all have one cost. */
 static inline struct range share_take(struct share *s, size_t units, uint64_t cost)
 {
     return share_take_uneven(s, units, share_even_cost, &cost);

@@ -13,13 +13,13 @@ struct step_shape {
     /* These three *cut* the rows into batches. The lanes divide the batch, and none is 0. */
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
-    bool bf16; /* on the wire */
+    bool bf16; /* messages are in bf16 */
     /* How the windows are mixed (data/prepared/stream/mixing.h): a power of two, or 0. It is
      * chosen when the cut changes, so of several shapes with one cut only the first has a say. */
     uint16_t sweeps;
 };
 
-/* The first shape begins at step 0, and each other one after the one before it. */
+/* The batch settings that a run has had. The first begins at step 0, and each other one after the one before it. */
 struct step_shapes {
     const struct step_shape *earlier; /* borrowed */
     size_t n_earlier;
@@ -29,7 +29,7 @@ struct step_shapes {
 /* Whether two shapes differ at most in their first step and their sweeps. */
 bool step_shapes_equal(const struct step_shape *a, const struct step_shape *b);
 const struct step_shape *step_shapes_at(const struct step_shapes *s, uint64_t step);
-/* The step since which the rows have been cut as they are now. */
+/* Returns the step since which the batch size, lanes and window have been as they are now. */
 uint64_t step_shapes_last_cut(const struct step_shapes *s);
 
 /* The rows of the steps [first, end), if all their batches are full. */
@@ -39,12 +39,12 @@ uint64_t step_shapes_steps(const struct step_shapes *s, uint64_t first, uint64_t
 
 /* ---- epochs of n > 0 rows ---- */
 
-/* The consecutive steps of one epoch that are cut alike. */
+/* The consecutive steps of one epoch that have the same batch size, lanes and window. */
 struct epoch_part {
     struct step_shape cut;
-    uint64_t epoch, epoch_step; /* its number, and its first step */
+    uint64_t epoch, epoch_step; /* the epoch's number, and its first step */
     uint64_t first_step, end_step;
-    uint64_t rows; /* of the epoch that are left at first_step */
+    uint64_t rows; /* the epoch's rows that are left at first_step */
 };
 struct epoch_part step_shapes_part(const struct step_shapes *s, uint64_t n, uint64_t step);
 
@@ -54,11 +54,11 @@ static inline uint64_t epoch_part_left(const struct epoch_part *p, uint64_t step
     return p->rows - (step - p->first_step) * p->cut.batch_size;
 }
 
-/* Adding this to a step of the present shape gives the step at which a run that always had that
- * shape is as far in the data. Epochs and schedules count such steps. */
+/* Returns the offset from a step of the present shape to the step at which a run that always had that shape is as
+ * far in the data. Epochs and schedules count such steps. */
 int64_t step_shapes_shift(const struct step_shapes *s, uint64_t n);
 
-/* The sum, or 0 if it is negative. */
+/* Returns step + shift, or 0 if that is negative. */
 static inline uint64_t step_shifted(uint64_t step, int64_t shift)
 {
     return shift < 0 && step < (uint64_t)-shift ? 0 : step + (uint64_t)shift;

@@ -13,8 +13,8 @@ uint64_t work_done_ns(void);
 
 /* Begins to count the calling thread, which must call work_stop_counting() before it ends. */
 void work_start_counting(void);
-/* A thread that wakes by the clock while it has nothing to do must call this first, or it would
- * hide every hang. It does nothing if the thread is not counted. */
+/* Stops counting the calling thread, if it is counted. A thread that wakes by the clock while it has nothing to do
+ * must call this first, or it would hide every hang. */
 void work_stop_counting(void);
 
 #endif

@@ -12,7 +12,8 @@ bool auto_epochs_is_set(const struct settings *s)
     return strcmp(config_node(s, "train.epochs")->text, "auto") == 0;
 }
 
-/* A ranking task overfits in its second epoch, while a softmax meets new negatives in each. */
+/* Only retrieval gains from many epochs: a ranking task overfits in its second, while a softmax meets new negatives
+ * in each. */
 double auto_epochs_most(const struct settings *s)
 {
     if (s->n_ranking_tasks > 0 || s->data.one_pass || s->follow.enabled) return 1;

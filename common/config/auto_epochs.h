@@ -7,21 +7,22 @@
 
 bool auto_epochs_is_set(const struct settings *s);
 
-/* The epochs of the smallest logs. With auto, s->train.epochs has this number. */
+/* Returns the most epochs that auto gives, which the smallest logs get. With auto, s->train.epochs has this number. */
 double auto_epochs_most(const struct settings *s);
 
 /* The epochs of a training on so many rows, with or without auto. */
 double auto_epochs_for(const struct settings *s, uint64_t rows);
 
-/* The same epochs in a hot start that continues an unchanged model on new rows. */
+/* Limits the epochs for a hot start that continues an unchanged model on new rows. */
 static inline double auto_epochs_continued(const struct settings *s, double epochs)
 {
     const double most = (double)s->train.continued_epochs;
     return most > 0 && most < epochs ? most : epochs;
 }
 
-/* Whether such a hot start learns the validation rows too. One epoch leaves early stopping little to
- * choose, and no later day would learn them. A run with test rows is an experiment, and keeps them. */
+/* Whether a hot start that continues an unchanged model learns the validation rows too. One epoch leaves early
+ * stopping little to choose, and no later day would learn them. A run with test rows is an experiment, and keeps
+ * them. */
 static inline bool auto_epochs_continue_unsplit(const struct settings *s)
 {
     const struct valid_cfg *valid = &s->data.valid;

@@ -24,10 +24,10 @@ struct decision {
         double number;
         const char *text;
     };
-    const char *key;       /* that overrides the decision, as --set takes it; NULL if none does */
+    const char *key;       /* the key that overrides the decision, as --set takes it; NULL if none does */
     const char *of;        /* a task or feature, which replaces the * in `name` and `key` */
-    const char *reason;    /* filled in */
-    struct decision *next; /* filled in */
+    const char *reason;    /* filled in by decisions_put() */
+    struct decision *next; /* filled in by decisions_put() */
 };
 
 #define DECIDED_FLAG(value) .type = DECISION_FLAG, .flag = (value)
@@ -39,12 +39,12 @@ struct decision {
  * The arena remembers a failed allocation, which is reported when the list is stored. */
 void decisions_put(const struct settings *s, struct decision d, const char *reason, ...) PRINTF_LIKE(3, 4);
 
-/* Both give NULL if there is none. The list is sorted by name, and is valid until
+/* Return the first decision and the one of this name, or NULL. The list is sorted by name, and is valid until
  * settings_destroy(). */
 const struct decision *decisions_first(const struct settings *s);
 const struct decision *decisions_find(const struct settings *s, const char *name);
 
-/* For settings that are made from others. */
+/* Copies all decisions, for settings that are made from others. */
 void decisions_copy(const struct settings *to, const struct settings *from);
 /* Removes the decisions whose names begin with this text. */
 void decisions_drop(const struct settings *s, const char *prefix);

@@ -15,7 +15,7 @@ static struct buffer *next_cause(struct large_batch *b)
     return &b->causes;
 }
 
-/* A table inherits what it does not write from the first. */
+/* Whether a table has its own value of the key. It inherits what it does not write from the first table. */
 static bool writes_key(const struct settings *s, size_t table, const char *key)
 {
     char path[512];
@@ -23,7 +23,7 @@ static bool writes_key(const struct settings *s, size_t table, const char *key)
     return !table || config_given(s, path);
 }
 
-/* The name of a table comes from a column, so a shell may need quotes. */
+/* Appends a --set option for a key of a table. The table's name comes from a column, so a shell may need quotes. */
 static void set_in_table(struct large_batch *b, const char *table, const char *assignment)
 {
     buffer_printf(&b->options, " --set %s", shell_wordf("tables.%s.%s", table, assignment).text);
@@ -59,7 +59,8 @@ static void check_optimizers(const struct settings *s, struct large_batch *b)
                     shape_has_sgd(s) ? "sgd cannot be rescaled safely" : "an optimiser is untested with large batches");
 }
 
-/* The value is that of a draft of so many rows: a third of the limit. */
+/* Reports a weight decay that is too strong for so many rows. It suggests the value that a draft would have: a third
+ * of the limit. */
 static void check_decay(const struct settings *s, double rows, struct large_batch *b)
 {
     const struct optimizer_cfg *o = &s->train.optimizer;
@@ -87,7 +88,8 @@ static double limited_epochs(const struct train_cfg *t, double rows)
     return fmin(t->epochs, most > 1 ? round(most) : most);
 }
 
-/* These keys count actual steps, so they need other values to cover the same rows. */
+/* Appends options that keep train.max_steps and train.eval_every at the same rows. Those keys count actual steps, so
+ * a larger batch needs other values. */
 static void keep_lengths(const struct train_cfg *t, double epochs, struct large_batch *b)
 {
     if (epochs < t->epochs) buffer_printf(&b->options, " --set train.max_steps=null --set train.epochs=%g", epochs);
@@ -96,7 +98,7 @@ static void keep_lengths(const struct train_cfg *t, double epochs, struct large_
                       ceil((double)t->eval_every.steps * (double)t->batch_size / (double)b->batch));
 }
 
-/* A small written batch does not make a run long, and a large one needs no advice. */
+/* Whether the run is long enough for a large batch, and lacks one. A small written batch does not make a run long. */
 static bool may_miss_batch(const struct settings *s, double rows)
 {
     const struct train_cfg *t = &s->train;

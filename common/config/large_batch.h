@@ -9,10 +9,10 @@
 struct large_batch {
     size_t batch;          /* 0: no setting prevents a large batch */
     struct buffer causes;  /* clauses that name the settings */
-    struct buffer options; /* " --set KEY=VALUE" for each; together they give `batch` */
+    struct buffer options; /* " --set KEY=VALUE" for each cause; together they give `batch` */
 };
 
-/* The settings have their shape. */
+/* Finds the settings that prevent a large batch. The settings must have their shape (shape.h) already. */
 struct large_batch large_batch_missed(const struct settings *s, struct shape_facts facts);
 void large_batch_close(struct large_batch *b);
 

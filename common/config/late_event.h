@@ -5,22 +5,23 @@
 
 #include "common/config/settings.h"
 
-/* The events that can belong to a row, with both ends. */
+/* The times of the events that can belong to a row, including both ends. */
 struct event_window {
     double first, last;
 };
 
-/* Timestamps with fractions are inexact, which must not decide at the window's ends. */
+/* Returns the window of a row's events, with a tolerance: timestamps with fractions are inexact, which must not
+ * decide at its ends. */
 static inline struct event_window late_event_window(const struct events_cfg *cfg, double row_time)
 {
     const double tolerance = 1e-6;
     return (struct event_window){row_time - cfg->early - tolerance, row_time + cfg->wait + tolerance};
 }
 
-/* Only rows after the returned time may see the event. It belongs to rows up to `early` after it,
- * and these would see their own outcome as that of an earlier row. The margin of about two
- * microseconds covers the window's tolerance and its rounding. As a power of two, it is added
- * exactly, and so keeps the distances between events. */
+/* Returns the time after which rows may see an event in their counters. The event belongs to rows up to `early`
+ * after it, and these would see their own outcome as that of an earlier row. The margin of about two microseconds
+ * covers the window's tolerance and its rounding. As a power of two, it is added exactly, and so keeps the distances
+ * between events. */
 static inline double late_event_known(const struct events_cfg *cfg, double happened)
 {
     const double margin = 0x1p-19;

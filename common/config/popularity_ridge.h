@@ -2,7 +2,7 @@
 #ifndef MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
 #define MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
 
-/* For inputs of length 1. Values from 1 to 5 order new items about equally well. */
+/* The ridge penalty for inputs of length 1. Values from 1 to 5 order new items about equally well. */
 #define POPULARITY_RIDGE 2.0
 
 #endif

@@ -10,7 +10,8 @@
 
 enum { PROBLEMS_MAX = 20, PROBLEMS_PATHS = 4 * PROBLEMS_MAX, PROBLEMS_PATH = 256 };
 
-/* A zeroed struct is empty. Once it is full, every key counts as spoilt. */
+/* The errors of a configuration, and the keys that they spoil. A zeroed struct is empty. Once it is full, every key
+ * counts as spoilt. */
 struct problems {
     struct error errors[PROBLEMS_MAX];
     size_t n;
@@ -21,7 +22,7 @@ struct problems {
 /* Notes an ST_USAGE and gives ST_OK. Any other status is given back, and so is every status if `p`
  * is NULL. `key` is what the error spoils, or NULL. */
 enum status problems_note(struct problems *p, enum status st, const char *key, const struct error *err) MUST_USE;
-/* The key "" is the whole configuration. */
+/* Marks a key as spoilt, so that whatever reads it is skipped. The key "" is the whole configuration. */
 void problems_spoil(struct problems *p, const char *key);
 /* Whether the key, a key inside it or a mapping around it is spoilt. `p` may be NULL. */
 bool problems_touch(const struct problems *p, const char *key);

@@ -9,15 +9,17 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
-/* Whether `rename` has {key: value}. An entry of two different names is spent in the same way. */
+/* Whether hot_start.rename has the entry {key: value}. Like one that maps a name to itself, an entry of two names no
+ * longer applies once the checkpoint has it. */
 bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value);
 
-/* Whether `now` has such an entry for this name, and it is not spent. `then` is of the checkpoint.
+/* Whether hot_start.rename in `now` maps this name to itself, and the checkpoint's `then` has no such entry yet.
  * `kind` is "counter/", "feature/" or "task/". */
 bool same_meaning_is_declared(const struct hot_start_cfg *now, const struct hot_start_cfg *then, const char *kind,
                               const char *name);
 
-/* The old name that an unspent entry gives to this name, or NULL. */
+/* Returns the old name that hot_start.rename gives to this name, or NULL. An entry that the checkpoint has too does
+ * not count. */
 const char *rename_old_name(const struct hot_start_cfg *now, const struct hot_start_cfg *then, const char *kind,
                             const char *name);
 
@@ -34,8 +36,8 @@ const char *rename_old_task_name(const struct settings *now, const struct task_c
 /* The name in `now` of this task of `then`. NULL if the task is gone, and a renamed one has taken its name. */
 const char *rename_new_task_name(const struct settings *now, const struct settings *then, const struct task_cfg *old);
 
-/* A retrieval task after the first has a feature and a table of biases, which are named after it. If `name` is theirs
- * and the task is renamed, this gives their name in `then`, and otherwise NULL. */
+/* Returns the name in `then` of the bias feature or table `name`, if its retrieval task is renamed, and otherwise
+ * NULL. A retrieval task after the first has such a feature and table, which are named after it. */
 const char *rename_old_biases(const struct settings *now, const struct settings *then, const char *name);
 
 /* The end of a hint, "set hot_start.rename={...}", with an entry that is not spent. A failed

@@ -16,7 +16,7 @@ static inline bool counter_is_seen_items(const struct counter_cfg *c)
     return c->last == SEEN_ITEMS_LAST;
 }
 
-/* That counter, or NULL. */
+/* Returns the counter of the seen items, or NULL. */
 const struct counter_cfg *seen_items(const struct data_cfg *data);
 
 /* Whether the source's `where` is just the flag of an event log, such as `displayed`. A row that it
@@ -29,9 +29,9 @@ const struct text_cfg *seen_clock(const struct data_cfg *data);
 
 /* ---- retrieve.candidates ---- */
 
-/* It comes after check_seen(). */
+/* Validates retrieve.candidates. Call it after check_seen(). */
 enum status check_candidates(const struct settings *s, struct error *err) MUST_USE;
-/* Whether that key names the counter. */
+/* Whether retrieve.candidates names the counter. */
 bool counter_adds_candidates(const struct settings *s, const char *name);
 /* Whether the counter is a list of the user's items. The settings have a retrieval task. */
 bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c);
@@ -40,8 +40,8 @@ bool counter_lists_own_items(const struct settings *s, const struct counter_cfg 
 
 /* The longest list of the user's items, or NULL. It is also NULL if the settings have no seen items. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether such a model would not have had this counter. The hashes that a run must keep in order to
- * resume leave it out. */
+/* Whether a model without states of the seen items would not have had this counter. The hashes that a run must keep
+ * in order to resume leave it out. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
 /* For a model that has no states of the seen items: the longest list takes their place. */
 void seen_use_longest_list(struct settings *s);

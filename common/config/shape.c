@@ -12,7 +12,7 @@
 enum {
     LEAST_EPOCH_STEPS = 8,       /* the last batch of an epoch is not full */
     MOST_BATCH = 1 << 24,        /* as in the option table */
-    DEFAULT_WINDOW = 65536,      /* likewise */
+    DEFAULT_WINDOW = 65536,      /* as in the option table */
     MOST_INPUT_BYTES = 256 << 20 /* one process holds the inputs of a whole batch */
 };
 
@@ -48,7 +48,8 @@ static bool names_auto(const struct settings *s)
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
 }
 
-/* A key that was open stays open. A new key goes behind the one that precedes it in the option table. */
+/* Sets a key in the effective tree. A key that was open stays open. A new key goes behind the one that precedes it
+ * in the option table. */
 static enum status put_text(struct settings *s, const char *section, const char *key, const char *text,
                             struct error *err)
 {
@@ -120,8 +121,8 @@ size_t shape_shared_window(const struct settings *s)
     return (rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
 }
 
-/* Only the default is shared. It is known by its value, because a run's config.yaml lists the defaults
- * too, and must give the same model. */
+/* Sets the rows of a lane's shuffle window. Lanes share only the default window, which is known by its value,
+ * because a run's config.yaml lists the defaults too, and must give the same model. */
 static void fill_window(struct settings *s)
 {
     const size_t rows = s->data.shuffle_window;
@@ -224,7 +225,8 @@ bool shape_has_sgd(const struct settings *s)
     return optimizer_entry(&s->train.optimizer)->is_sgd || optimizer_entry(&s->model.wide_optimizer)->is_sgd;
 }
 
-/* Larger batches have been measured with Adam and AdaGrad, whose rule FTRL shares. */
+/* Whether all optimisers allow a raised batch. Larger batches have been measured with Adam and AdaGrad, whose rule
+ * FTRL shares. */
 static bool has_proven_optimizers(const struct settings *s)
 {
     for (size_t i = 0; i < s->n_tables; i++)
@@ -317,7 +319,8 @@ static size_t factor_for(const struct settings *s, struct shape_facts facts)
     return shape_factor(s->train.base_batch_size, facts, shape_counted_epochs(s, facts.continues_model));
 }
 
-/* Many lanes can be dealt evenly, but merging their keys takes a notable part of a small model's step. */
+/* Returns the lanes of a raised batch. Many lanes can be dealt evenly, but merging their keys takes a notable part
+ * of a small model's step. */
 static size_t lanes_for(size_t factor, size_t params)
 {
     enum { FEW_PARAMS = 1 << 15 };
@@ -341,13 +344,14 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
     if (k == 1) return shape;
     if (is_auto(s, "cluster.wire")) shape.wire = WIRE_FORMAT_BF16;
     if (!is_auto(s, "train.staleness")) return shape;
-    /* Only the embeddings: a stale network oscillates at Adam's raised rate. */
+    /* Only the embeddings are stale: a stale network oscillates at Adam's raised rate. */
     shape.staleness = 1;
     if (shape_is_open(s, "train.network_staleness")) shape.network_staleness = 0;
     return shape;
 }
 
-/* No worker loses its lane, unless the lanes would get very small. A larger batch gets more of them. */
+/* Returns the lanes after a change of the batch. No worker loses its lane, unless the lanes would get very small. A
+ * larger batch gets more of them. */
 static size_t lanes_after(struct run_shape then, size_t batch)
 {
     enum { LEAST_LANE_ROWS = 64 };

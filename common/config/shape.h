@@ -14,10 +14,10 @@
 /* The help text of train.batch_size states these numbers. */
 enum {
     SHAPE_BASE_BATCH = 1024,
-    SHAPE_LEAST_FACTOR = 8, /* of a larger batch over the base; also its fewest lanes */
+    SHAPE_LEAST_FACTOR = 8, /* the least ratio of a raised batch to the base; also its fewest lanes */
     SHAPE_MOST_FACTOR = 128,
-    SHAPE_LEAST_BATCH = 128, /* that auto chooses for a small log, ... */
-    SHAPE_SMALL_STEPS = 300  /* ... in order to give its epoch so many steps */
+    SHAPE_LEAST_BATCH = 128, /* the smallest batch that auto chooses for a small log */
+    SHAPE_SMALL_STEPS = 300  /* the steps that auto wants an epoch of a small log to have */
 };
 
 struct run_shape {
@@ -27,12 +27,12 @@ struct run_shape {
     bool rescales_beta2;
 };
 
-/* What the choice needs beside the settings. Nothing here may depend on the hosts. */
+/* What the choice of the batch needs beside the settings. Nothing here may depend on the hosts. */
 struct shape_facts {
-    uint64_t rows;        /* of an epoch */
-    size_t params;        /* dense */
+    uint64_t rows;        /* training rows of an epoch */
+    size_t params;        /* dense parameters */
     size_t row_floats;    /* the embeddings and numbers of one example */
-    bool continues_model; /* so train.continued_epochs applies */
+    bool continues_model; /* the run continues a model, so train.continued_epochs applies */
 };
 
 /* The steps that auto leaves a run whose batch is so many base batches. */
@@ -64,15 +64,15 @@ const char *shape_key_in_steps(const struct settings *s);
 
 /* The shape of a new run. `workers` counts only for the lanes of a batch that auto does not raise. */
 struct run_shape shape_for(const struct settings *s, struct shape_facts facts, size_t workers);
-/* Gives a new run the default of train.rescale_beta2, as shape_for() does. Loading cannot, because a
- * stored configuration without that key was trained without it. */
+/* Gives a new run the default of train.rescale_beta2, as shape_for() does. Loading cannot, because a stored
+ * configuration without that key was trained without it. */
 struct run_shape shape_begun(const struct settings *s, struct run_shape shape);
 /* The shape of a run that resumes. What its file leaves open stays as it was, but another batch
  * gets lanes that fit it. */
 struct run_shape shape_resumed(const struct settings *s, struct run_shape then);
 
-/* A long run has many lanes even in one process. These are the rows of each if they share the memory of a few
- * shuffle windows. A checkpoint without a list of shapes was trained with them. */
+/* Returns the rows of each lane's shuffle window, if all lanes share the memory of a few windows: a long run has
+ * many lanes even in one process. A checkpoint without a list of shapes was trained with these rows. */
 size_t shape_shared_window(const struct settings *s);
 /* Puts a shape into the settings and the effective configuration. */
 enum status shape_set(struct settings *s, struct run_shape shape, struct error *err) MUST_USE;
@@ -94,7 +94,8 @@ bool shape_asks_for_auto(const struct settings *s, const struct settings *then, 
  * the whole run. */
 const char *shape_quality_cost(struct run_shape shape, double rows);
 
-/* Nothing bounds the sum of many updates of SGD, so auto keeps the base batch with it. */
+/* Whether any optimiser is a form of SGD. Nothing bounds the sum of many of its updates, so auto keeps the base
+ * batch with it. */
 bool shape_has_sgd(const struct settings *s);
 /* The optimiser as it applies to a whole step. */
 struct optimizer_cfg shape_optimizer(const struct train_cfg *t, struct optimizer_cfg optimizer);
@@ -104,7 +105,7 @@ uint64_t shape_steps(const struct train_cfg *t, uint64_t base_steps);
 /* The synchronous steps at the start of a run with staleness. */
 uint64_t shape_fresh_steps(const struct train_cfg *t);
 
-/* For check_settings(). The first fills in the numbers. The second comes after the other checks, and
+/* Two steps of check_settings(). shape_fill() fills in the numbers. shape_check() comes after the other checks, and
  * ends auto where the batch cannot follow the data. */
 void shape_fill(struct settings *s);
 enum status shape_check(struct settings *s, struct error *err) MUST_USE;

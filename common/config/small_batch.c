@@ -22,7 +22,8 @@ static bool has_sparse_penalty(const struct settings *s)
     return wide->l1 > 0 || wide->l2 > 0;
 }
 
-/* tests/bench/studies.md has the measurements. */
+/* Names the setting of the model that prevents a smaller batch, or gives NULL. tests/bench/studies.md has the
+ * measurements. */
 static const char *obstacle_of_model(const struct settings *s)
 {
     if (s->train.epochs > 1) return "train.epochs is above 1, and a small batch overfits in later epochs";
@@ -32,7 +33,8 @@ static const char *obstacle_of_model(const struct settings *s)
     return shape_why_fixed(s) ? "a smaller batch is untested with these optimisers" : NULL;
 }
 
-/* These settings cut the learning short after some steps, which would then cover fewer rows. */
+/* Names a setting that cuts the learning short after some steps, which would cover fewer rows with a smaller batch;
+ * or NULL. */
 static const char *obstacle_of_steps(const struct settings *s, uint64_t steps)
 {
     const struct train_cfg *t = &s->train;
@@ -53,7 +55,7 @@ static uint64_t steps_of_run(const struct settings *s, uint64_t rows, size_t bat
     return (uint64_t)ceil(s->train.epochs * ceil((double)rows / (double)batch));
 }
 
-/* The phases of a hot start are written in steps too. */
+/* Names a phase of a hot start that is written in steps, and so prevents a smaller batch; or NULL. */
 static const char *obstacle_of_hot_start(const struct settings *s, uint64_t rows, size_t batch, size_t usual_batch)
 {
     enum { RUNS_OF_A_YEAR = 365 };

@@ -22,9 +22,9 @@ struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, s
 /* Whether the configuration leaves both the batch and the base batch to mtps. */
 bool small_batch_is_allowed(const struct settings *s);
 
-/* A resume may add epochs to a run whose batch was lowered for one. In so many steps, the network would
- * learn to trust what the embeddings have memorised. This gives the factor on the network's learning
- * rate after the first epoch, or 1 for any other resume. `then` is the checkpoint's configuration. */
+/* Returns the factor on the network's learning rate after the first epoch, if a resume adds epochs to a run whose
+ * batch was lowered for one; otherwise 1. In so many steps, the network would learn to trust what the embeddings
+ * have memorised. `then` is the checkpoint's configuration. */
 double small_batch_later_rate(const struct settings *s, const struct settings *then);
 
 #endif

@@ -4,12 +4,13 @@
 
 #include "common/config/settings.h"
 
-/* NULL for a source that no configuration has, such as one that `init` drafts. A copy of a
- * configured source must keep its `values`, or else drop its `key`. */
+/* Returns the configuration that names a source, or NULL if none does, as for a source that `init` drafts. A copy of
+ * a configured source must keep its `values`, or else drop its `key`. */
 const struct settings *source_settings(const struct source_cfg *source);
 
-/* A source that `init` drafts may have `settings` without a tree. Their data.train.columns stand for
- * the names in the future draft, and data.train.delimiter is NULL if it stays open. NULL for others. */
+/* Returns the `settings` without a tree that a source may have while `init` drafts it, or NULL for other sources.
+ * Their data.train.columns stand for the names in the future draft, and data.train.delimiter is NULL if it stays
+ * open. */
 const struct settings *source_draft(const struct source_cfg *source);
 
 /* Whether a configuration or draft leaves the delimiter of its source open. `format: csv` does,

@@ -4,7 +4,8 @@
 
 #include "common/config/settings.h"
 
-/* Leader. data.eval.where has kept so many of all rows of its files. */
+/* Warns if data.eval.where still splits by a hash although the test has other files. It has kept `kept` of `all`
+ * rows. Only the leader calls it. */
 void stray_split_warn(const struct data_cfg *data, uint64_t kept, uint64_t all);
 
 #endif

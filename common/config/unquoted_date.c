@@ -35,7 +35,7 @@ static size_t date_length(const char *text)
 
 enum status unquoted_date_refuse(const char *text, struct origin at, struct error *err)
 {
-    /* Without one of these signs, the whole text may be the name of a column. */
+    /* Without an operator or a bracket, the whole text may be the name of a column. */
     if (!text || !strpbrk(text, "<>=([")) return ST_OK;
     char quote = 0;
     bool begins_value = true;

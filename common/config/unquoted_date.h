@@ -7,7 +7,7 @@
 
 #include "common/config/settings.h"
 
-/* ST_USAGE if the text, which may be NULL, has such a date. */
+/* Returns ST_USAGE if an expression, which may be NULL, has a date without quotes. */
 enum status unquoted_date_refuse(const char *text, struct origin at, struct error *err) MUST_USE;
 
 #endif

@@ -32,8 +32,8 @@ struct loss_entry {
     double (*value)(double parameter, double z, double y, double *dz);
 
     /* The rest is optional. */
-    const char *key;   /* of the task, which gives the parameter */
-    size_t key_offset; /* of that double in struct task_cfg */
+    const char *key;   /* the task's key that gives the loss's parameter */
+    size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
     bool is_squared;   /* the value is (z - y)^2 */
     /* With LINK_IDENTITY: about the loss of errors of this size, by which a standardised loss is
@@ -47,7 +47,7 @@ struct loss_entry {
 };
 #define LOSS_KEY(field) .key = #field, .key_offset = offsetof(struct task_cfg, field)
 
-/* By enum loss_kind; both end with NULL. */
+/* The entries and names of the losses, by enum loss_kind; both end with NULL. */
 extern const struct loss_entry *const loss_entries[];
 extern const char *const loss_names[];
 
@@ -89,17 +89,17 @@ static inline double loss_value(enum loss_kind kind, double parameter, double z,
 }
 
 /* The optional parts of a task's entry, with their defaults. */
-double loss_parameter(const struct task_cfg *t); /* 0 */
+double loss_parameter(const struct task_cfg *t); /* 0 by default */
 double loss_of_error(const struct task_cfg *t, double error);
-double loss_largest_slope(const struct task_cfg *t);     /* infinite */
-double loss_unit(const struct task_cfg *t, double mean); /* 1, also with a loss_expression */
+double loss_largest_slope(const struct task_cfg *t);     /* infinite by default */
+double loss_unit(const struct task_cfg *t, double mean); /* 1 by default, and with a loss_expression */
 
-/* Values that several entries share. Training computes the cross entropy with vectors. */
+/* The `value` functions that several losses share. Training computes the cross entropy with vectors. */
 double loss_squared_error(double parameter, double z, double y, double *dz);
 double loss_cross_entropy(double parameter, double z, double y, double *dz);
 
-/* With e = exp(-|z|): softplus(z) = max(z, 0) + log1p(e), sigmoid(z) = 1/(1+e) or
- * e/(1+e). */
+/* Returns the cross entropy and its derivative, given e = exp(-|z|) and log1p(e): softplus(z) = max(z, 0) +
+ * log1p(e), sigmoid(z) = 1/(1+e) or e/(1+e). */
 static inline double loss_cross_entropy_of_terms(double z, double y, double e, double log1p_e, double *dz)
 {
     *dz = (z < 0 ? e : 1) / (1 + e) - y;

@@ -6,7 +6,7 @@
 
 #include "common/kinds/loss.h"
 
-/* Results have room for so many, so that a new line changes no header. */
+/* Results have room for so many metrics, so that a new one changes no header. */
 enum { MOST_METRICS = 24 };
 
 enum metric_better { BETTER_HIGHER, BETTER_LOWER, BETTER_NEAR_ONE };
@@ -15,7 +15,7 @@ enum metric_better { BETTER_HIGHER, BETTER_LOWER, BETTER_NEAR_ONE };
 struct metric_example {
     float score; /* not NaN */
     float label;
-    float weight; /* above 0: it counts as so many examples */
+    float weight; /* above 0: the row counts as so many examples */
 };
 
 /* Weighted sums over all examples: of `of_example`, of the labels, and of 1. */
@@ -23,28 +23,27 @@ struct metric_totals {
     double sum, labels, weight;
 };
 
-/* An entry has `of_example` or `of_group`. The AUCs, nDCG and recall have neither: they share the
+/* Describes a metric. It has `of_example` or `of_group`. The AUCs, nDCG and recall have neither: they share the
  * distributed sorts of model/metrics/metric_rank.c. */
 struct metric_entry {
     const char *help;
-    unsigned labels;       /* enum loss_labels: the tasks that report it */
-    bool needs_log_target; /* only those of them that learn log(1 + label) */
+    unsigned labels;       /* enum loss_labels: the tasks that report the metric */
+    bool needs_log_target; /* only tasks that learn log(1 + label) report the metric */
     enum metric_better better;
-    bool by_group;      /* a ranking task needs data.group for it */
-    bool has_k;         /* by group: it is NAME@K, for each K of metrics.top_k */
-    bool needs_classes; /* by group: it is undefined unless every label is 0 or 1 */
+    bool by_group;      /* a ranking task needs data.group for the metric */
+    bool has_k;         /* a metric by group is NAME@K, for each K of metrics.top_k */
+    bool needs_classes; /* a metric by group is undefined unless every label is 0 or 1 */
 
-    /* The metric is the weighted mean of this, or else what `finish` makes of its sum. */
+    /* Returns one example's term. The metric is their weighted mean, or else what `finish` makes of their sum. */
     double (*of_example)(double prediction, double logit, double label);
     double (*finish)(struct metric_totals totals);
 
-    /* The metric is the mean of this over the groups whose labels differ. NaN leaves a group out.
-     * The best score comes first, and the value must not depend on the order of equal scores.
-     * k is 0 without has_k. */
+    /* Returns one group's value. The metric is the mean over the groups whose labels differ. NaN leaves a group out.
+     * The best score comes first, and the value must not depend on the order of equal scores. k is 0 without has_k. */
     double (*of_group)(const struct metric_example *ranked, size_t n, size_t k);
 };
 
-/* By the number of a metric; both end with NULL. */
+/* The entries and names of the metrics, by their numbers; both end with NULL. */
 extern const struct metric_entry *const metric_entries[];
 extern const char *const metric_names[];
 

@@ -12,14 +12,14 @@
 
 enum { OPTIM_MAX_SLOTS = 2, OPTIMIZER_HELP_BYTES = 512 };
 
-/* Numbers of one step. optim_make() sets kind, lr, eps, batches and shrink, and the entry's
+/* An optimiser's coefficients for one step. optim_make() sets kind, lr, eps, batches and shrink, and the entry's
  * `prepare` sets what else its update reads. */
 struct optim {
     enum optimizer_kind kind;
     float lr; /* adam: lr / (1 - beta1^t) */
     float eps;
-    float batches; /* k */
-    float rise;    /* adam: the factor that k has put into lr */
+    float batches; /* k, the base batches in the step */
+    float rise;    /* adam: the factor by which a larger batch has raised lr */
     float beta1, beta2, one_minus_beta1, one_minus_beta2;
     float root_scale;   /* adam: 1 / sqrt(1 - beta2^t) */
     float beta, l1, l2; /* ftrl: l1 and l2 times lr */
@@ -30,45 +30,47 @@ struct optim {
 struct optimizer_use {
     char help[OPTIMIZER_HELP_BYTES]; /* an array, so that the option table can point to it */
     struct option_group keys;        /* fields of struct optimizer_cfg */
-    bool allows_auto_batch;          /* its quality has been measured with raised batches */
+    bool allows_auto_batch;          /* the optimiser's quality has been measured with raised batches */
 };
 
 struct optimizer_slot {
     const char *name; /* in checkpoints; NULL if the slot is not used */
-    bool has_squares; /* of gradients; otherwise it grows in proportion to them */
+    bool has_squares; /* the slot has squares of gradients; otherwise it grows in proportion to them */
 };
 
 struct optimizer_entry {
     struct optimizer_use tables, network;
     struct optimizer_slot slots[OPTIM_MAX_SLOTS]; /* the state: a float for each weight */
-    /* OPTIMIZER_KERNELS makes both from one loop. `update` has n weights with their slots, and
-     * `update_rows` is optim_rows(). */
+    /* The two update functions, which OPTIMIZER_KERNELS makes from one loop. `update` has n weights with their
+     * slots, and `update_rows` is optim_rows(). */
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
     /* The rest is optional. */
-    /* Completes the numbers of update t, from 1, whose scheduled rate is lr. */
+    /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
-    /* Adapts them to an id that occurs in only this share of the k base batches. */
+    /* Adapts the coefficients to an id that occurs in only this fraction of the step's base batches. */
     void (*for_id)(struct optim *o, float share);
-    /* If it is set, the only slot has one float for a whole row, and dense weights use this entry. */
+    /* If this is set, the only slot has one float for a whole row, and dense weights use the entry that it points
+     * to. */
     const struct optimizer_entry *rowwise_of;
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
-    bool counts_updates;  /* the state is valid only together with t */
-    bool raises_rate;     /* with k: it sets `rise`, and obeys train.rescale_beta2 */
-    bool is_sgd;          /* a form of SGD: no state bounds the step, so a large k may diverge */
+    bool counts_updates;  /* the state is valid only together with the number of updates */
+    bool raises_rate;     /* the rate rises with the batch: it sets `rise`, and obeys train.rescale_beta2 */
+    bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
-    /* For a hot start (common/math/optim_convert.h). */
+    /* The remaining functions convert the state in a hot start (common/math/optim_convert.h). */
     /* The key with which `now` reads the state of `then` differently, or NULL. */
     const char *(*other_meaning)(const struct optimizer_cfg *now, const struct optimizer_cfg *then);
-    /* Multiplies the factor of each slot by what makes up for such keys. */
+    /* Multiplies the factor of each slot by what makes up for the changed keys that other_meaning() finds. */
     void (*convert)(const struct optim *now, const struct optim *then, double *factor);
-    /* If an update computes the weight anew from the state: the first slot with which w stays. */
+    /* Returns the value of the first slot that keeps the weight w, for an optimiser that computes weights anew from
+     * its state. */
     float (*anchor)(const struct optim *o, float w, float first, float second);
 };
 
-/* By enum optimizer_kind; both end with NULL. */
+/* The entries and names of the optimisers, by enum optimizer_kind; both end with NULL. */
 extern const struct optimizer_entry *const optimizer_entries[];
 extern const char *const optimizer_names[];
 
@@ -77,7 +79,7 @@ static inline const struct optimizer_entry *optimizer_entry(const struct optimiz
     return optimizer_entries[cfg->kind];
 }
 
-/* k */
+/* Returns k, the number of base batches in a step. */
 static inline double optimizer_batches(const struct optimizer_cfg *cfg)
 {
     return cfg->batches > 0 ? cfg->batches : 1;

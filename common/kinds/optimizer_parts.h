@@ -30,7 +30,7 @@
                                              "subtracts lr * weight_decay * weight."                                   \
     }
 
-/* Before a loop over a row. Unrolled for a narrow width, it would not become vector code. */
+/* Put this before a loop over a row. Unrolled for a narrow width, the loop would not become vector code. */
 #define AS_VECTORS _Pragma("GCC unroll 1")
 
 /* Defines update() and update_rows() for each instruction set, from an ALWAYS_INLINE function with

@@ -7,7 +7,7 @@
 
 #include "common/base/compiler.h"
 
-/* Written so that NaN stays NaN: a diverged model must not look healthy. */
+/* Returns max(x, 0), written so that NaN stays NaN: a diverged model must not look healthy. */
 ALWAYS_INLINE float relu_of(float x)
 {
     return x <= 0 ? 0 : x;
@@ -19,8 +19,8 @@ ALWAYS_INLINE float relu_gradient(float y, float dy)
     return y > 0 ? dy : 0;
 }
 
-/* As vec_sigmoid() and vec_softmax_rows(), but they keep exponentials down to 2^-100. A stored model
- * may use a gate below 2^-50 to scale down a huge input, such as a time in milliseconds. */
+/* The sigmoid and softmax of scoring. Unlike vec_sigmoid() and vec_softmax_rows(), they keep exponentials down to
+ * 2^-100. A stored model may use a gate below 2^-50 to scale down a huge input, such as a time in milliseconds. */
 void scoring_sigmoid(size_t n, const float *x, float *y);
 void scoring_softmax_rows(size_t rows, size_t n, float *x, size_t ld);
 

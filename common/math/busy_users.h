@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Given an amount for each of n users, returns that of a busy but ordinary one: the largest but for
- * four users, or but for one in a hundred. It is INFINITY if the users are too few to tell. */
+/* Returns the count of a busy but ordinary user, given a count for each of n users: the largest but for four users,
+ * or but for one in a hundred. It is INFINITY if the users are too few to tell. */
 double busy_users_ordinary(const uint32_t *amounts, size_t n);
 /* Whether a user with so many of all rows shapes what is learnt for everybody. */
 bool busy_users_dominates(double rows, double ordinary, double all_rows);

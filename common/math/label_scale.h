@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-/* Both are 0 if the output is used as it is. */
+/* The mean and spread that convert an output to the label's unit. Both are 0 if the output is used as it is. */
 struct label_scale {
     double mean, spread;
 };

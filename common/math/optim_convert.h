@@ -6,8 +6,8 @@
 
 #include "common/math/optim.h"
 
-/* Each value x of slot s becomes initial + factor[s] (x - old_initial), where `initial` is
- * the fresh state of the new settings. */
+/* A conversion of optimiser state. Each value x of slot s becomes initial + factor[s] (x - old_initial), where
+ * `initial` is the fresh state of the new settings. */
 struct optim_conversion {
     double factor[OPTIM_MAX_SLOTS];
     double old_initial;
@@ -16,15 +16,15 @@ struct optim_conversion {
 /* The key with which `now` reads the state of `then` differently, or NULL. */
 const char *optim_other_meaning(const struct optimizer_cfg *now, const struct optimizer_cfg *then);
 
-/* `gradients` is the size of the new gradients relative to the old ones. `updates` is the
- * number that the state has seen. */
+/* Returns the conversion of the state from `then` to `now`. `gradients` is the size of the new gradients relative to
+ * the old ones. `updates` is the number that the state has seen. */
 struct optim_conversion optim_conversion_make(const struct optimizer_cfg *now, const struct optimizer_cfg *then,
                                               double gradients, uint64_t updates);
 
-/* One saved value of a slot. With ftrl, optim_anchor() must follow. */
+/* Converts one saved value of a slot. With ftrl, optim_anchor() must follow. */
 float optim_convert(const struct optimizer_cfg *now, const struct optim_conversion *c, size_t slot, float saved);
 
-/* FTRL computes each weight anew from z and n. This gives the z with which w stays. */
+/* Returns the z with which FTRL keeps the weight w, since it computes each weight anew from z and n. */
 float optim_anchor(const struct optimizer_cfg *cfg, float w, float z, float n);
 
 /* The learning rate that a step of cfg->batches base batches has once it has risen, without a schedule. */

@@ -8,12 +8,12 @@
 enum {
     /* For so many updates the mean is the weight itself, which still moves too fast for a lag. */
     RUNNING_MEAN_COPIES = 100,
-    /* Counts end here, where the mean spans about 1,000 updates. */
+    /* The count of updates stops here, where the mean spans about 1,000 updates. */
     RUNNING_MEAN_MOST = 10000
 };
 
-/* Gives weights[n] the share 10 / (t + 9) of mean[n]. t is their count of updates, including
- * this one, but at most `limit`, which is at least 1. */
+/* Moves mean[n] towards weights[n] by the fraction 10 / (t + 9). t is their count of updates, including this one,
+ * but at most `limit`, which is at least 1. */
 void running_mean_add(size_t n, float count, float limit, const float *weights, float *mean);
 
 #endif

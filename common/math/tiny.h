@@ -17,11 +17,12 @@
 
 /* The least weight, gradient or mean of gradients that is kept: about 9e-16. */
 #define TINY_VALUE 0x1p-50F
-/* The least of any other optimiser state. Adam weighs a square by 1 - beta2 >= 2^-20, so this keeps
- * the square of every gradient that is kept. */
+/* The least optimiser state that is kept, other than a mean of gradients. Adam weighs a square by 1 - beta2 >=
+ * 2^-20, so this keeps the square of every gradient that is kept. */
 #define TINY_STATE (TINY_VALUE * TINY_VALUE * 0x1p-20F)
 
-/* It masks bits, because with a choice between floats a compiler may square x before it chooses. */
+/* Returns x, or zero if its magnitude is below the limit. It masks bits, because with a choice between floats a
+ * compiler may square x before it chooses. */
 ALWAYS_INLINE float tiny_flush_below(float x, float limit)
 {
     int32_t bits, least;
@@ -43,7 +44,7 @@ ALWAYS_INLINE float tiny_flush_state(float x)
     return tiny_flush_below(x, TINY_STATE);
 }
 
-/* The same for x[n], into y[n], which is x or apart from it. */
+/* Flush the tiny values or states of x[n] to zero, into y[n], which is x or apart from it. */
 void tiny_flush_values(size_t n, const float *x, float *y);
 void tiny_flush_states(size_t n, const float *x, float *y);
 

@@ -20,7 +20,7 @@ typedef int transpose_indices VECTOR_OF(32);
 #if defined(__aarch64__)
 #include <arm_neon.h>
 
-/* A compiler would move the values of wider vectors one at a time. */
+/* Transposes 4 x 4 values. A compiler would move the values of wider vectors one at a time. */
 ALWAYS_INLINE void transpose_4x4(const float *from, size_t ld_from, float *to, size_t ld_to)
 {
     typedef float row LOOSE_VECTOR_OF(16);

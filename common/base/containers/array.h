@@ -20,7 +20,7 @@
 /* Makes the capacity at least n elements. False when memory is short. */
 #define ARRAY_RESERVE(v, capacity, n) ((n) <= (capacity) || array_grow(&(v), &(capacity), (n), sizeof *(v)))
 
-/* The same as a status: ST_NOMEM with a message that names `what`. */
+/* Makes the capacity at least n elements. Gives ST_OK, or ST_NOMEM with a message that names `what`. */
 #define ARRAY_NEED(v, capacity, n, what, err)                                                                          \
     (ARRAY_RESERVE(v, capacity, n) ? ST_OK : mem_error(err, what, (n) * sizeof *(v)))
 
@@ -36,7 +36,7 @@
 /* The capacity that follows `capacity` when n elements are needed. */
 size_t array_next_capacity(size_t capacity, size_t n);
 
-/* For the macros. `array` is the address of the array's pointer. */
+/* Reallocates an array for the macros of this file. `array` is the address of the array's pointer. */
 bool array_grow(void *array, size_t *capacity, size_t n, size_t size) MUST_USE;
 bool array_resize(void *array, size_t n, size_t size) MUST_USE;
 

@@ -29,13 +29,13 @@
         key_sort((struct key_sort_type){sizeof(type), name##_key, name}, v, scratch, n);                               \
     }
 
-/* The rest is inlined into each such function, where the size and the key are constants. */
+/* The rest of this file is inlined into each function of KEY_SORT_DEFINE, where the size and the key are constants. */
 
 enum {
     KEY_SORT_MOST_BYTES = 64,
-    KEY_SORT_FEW = 12, /* items that are sorted by insertion */
+    KEY_SORT_FEW = 12, /* up to so many items are sorted by insertion */
     KEY_SORT_LEAST_BITS = 4,
-    KEY_SORT_MOST_BITS = 12 /* of a bin's number, so that the bins stay in the cache */
+    KEY_SORT_MOST_BITS = 12 /* limits the bins, so that they stay in the cache */
 };
 
 struct key_sort_type {
@@ -70,7 +70,7 @@ ALWAYS_INLINE void key_sort_by_insertion(struct key_sort_type t, char *v, size_t
     }
 }
 
-/* There is a single bin only if all keys are equal. */
+/* Chooses bins of equal width that cover the items' keys. There is a single bin only if all keys are equal. */
 ALWAYS_INLINE struct key_sort_bins key_sort_choose_bins(struct key_sort_type t, const char *v, size_t n)
 {
     uint64_t low = UINT64_MAX, high = 0;

@@ -19,7 +19,7 @@ struct lookup_keys {
     const uint64_t *keys;
 };
 
-/* b for n keys: one to two keys for each entry of the directory. */
+/* Returns the bits that index the directory of n keys, so that each of its entries has one to two keys. */
 static inline unsigned lookup_bits(size_t n)
 {
     unsigned bits = 0;
@@ -47,8 +47,8 @@ static inline size_t lookup_find_in(const struct lookup_keys *k, uint64_t key, s
     return SIZE_MAX;
 }
 
-/* Where a key is; SIZE_MAX: nowhere. It stays inside keys[n] whatever the directory says,
- * because a file may be opened without checks. */
+/* Returns the index of a key, or SIZE_MAX if it is absent. The search stays inside keys[n] whatever the directory
+ * says, because a file may be opened without checks. */
 static inline size_t lookup_find(const struct lookup_keys *k, uint64_t key)
 {
     return lookup_find_in(k, key, lookup_entry(hash_mix(key), k->bits));

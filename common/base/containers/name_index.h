@@ -9,14 +9,14 @@
 
 struct name_index {
     struct text_set names;
-    size_t *first; /* [names.n] */
+    size_t *first; /* [names.n] the first index of each name */
     size_t capacity;
 };
 
 enum status name_index_add(struct name_index *x, const char *name, size_t index, struct error *err) MUST_USE;
 /* Adds names[i] with the index i. */
 enum status name_index_add_all(struct name_index *x, const char *const *names, size_t n, struct error *err) MUST_USE;
-/* SIZE_MAX if the name was never added. */
+/* Returns the name's index, or SIZE_MAX if it was never added. */
 size_t name_index_find(const struct name_index *x, const char *name);
 void name_index_close(struct name_index *x);
 

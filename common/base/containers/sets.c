@@ -21,7 +21,7 @@ static void place_key(struct key_set *s, uint64_t key, uint32_t number)
     s->slots[i] = number + 1;
 }
 
-/* Slots are visited at random, so large pages save misses of the TLB. */
+/* Allocates a hash table's slots on large pages, which save misses of the TLB because slots are visited at random. */
 static void *new_slots(size_t n, size_t size)
 {
     void *slots = mem_array(n, size);
@@ -30,7 +30,7 @@ static void *new_slots(size_t n, size_t size)
     return memset(slots, 0, n * size);
 }
 
-/* As mem_resize(), on large pages. */
+/* Resizes a block like mem_resize(), but on large pages. */
 static void *resize(void *block, size_t used, size_t max)
 {
     void *p = mem_alloc(max);
@@ -68,7 +68,8 @@ static bool grow_keys(struct key_set *s, size_t n)
     return true;
 }
 
-/* No member's probes pass the slot of a later one, so the last members can simply be taken out. */
+/* Copies the set, and takes out all members after the first n. That is safe because no member's probes pass the slot
+ * of a later one. */
 bool key_set_copy(struct key_set *to, const struct key_set *from, size_t n)
 {
     assert(n <= from->n && !to->max);
@@ -88,7 +89,7 @@ bool key_set_copy(struct key_set *to, const struct key_set *from, size_t n)
     return true;
 }
 
-/* The set has capacity for the key; probing begins at `slot`. */
+/* Finds or adds a key, and returns its index. The set has capacity for it; probing begins at `slot`. */
 static uint32_t add_key(struct key_set *s, uint64_t key, size_t slot)
 {
     for (; s->slots[slot]; slot = (slot + 1) & (s->n_slots - 1))
@@ -212,7 +213,8 @@ static bool grow_texts(struct text_set *s, size_t bytes)
     return true;
 }
 
-/* Most texts are a few bytes, for which a call takes longer than the comparison. */
+/* Compares n bytes for equality. Most texts are a few bytes, for which a call of memcmp() takes longer than the
+ * comparison. */
 static bool same_bytes(const char *a, const char *b, size_t n)
 {
     uint32_t x[2], y[2];

@@ -50,7 +50,7 @@ uint32_t text_set_find(const struct text_set *s, struct text t);
 /* The index of the text, which is copied if it is new. */
 uint32_t text_set_add(struct text_set *s, struct text t);
 
-/* Valid until the next text is added. */
+/* Returns member i, which is valid until the next text is added. */
 static inline struct text text_set_get(const struct text_set *s, size_t i)
 {
     return (struct text){s->bytes + s->start[i], (size_t)(s->start[i + 1] - s->start[i])};

@@ -68,7 +68,7 @@ static struct text find_secret(const struct scheme *scheme, const char *s, size_
     return (struct text){0};
 }
 
-/* Returns the number of bytes by which the text has shrunk. */
+/* Replaces a secret by stars, and returns the number of bytes by which the text has shrunk. */
 static size_t hide(char *secret, size_t n)
 {
     const size_t stars = n < 3 ? n : 3;
@@ -113,7 +113,8 @@ static enum status refuse_scheme(const char *address, struct error *err)
                       "for any other store that rclone knows");
 }
 
-/* Nothing behind the scheme is shown, since a secret may contain any character. */
+/* Fails for an address that holds a secret. Nothing behind the scheme is shown, since a secret may contain any
+ * character. */
 static enum status refuse_secret(const char *address, struct error *err)
 {
     error_set(err, ST_USAGE, "%.*s://***: an address must not hold a user, a key or a query",

@@ -12,8 +12,8 @@
 /* Whether the text, which may be NULL, is an address and not a path. */
 bool address_is(const char *text);
 
-/* ST_OK for NULL, a path, or the address of a store that mtps can use. ST_USAGE with a hint for
- * any other address, and for one that holds a secret. It makes no request. */
+/* Validates an address without making a request. Returns ST_OK for NULL, a path, or the address of a store that mtps
+ * can use. Returns ST_USAGE with a hint for any other address, and for one that holds a secret. */
 enum status address_check(const char *text, struct error *err) MUST_USE;
 
 /* ST_USAGE with a hint if the path, which may be NULL, is an address. */
@@ -27,14 +27,14 @@ enum address_store {
     ADDRESS_HDFS,
     ADDRESS_RCLONE /* rclone://REMOTE/path, with a remote of the user's rclone.conf */
 };
-/* The parts point into the address. */
+/* A parsed address. The parts point into its text. */
 struct address_parts {
     enum address_store store;
     struct text root;    /* the bucket, the name node (which may be empty), or the remote */
     struct text account; /* of abfs://CONTAINER@ACCOUNT.dfs.core.windows.net; else empty */
     const char *key;     /* the rest: "", or from a slash on */
 };
-/* Fails like address_check(). The text must be an address. */
+/* Splits an address into its parts, and fails like address_check(). The text must be an address. */
 enum status address_parse(const char *address, struct address_parts *out, struct error *err) MUST_USE;
 
 /* Replaces the passwords and the queries of all addresses in a text by stars. The text does not

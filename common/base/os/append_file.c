@@ -14,7 +14,8 @@ bool append_file_open(const char *path, struct append_file *f)
     return f->is_open;
 }
 
-/* Some file systems need free space even to truncate, so this may have to be repeated. */
+/* Cuts off an incomplete last record. Some file systems need free space even to truncate, so this may have to be
+ * repeated. */
 static bool remove_torn(struct append_file *f)
 {
     if (!f->torn) return true;

@@ -8,16 +8,16 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* A zeroed struct is a closed file. */
+/* A file that is open for appending records. A zeroed struct is a closed file. */
 struct append_file {
     bool is_open;
     int fd;
     off_t torn; /* bytes of an incomplete record at the end that are still to be removed */
 };
 
-/* Creates the file if necessary. Each function that returns false sets errno. */
+/* Opens the file, and creates it if necessary. Each function here that returns false sets errno. */
 bool append_file_open(const char *path, struct append_file *f);
-/* For a file of lines: also removes an incomplete last line, which a killed writer left. */
+/* Opens a file of lines, and removes an incomplete last line, which a killed writer left. */
 bool append_file_open_lines(const char *path, struct append_file *f);
 /* Appends all n bytes, or none. */
 bool append_file_add(struct append_file *f, const void *record, size_t n);

@@ -21,11 +21,11 @@ enum {
     LINK_BYTES = 32,
     /* How long a file stays unchanged before a writer that is out of sight counts as gone. */
     ABANDONED_S = 24 * 3600,
-    UNLOCKED_ABANDONED_S = 600, /* the same for releases that did not lock their files */
+    UNLOCKED_ABANDONED_S = 600, /* the limit for files of releases that did not lock them */
 };
 static const char ENDING[] = ".tmp", HEX[] = "0123456789abcdef";
 
-/* False when a sweep found the new file before it was locked. */
+/* Locks a new temporary file. Returns false if a sweep found the file before it was locked. */
 static bool lock_new_file(int fd)
 {
     struct stat s;
@@ -57,13 +57,13 @@ static void folder_of(const char *path, char dir[PATH_MAX])
     snprintf(dir, PATH_MAX, "%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
 }
 
-/* Only this link lets a user without privileges give a name to an open file. */
+/* Writes the descriptor's path in /proc. Only this link lets a user without privileges give a name to an open file. */
 static void link_of(int fd, char link[LINK_BYTES])
 {
     snprintf(link, LINK_BYTES, "/proc/self/fd/%d", fd);
 }
 
-/* The named file comes first, to show before any work that its name can be made. */
+/* Creates a named file first, to show before any work that its name can be made. */
 enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f, struct error *err)
 {
     char dir[PATH_MAX], link[LINK_BYTES];
@@ -183,7 +183,7 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
     return state == HOLDER_GONE;
 }
 
-/* With `target` NULL, it removes the temporary files of any target. */
+/* Removes the abandoned temporary files of `target` in a folder, or those of any target if it is NULL. */
 static void sweep(const char *dir, const char *target)
 {
     const char **names;

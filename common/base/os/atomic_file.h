@@ -15,7 +15,7 @@
 enum atomic_sync {
     ATOMIC_SYNC_NONE,     /* nothing: for caches whose readers check the contents */
     ATOMIC_SYNC_CONTENTS, /* the old file or the complete new one */
-    ATOMIC_SYNC_ALL,      /* the new file */
+    ATOMIC_SYNC_ALL,      /* the new file survives a power failure */
 };
 
 struct atomic_file {
@@ -28,9 +28,8 @@ struct atomic_file {
  * takes a path may open f->temp. On ST_CANTCREATE, errno says why. */
 enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *f, struct error *err) MUST_USE;
 
-/* The same for folders that no later job may sweep. The file has no name while it is
- * written, so it ends with a writer that is killed. Where the file system cannot do that,
- * as on NFS, this is atomic_file_open(). */
+/* Like atomic_file_open(), for folders that no later job may sweep. The file has no name while it is written, so it
+ * ends with a writer that is killed. Where the file system cannot do that, as on NFS, this is atomic_file_open(). */
 enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f, struct error *err) MUST_USE;
 
 /* Ends the writing. With `written` ST_OK the file takes its name. Otherwise, and when that

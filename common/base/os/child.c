@@ -43,7 +43,8 @@ static void set_action(int number, void (*handler)(int))
     if (number) sigaction(number, &action, NULL);
 }
 
-/* A handler of the parent must not run here, where it would change the parent's memory. */
+/* Sets the child's signal actions and mask. A handler of the parent must not run here, where it would change the
+ * parent's memory. */
 static void set_signals(const struct child_spec *spec, const sigset_t *inherited)
 {
     struct sigaction action;
@@ -56,7 +57,7 @@ static void set_signals(const struct child_spec *spec, const sigset_t *inherited
     pthread_sigmask(SIG_SETMASK, spec->mask ? spec->mask : inherited, NULL);
 }
 
-/* Returns only on a failure, with errno set. */
+/* Executes the program in the child. Returns only on a failure, with errno set. */
 static void execute(const struct child_spec *spec, pid_t parent, const sigset_t *mask)
 {
     const struct rlimit cpu = {spec->cpu_seconds, spec->cpu_seconds};
@@ -94,7 +95,7 @@ enum status child_start(const struct child_spec *spec, pid_t *pid, struct error 
 {
     assert(spec->argv && spec->argv[0]);
     assert(!spec->close_other_fds || spec->keep_fd <= 0);
-    volatile int failure = 0; /* the child writes it */
+    volatile int failure = 0; /* the child process writes its errno here */
     const pid_t parent = getpid();
     sigset_t all, mask;
     sigfillset(&all);

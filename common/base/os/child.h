@@ -19,38 +19,39 @@ struct child_stream {
     int fd;           /* or, if above 0, a descriptor; STDOUT_FILENO is the child's own */
 };
 
-/* Fields that are zero change nothing, but SIGPIPE always has its default action. */
+/* Describes a child process to start. Fields that are zero change nothing, but SIGPIPE always has its default
+ * action. */
 struct child_spec {
     const char *const *argv;        /* ends with NULL */
     const char *program;            /* NULL: argv[0], searched for in PATH */
     const char *const *environment; /* ends with NULL; NULL: the parent's */
     struct child_stream in, out, errors;
-    bool close_other_fds; /* also those without FD_CLOEXEC, such as MPI's */
+    bool close_other_fds; /* close even the descriptors without FD_CLOEXEC, such as MPI's */
     int keep_fd;          /* stays open in spite of FD_CLOEXEC */
     bool own_group;       /* a process group of its own: Ctrl-C does not reach it */
-    int death_signal;     /* sent to it when the thread that started it ends */
-    unsigned cpu_seconds; /* it is killed after so much processor time */
-    const sigset_t *mask; /* its blocked signals; NULL: the caller's (see background.h) */
-    int ignored[2];       /* signals that it ignores until it sets its own handlers */
-    int restored;         /* a signal that the parent ignores and it must not */
+    int death_signal;     /* sent to the child when the thread that started it ends */
+    unsigned cpu_seconds; /* the child is killed after so much processor time */
+    const sigset_t *mask; /* the child's blocked signals; NULL: the caller's (see background.h) */
+    int ignored[2];       /* signals that the child ignores until it sets its own handlers */
+    int restored;         /* a signal that the parent ignores and the child must not */
 };
 
 /* How a child ended. */
 struct child_exit {
     int code;   /* as a shell gives it: the exit code, or 128 + signal */
-    int signal; /* that killed it, or 0 */
+    int signal; /* the signal that killed the child, or 0 */
 };
 
-/* On ST_NOINPUT the program was not started and errno says why. Otherwise child_wait() or
+/* Starts a child process. On ST_NOINPUT the program was not started and errno says why. Otherwise child_wait() or
  * child_poll() must see its end. */
 enum status child_start(const struct child_spec *spec, pid_t *pid, struct error *err) MUST_USE;
 
-/* The same, with the child's standard output in a pipe; the caller closes *output. */
+/* Like child_start(), with the child's standard output in a pipe; the caller closes *output. */
 enum status child_start_piped(const struct child_spec *spec, pid_t *pid, int *output, struct error *err) MUST_USE;
 
 /* Waits for the end. A child whose exit status cannot be had counts as failed, with 127. */
 struct child_exit child_wait(pid_t pid);
-/* Does not wait: false while the child runs. */
+/* Checks without waiting whether the child has ended. Returns false while it runs. */
 bool child_poll(pid_t pid, struct child_exit *end) MUST_USE;
 
 /* ST_OK for exit code 0. Else `failure`, with "the command 'NAME' failed with exit code N"

@@ -24,7 +24,8 @@ static uint64_t read_number(const char *dir, const char *name)
     return n;
 }
 
-/* The page cache counts as used memory, but the kernel frees it when the group needs to. */
+/* Returns the bytes of one list of the page cache. They count as used memory, but the kernel frees them when the
+ * group needs to. */
 static uint64_t reclaimable(const char *dir, const char *list)
 {
     char path[PATH + 64], name[64];
@@ -40,7 +41,7 @@ static uint64_t reclaimable(const char *dir, const char *list)
 /* Gives the limit of one group, or UINT64_MAX when it has none. */
 typedef uint64_t (*limit_fn)(const char *dir, bool first_version);
 
-/* False if the group has no limit, for which version 1 writes a huge number. */
+/* Reads a group's memory limit and use. Returns false if it has no limit, for which version 1 writes a huge number. */
 static bool read_memory(const char *dir, bool first_version, uint64_t *limit, uint64_t *used)
 {
     *limit = read_number(dir, first_version ? "memory.limit_in_bytes" : "memory.max");
@@ -69,7 +70,8 @@ static unsigned stalled_percent(const char *dir)
     return percent;
 }
 
-/* Any group that reads large files fills its limit with the page cache, which alone does no harm. */
+/* Returns a group's memory limit if it is reached, or else UINT64_MAX. Any group that reads large files fills its
+ * limit with the page cache, which alone does no harm. */
 static uint64_t reached_in(const char *dir, bool first_version)
 {
     enum { STALLED_PERCENT = 25 };
@@ -190,7 +192,8 @@ size_t allowed_cores(void)
 
 size_t usable_cores(void)
 {
-    /* It is read once, or the process's own threads would lower it. The mask may still grow. */
+    /* The cores that the thread limits allow. They are read once, or the process's own threads would lower them. The
+     * affinity mask may still grow. */
     static _Atomic size_t fitting;
     if (!fitting) fitting = thread_limits_cores("", CPU_SETSIZE);
     const size_t cores = allowed_cores(), most = fitting;

@@ -43,7 +43,7 @@ void file_calls_end(struct file_call *call)
     errno = why;
 }
 
-/* The link in /proc is read without asking the file server. */
+/* Finds the path of a call's file. A descriptor's link in /proc is read without asking the file server. */
 static bool name_file(const struct file_call *call, char path[PATH_MAX])
 {
     char link[32], target[PATH_MAX] = "";

@@ -6,7 +6,8 @@
 #include <limits.h>
 #include <stdbool.h>
 
-/* It lives on the caller's stack. The caller sets `path` or `fd`, and leaves the rest zero. */
+/* A running call of a file system. It lives on the caller's stack. The caller sets `path` or `fd`, and leaves the
+ * rest zero. */
 struct file_call {
     const char *path;
     int fd;
@@ -15,11 +16,11 @@ struct file_call {
     struct file_call *older;
 };
 
-/* Both keep errno, and take no lock unless calls are recorded. */
+/* Mark the beginning and the end of a call. Both keep errno, and take no lock unless calls are recorded. */
 void file_calls_begin(struct file_call *call);
 void file_calls_end(struct file_call *call);
 
-/* Recording is off at first. */
+/* Turns the recording of calls on or off. It is off at first. */
 void file_calls_record(bool on);
 /* Makes every call one tick older. Gives the age and the file of the oldest, or 0 if there is
  * none. Reads of pipes and sockets do not count. */

@@ -25,8 +25,8 @@ static enum file_lock_result by_flock(int fd, enum file_lock_mode mode)
     return FILE_LOCK_TAKEN;
 }
 
-/* These locks belong to the open file. The classic ones would end when the process closes
- * any descriptor of the file. */
+/* Takes an fcntl() lock that belongs to the open file. A classic one would end when the process closes any
+ * descriptor of the file. */
 static enum file_lock_result by_fcntl(int fd, enum file_lock_mode mode)
 {
     struct flock all = {.l_type = mode == FILE_LOCK_EXCLUSIVE ? F_WRLCK : F_RDLCK};
@@ -56,10 +56,10 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode)
 /* ---- holders ---- */
 
 struct holder {
-    uint32_t host; /* a hash of its name and its boot id: one kernel has its locks */
+    uint32_t host; /* a hash of the host's name and boot id: one kernel has its locks */
     uint32_t pids; /* a hash of the boot id and the pid namespace; 0 if unknown */
     uint32_t pid;
-    uint32_t born; /* in ticks since the boot, because pids are used again */
+    uint32_t born; /* the start time in ticks since the boot, because pids are used again */
 };
 
 static void read_line(const char *path, char *line, int size)
@@ -71,7 +71,7 @@ static void read_line(const char *path, char *line, int size)
 
 struct process {
     uint32_t pid, born; /* 0 if /proc does not show the process */
-    bool has_ended;     /* but its parent has not collected it */
+    bool has_ended;     /* the process has ended, but its parent has not collected it */
 };
 
 static struct process read_process(const char *path)
@@ -109,7 +109,7 @@ void holder_name(char name[HOLDER_NAME_SIZE])
     snprintf(name, HOLDER_NAME_SIZE, "%" PRIx32 "-%" PRIx32 "-%" PRIx32 "-%" PRIx32, h.host, h.pids, h.pid, h.born);
 }
 
-/* Gives the length of the name, or 0 if the text does not begin with one. */
+/* Parses a holder's name, and returns its length, or 0 if the text does not begin with one. */
 static int parse_holder(const char *text, struct holder *h)
 {
     uint32_t *const fields[] = {&h->host, &h->pids, &h->pid, &h->born};
@@ -148,6 +148,6 @@ enum holder_state holder_state(const char *name, enum file_lock_result lock)
     if (is_in_sight && !is_running(&h)) return HOLDER_GONE;
     if (h.host != self.host) return HOLDER_OUT_OF_SIGHT;
     if (is_in_sight) return HOLDER_LIVES;
-    /* It ran in another container of this host, whose locks this kernel would know. */
+    /* The holder ran in another container of this host, whose locks this kernel would know. */
     return lock == FILE_LOCK_TAKEN ? HOLDER_GONE : HOLDER_OUT_OF_SIGHT;
 }

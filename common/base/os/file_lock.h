@@ -16,7 +16,7 @@ enum file_lock_mode {
 
 enum file_lock_result {
     FILE_LOCK_TAKEN,
-    FILE_LOCK_HELD,        /* through another open file, perhaps of this process */
+    FILE_LOCK_HELD,        /* the lock is held through another open file, perhaps of this process */
     FILE_LOCK_UNSUPPORTED, /* no holder was found, but one could have been missed */
 };
 
@@ -37,7 +37,8 @@ enum holder_state {
     HOLDER_OUT_OF_SIGHT, /* only a sign of life in the file can tell */
 };
 
-/* `name` begins with a holder's name, and `lock` is what file_lock() said of its file. */
+/* Tells whether a file's holder still lives. `name` begins with the holder's name, and `lock` is what file_lock()
+ * said of the file. */
 enum holder_state holder_state(const char *name, enum file_lock_result lock);
 
 #endif

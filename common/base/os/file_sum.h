@@ -10,10 +10,10 @@
 
 enum { FILE_SUM_PIECE = 16 << 10 };
 
-/* A zeroed struct has no bytes. */
+/* A checksum that is being computed. A zeroed struct has no bytes. */
 struct file_sum {
     uint64_t bytes, of_whole_pieces;
-    char piece[FILE_SUM_PIECE]; /* the bytes after those */
+    char piece[FILE_SUM_PIECE]; /* the bytes after the last whole piece */
 };
 void file_sum_add(struct file_sum *s, const void *data, size_t bytes);
 uint64_t file_sum_value(const struct file_sum *s);

@@ -31,7 +31,8 @@ static _Noreturn void fail(enum status st, const char *what)
     _exit(status_exit_code(st));
 }
 
-/* Ends the process when the client has no more requests. The caller frees the result with free(). */
+/* Reads one field of a request, which the caller frees with free(). Ends the process when the client has no more
+ * requests. */
 static char *read_field(FILE *requests)
 {
     char *text = NULL;
@@ -41,7 +42,7 @@ static char *read_field(FILE *requests)
     return text;
 }
 
-/* The fields end with NULL. */
+/* Reads one request, and returns its fields, which end with NULL. */
 static char **read_request(FILE *requests, int *n_words)
 {
     char *count = read_field(requests);
@@ -55,7 +56,7 @@ static char **read_request(FILE *requests, int *n_words)
     return fields;
 }
 
-/* Gives the copy its working directory and its streams, and ties it to the server. */
+/* Gives the forked process its working directory and its streams, and ties it to the server. */
 static void enter_command(char *const *fields, pid_t server)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -28,7 +28,7 @@ struct fork_server {
     pid_t pid;
     int socket;
     bool is_busy; /* a command is running */
-    int code;     /* of the last command */
+    int code;     /* the exit code of the last command */
 };
 
 /* Begins a command, and first starts the server if there is none. The command reads the file `input` and writes

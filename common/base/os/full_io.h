@@ -10,7 +10,7 @@
 /* In place of an offset: the descriptor's own position, which then advances. Pipes need it. */
 #define FULL_IO_NEXT UINT64_MAX
 
-/* Returns n, or fewer if the file ends first, or -1 after a failure. */
+/* Reads n bytes. Returns n, or fewer if the file ends first, or -1 after a failure. */
 ssize_t full_read(int fd, void *to, size_t n, uint64_t offset);
 /* Returns the number of bytes written, which is below n only after a failure. */
 size_t full_write(int fd, const void *from, size_t n, uint64_t offset);

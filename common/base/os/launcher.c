@@ -39,7 +39,8 @@ static bool size_was_removed(void)
     return false;
 }
 
-/* Slurm names the step in the title of its daemon, and in the control group, which a site cannot hide. */
+/* Whether this process belongs to a Slurm batch script. Slurm names the step in the title of its daemon, and in the
+ * control group, which a site cannot hide. */
 static bool is_in_batch_script(void)
 {
     char text[4096];
@@ -49,7 +50,7 @@ static bool is_in_batch_script(void)
     return process_file_read(getpid(), "cgroup", text, sizeof text) && strstr(text, "/step_batch");
 }
 
-/* A container may hide the task. */
+/* Whether a Slurm task reads from a terminal. If a container hides the task, this process's own input decides. */
 static bool has_terminal(long task)
 {
     char path[64], target[64] = "";
@@ -58,7 +59,8 @@ static bool has_terminal(long task)
     return raw_text_begins_with(target, "/dev/pts/");
 }
 
-/* An interactive shell gives each command a process group of its own. Other interpreters were given no file. */
+/* Whether a Slurm task is an interactive shell or interpreter. Such a shell gives each command a process group of
+ * its own, and other interpreters were given no file. */
 static bool is_interactive(long task)
 {
     char line[4096];
@@ -88,7 +90,7 @@ const struct launcher_start *launcher_start(void)
     if (is_decided) return &start;
     struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
     start = launcher_table_decide(&facts);
-    /* Most processes are alone, and need no look at their scripts. */
+    /* Most processes are alone, so the scripts above them need not be examined. */
     facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
     if (facts.size_was_removed) start = launcher_table_decide(&facts);
     is_decided = true;
@@ -128,7 +130,7 @@ enum status launcher_refuse_once(enum status st)
 
 /* ---- mpirun ---- */
 
-/* `stat` is the line of /proc/PID/stat. */
+/* Whether a process is mpirun or its daemon. `stat` is the line of /proc/PID/stat. */
 static bool is_of_mpirun(const char *stat)
 {
     static const char *const names[] = {"(mpirun", "(mpiexec", "(orte", "(prte", "(hydra_pmi_proxy) "};

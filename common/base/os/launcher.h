@@ -26,7 +26,7 @@ struct launcher_start {
     enum launcher_role role;
     enum launcher_kind kind;
     const char *name, *variable; /* the launcher's command, and a variable without which it is not seen; or NULL */
-    long rank;                   /* 0 if it is alone */
+    long rank;                   /* 0 if the process is alone */
     long size;                   /* 0 if the launcher does not tell */
 };
 
@@ -37,12 +37,13 @@ const struct launcher_start *launcher_start(void);
  * after it. */
 void launcher_hide_from_children(void);
 
-/* These three are parts of that answer. The size counts only the ranks of an MPI job, so it is 1 for a copy. */
+/* These three functions return parts of launcher_start(). The size counts only the ranks of an MPI job, so it is 1
+ * for LAUNCHER_COPY. */
 enum launcher_kind launcher_kind(void);
 long launcher_rank(void);
 long launcher_size(void);
 
-/* For messages, such as "Open MPI 5". */
+/* Returns a launcher's name for messages, such as "Open MPI 5". */
 const char *launcher_name(enum launcher_kind kind);
 
 /* Lets only one process give a refusal that holds for all. It returns `st` in the first that can know of the

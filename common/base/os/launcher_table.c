@@ -11,21 +11,21 @@ enum condition {
     ALWAYS,
     AFTER_FIRST,      /* the rank is above 0: batch scripts also export these variables, for programs that they start */
     IN_STEP,          /* the process is a task of the Slurm step */
-    PMI_OF_STEP,      /* it is such a task, and that step's own PMI has set them */
-    PMI_NOT_OF_SLURM, /* another launcher than srun has set them */
+    PMI_OF_STEP,      /* the process is a task of the step, whose own PMI has set the variables */
+    PMI_NOT_OF_SLURM, /* another launcher than srun has set the variables */
 };
 
 struct launcher {
     const char *name;
-    const char *mark;        /* the variable by which it is recognised */
-    const char *rank, *size; /* size is NULL if it does not tell */
+    const char *mark;        /* the variable by which the launcher is recognised */
+    const char *rank, *size; /* names of variables; size is NULL if the launcher does not tell it */
     enum launcher_kind kind;
     enum condition condition;
     bool connects; /* MPI can make one job of its processes */
 };
 
-/* The first row that fits decides. So a launcher stands before those under which it may itself be started.
- * If it has started only one process, and without MPI, the later rows decide. */
+/* The known launchers. The first row that fits decides, so a launcher stands before those under which it may itself
+ * be started. If it has started only one process, and without MPI, the later rows decide. */
 // clang-format off
 static const struct launcher launchers[] = {
     {"mpirun", "OMPI_COMM_WORLD_SIZE", "OMPI_COMM_WORLD_RANK", "OMPI_COMM_WORLD_SIZE", LAUNCHER_OPEN_MPI_4, ALWAYS, true},

@@ -11,10 +11,10 @@
 
 /* How a process relates to the Slurm step that its variables describe. */
 enum slurm_place {
-    SLURM_IN_TASK,         /* it is a task of that step, or a task's script has started it */
-    SLURM_IN_TERMINAL,     /* a script has started it, in the task that `srun --pty` has given the terminal */
-    SLURM_IN_SHELL,        /* it was typed into that terminal */
-    SLURM_OUTSIDE_OF_STEP, /* it belongs to a batch job that the step has submitted, or to an mpirun in the step */
+    SLURM_IN_TASK,         /* the process is a task of the step, or a task's script has started it */
+    SLURM_IN_TERMINAL,     /* a script has started the process, in the task that `srun --pty` has given the terminal */
+    SLURM_IN_SHELL,        /* the command was typed into the terminal of `srun --pty` */
+    SLURM_OUTSIDE_OF_STEP, /* the process belongs to a batch job that the step has submitted, or to an mpirun in the step */
 };
 
 struct launcher_facts {

@@ -27,13 +27,13 @@ const void *mapped_file_data(const struct mapped_file *f);
  * resident memory. */
 void mapped_file_copy(const struct mapped_file *f, const void *from, size_t bytes, void *to);
 
-/* *offset is that of the byte which could not be read. */
+/* Whether a fault has turned the mapping into zeros. *offset is that of the byte which could not be read. */
 bool mapped_file_is_lost(const struct mapped_file *f, uint64_t *offset);
 /* A hash of the file's size and modification time. It costs one system call, which does not wait
  * for a file server. It is 0 if the system cannot tell. */
 uint64_t mapped_file_stamp(const struct mapped_file *f);
-/* For a reader that will not ask those two. A fault then ends the process, which is better than
- * a result made of zeros. */
+/* Lets a fault in the mapping end the process, for a reader that will ask neither mapped_file_is_lost() nor
+ * mapped_file_stamp(). That is better than a result made of zeros. */
 void mapped_file_unguard(struct mapped_file *f);
 
 #endif

@@ -13,10 +13,10 @@ uint64_t memory_use_available(const char *root);
 /* Resident bytes of a process; 0 when unknown. */
 uint64_t memory_use_resident(const char *root, int pid);
 
-/* The same without the pages of files, which processes share and the system can drop. */
+/* Resident bytes of a process without the pages of files, which processes share and the system can drop. */
 uint64_t memory_use_private(const char *root, int pid);
 
-/* The most of those bytes that the process has had, if its files took no more then than now. */
+/* The peak of memory_use_private(), assuming that the process's files took no more then than now. */
 uint64_t memory_use_private_peak(const char *root, int pid);
 
 /* The peak resident bytes of this process; 0 when unknown. */
@@ -33,13 +33,13 @@ bool memory_use_can_map(size_t bytes);
  * malloc would keep blocks of up to 32 MiB, into which the next phase's arrays seldom fit. */
 void memory_use_give_back(uint64_t freed);
 
-/* Is told that the process is about to take so many more bytes. `what` names their contents, such as "the bundle",
- * and `path` their file. Either may be NULL. Any thread may call it. */
+/* A callback that is told that the process is about to take so many more bytes. `what` names their contents, such as
+ * "the bundle", and `path` their file. Either may be NULL. Any thread may call it. */
 typedef void memory_listener(uint64_t bytes, const char *what, const char *path);
 /* Replaces the listener. A process has none at first. */
 void memory_use_listen(memory_listener *listener);
-/* Tells the listener, unless the bytes are few. Call it before work that takes much memory in many small blocks,
- * or that can name it. mem.h calls it for each block. */
+/* memory_use_expect() announces an allocation to the listener, unless the bytes are few. Call it before work that
+ * takes much memory in many small blocks, or that can name it. mem.h calls it for each block. */
 enum { MEMORY_USE_FEW_BYTES = 8 << 20 };
 void memory_use_expect(uint64_t bytes, const char *what, const char *path);
 

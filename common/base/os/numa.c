@@ -56,7 +56,7 @@ static void stay(void *arg, size_t thread)
 {
     const struct spreading *s = arg;
     const cpu_set_t *set = thread ? numa_place(&s->nodes, thread, s->n_threads) : NULL;
-    if (set) (void)sched_setaffinity(0, sizeof *set, set); /* without it, it is only slower */
+    if (set) (void)sched_setaffinity(0, sizeof *set, set); /* a failure only costs speed */
 }
 
 void numa_spread(struct threads *threads)

@@ -22,7 +22,7 @@ static enum status fail_unless_absent(const char *path, struct error *err)
     return file_error(ST_NOINPUT, err, "cannot read it", path);
 }
 
-/* out->st_mode is 0 unless the path was found. */
+/* Calls stat(), for which absence is no failure. out->st_mode is 0 unless the path was found. */
 static enum status look(const char *path, struct stat *out, struct error *err)
 {
     if (shared_file_stat(path, out) == 0) return ST_OK;

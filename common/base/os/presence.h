@@ -15,7 +15,7 @@
 /* Whether this errno proves that a path does not exist. */
 bool presence_is_absent(int code);
 
-/* These return false only if the file system has said so. */
+/* Test a path, and return false only if the file system has said so, never because a lookup failed. */
 bool presence_may_exist(const char *path);
 bool presence_may_be_dir(const char *path);
 bool presence_may_be_same(const char *a, const char *b);
@@ -31,9 +31,9 @@ DIR *presence_open_dir(const char *path);
 
 /* ---- going on with a warning: "PATH: WHY; CONSEQUENCE" ---- */
 
-/* A process logs each failure once. */
+/* Warns that a path cannot be read, and of the consequence. A process logs each failure once. */
 void presence_warn(const struct error *why, const char *consequence);
-/* The same for an errno, unless it means absence. */
+/* Warns that a path has failed with this errno, unless the errno means absence. */
 void presence_warn_of(const char *path, int code, const char *consequence);
 /* Whether the path is known to exist. Warns if that is unknown. */
 bool presence_is_found(const char *path, const char *consequence);

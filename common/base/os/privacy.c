@@ -43,7 +43,8 @@ void privacy_note_folder(const char *path)
     note_folder(path, &readers);
 }
 
-/* The folders above the working directory are left out. Otherwise a closed home would make every model private. */
+/* Notes who may enter the folders that lead to a file. Those above the working directory are left out, or a closed
+ * home would make every model private. */
 static void note_folders_above(const char *file, struct readers *r)
 {
     char path[PATH_MAX], here[PATH_MAX];

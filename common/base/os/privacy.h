@@ -25,13 +25,13 @@ void privacy_note_folder(const char *path);
 
 /* Has file_mkdirs() limit this folder if it creates it. The path is copied, and may be NULL or an address. */
 void privacy_guard_folder(const char *path);
-/* For file_mkdirs(), which has just created this folder. */
+/* Restricts a folder that file_mkdirs() has just created, if privacy_guard_folder() has named it. */
 void privacy_folder_created(const char *path);
 
 /* Closes a new file or folder to whoever cannot read the inputs. It gets the inputs' group if only that may
  * read them. A file system without permissions leaves it as it is. */
 void privacy_limit(int fd);
-/* Does so for a file that is made from only some inputs. NULL stands for all of them. */
+/* Like privacy_limit(), for a file that is made from only some inputs. NULL stands for all of them. */
 void privacy_limit_to(int fd, const struct readers *only);
 void privacy_limit_folder(const char *path);
 

@@ -10,7 +10,7 @@ size_t process_file_read(long pid, const char *name, char *out, size_t size);
 
 /* The places of numbers in /proc/PID/stat, as proc(5) counts them. */
 enum process_field { PROCESS_PARENT = 4, PROCESS_GROUP = 5, PROCESS_START_TIME = 22 };
-/* Gives one of these numbers, or 0. */
+/* Returns one number of /proc/PID/stat, or 0. */
 unsigned long long process_file_field(long pid, enum process_field field);
 
 /* Whether the process had this environment variable when it started. */

@@ -25,7 +25,7 @@ enum status scratch_folder(const char *word, char *out, size_t size, struct erro
 /* Declares that nothing in this folder has to survive a crash, so that its files are not flushed to disk. A process has
  * one such folder, and names it before it starts threads that write. */
 void scratch_declare(const char *folder);
-/* Calls fsync() on the open file `path`, unless the path begins with that folder. False sets errno. */
+/* Calls fsync() on the open file `path`, unless it lies in the folder of scratch_declare(). False sets errno. */
 bool scratch_sync_unless_declared(int fd, const char *path) MUST_USE;
 
 #endif

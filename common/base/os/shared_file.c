@@ -37,8 +37,8 @@ static size_t parent_length(const char *path, size_t length)
     return length;
 }
 
-/* The folder may itself be remembered as missing. So this goes up to the first one that opens,
- * and down again. */
+/* Reopens the folders above the path. A folder may itself be remembered as missing, so this goes up to the first one
+ * that opens, and down again. */
 void shared_file_refresh(const char *path)
 {
     const size_t parent = parent_length(path, strlen(path));

@@ -17,7 +17,8 @@
 #include "common/base/os/scratch.h"
 
 enum {
-    /* Other programs need the disk too, and Kubernetes evicts pods when less than 15% is free. */
+    /* The room that stays free on the disk. Other programs need it too, and Kubernetes evicts pods when less than
+     * 15% is free. */
     FREE_ONE_IN = 6,
     LEAST_FREE_BYTES = 1 << 30,
     /* Other threads and ranks take room meanwhile, so this is small beside what stays free. */
@@ -39,8 +40,8 @@ void spill_file_close(struct spill_file *f)
 
 /* ---- the host's disk ---- */
 
-/* Files in memory would count against the job's limit, and another file server may be slower than the
- * fallback. So only the known file systems of disks qualify. */
+/* Whether a file lies on a disk of this host. Files in memory would count against the job's limit, and another file
+ * server may be slower than the fallback. So only the known file systems of disks qualify. */
 static bool is_on_own_disk(int fd)
 {
     enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 }; /* which the kernel's headers may lack */
@@ -65,7 +66,7 @@ static bool has_room(const struct spill_file *f, uint64_t bytes)
     return !fstat(f->local.fd, &local) && !stat(f->fallback.dir, &fallback) && local.st_dev == fallback.st_dev;
 }
 
-/* These return why the folder cannot be used, or NULL. */
+/* Opens the local part in a folder. Returns why the folder cannot be used, or NULL. */
 static const char *open_in(struct spill_file *f, const char *dir)
 {
     f->local.dir = dir;

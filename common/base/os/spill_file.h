@@ -15,28 +15,28 @@
 
 struct spill_part {
     const char *dir;
-    int fd; /* -1: it is not open */
+    int fd; /* -1: not open */
     uint64_t bytes;
 };
 
 struct spill_file {
-    struct spill_part local, fallback; /* the file is these two, end to end */
+    struct spill_part local, fallback; /* the file is these two parts, end to end */
     bool has_left_local;
     uint64_t allowed; /* the size of the local part at which the room is checked again */
     pthread_mutex_t lock;
 };
 
-/* Creates nothing yet. The name of the folder is borrowed. */
+/* Prepares a spill file, but creates nothing yet. The name of the fallback folder is borrowed. */
 void spill_file_init(struct spill_file *f, const char *fallback);
 void spill_file_close(struct spill_file *f);
 
-/* Gives the offset of the bytes. Any threads may call it at once. Only the fallback can make it fail. */
+/* Appends bytes, and gives their offset. Any threads may call it at once. Only the fallback folder can make it fail. */
 enum status spill_file_append(struct spill_file *f, const void *bytes, size_t n, uint64_t *at,
                               struct error *err) MUST_USE;
 /* Reads the bytes of one call of spill_file_append(). Any threads may read while none appends. */
 enum status spill_file_read(const struct spill_file *f, uint64_t at, void *to, size_t n, struct error *err) MUST_USE;
 
-/* All that this process has written to fallback folders, for `mtps plan`. */
+/* The bytes that this process has written to fallback folders, for `mtps plan`. */
 uint64_t spill_file_fallback_bytes(void);
 
 #endif

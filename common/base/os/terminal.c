@@ -21,10 +21,10 @@ enum {
     BLOCK = 8 << 10
 };
 
-/* A write may end in the middle of a character. */
+/* The state of the escaping between writes, since a write may end in the middle of a character. */
 struct filter {
     int n_missing; /* bytes of the current UTF-8 character */
-    uint32_t held; /* its first one or two bytes, while it may become a control character */
+    uint32_t held; /* the character's first one or two bytes, while it may become a control character */
 };
 
 struct escaping_stream {
@@ -89,7 +89,7 @@ static bool write_all(int fd, const char *bytes, size_t n)
     return full_write(fd, bytes, n, FULL_IO_NEXT) == n;
 }
 
-/* Returns 0 after a failure, as stdio expects; errno has the reason. */
+/* Writes escaped bytes for a stdio stream. Returns 0 after a failure, as stdio expects; errno has the reason. */
 static ssize_t write_escaped(void *cookie, const char *bytes, size_t n)
 {
     struct escaping_stream *s = cookie;

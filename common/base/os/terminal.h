@@ -39,11 +39,12 @@ size_t terminal_columns(int fd);
 bool terminal_is_watched(int fd);
 
 enum { TERMINAL_TEXT_COLUMNS = 100 };
-/* The width for tables and sentences: that constant, or less on a narrower terminal. */
+/* Returns the width for tables and sentences: TERMINAL_TEXT_COLUMNS, or less on a narrower terminal. */
 size_t terminal_text_columns(int fd);
 
 #define TERMINAL_VARIABLES "MTPS_COLUMNS_OF_"
-/* Sets variables with that prefix, which tell the ranks that this process starts of its terminal. */
+/* Sets variables with the prefix TERMINAL_VARIABLES, which describe this process's terminal to the ranks that it
+ * starts. */
 void terminal_tell_ranks(void);
 
 /* Copies a line of text, broken between words so that it fits the columns. Later lines are

@@ -16,12 +16,13 @@ enum {
     STACK_BYTES = 8 << 20, /* the default of Linux */
     /* Computing, reading and saving each have threads, and a worker shares its cores with a server. */
     TASKS_PER_CORE = 6,
-    /* Their stacks must leave room for the data. */
+    /* The virtual memory that a core needs: its threads' stacks must leave room for the data. */
     BYTES_PER_CORE = 8 * STACK_BYTES,
     PROGRAM_BYTES = 256 << 20
 };
 
-/* A process's folder of tasks has two links, and one more for each thread. */
+/* Counts the threads of all of this user's processes. A process's folder of tasks has two links, and one more for
+ * each thread. */
 static size_t tasks_of_user(const char *root)
 {
     char pattern[PATH_MAX];
@@ -55,7 +56,8 @@ static size_t left_of(size_t limit, size_t used)
     return limit > used ? limit - used : 0;
 }
 
-/* `ulimit -u` counts the threads of all processes of a user other than root. */
+/* Returns how many of the wanted threads `ulimit -u` allows. It counts the threads of all processes of a user other
+ * than root. */
 static size_t tasks_for_user(const char *root, size_t wanted)
 {
     struct rlimit limit;

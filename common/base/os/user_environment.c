@@ -11,7 +11,7 @@
 static const char **kept; /* ends with NULL, and lasts as long as the process */
 static bool is_of_other_process;
 
-/* setenv() and unsetenv() change the array, but never free a string. */
+/* Copies only the array of pointers: setenv() and unsetenv() change the array, but never free a string. */
 enum status user_environment_keep(struct error *err)
 {
     size_t n = 0;

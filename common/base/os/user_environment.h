@@ -7,16 +7,16 @@
 
 #include "common/base/status.h"
 
-/* The three changes must precede all threads. */
+/* The three functions that change the kept environment must be called before any thread starts. */
 
 /* Remembers the present environment. */
 enum status user_environment_keep(struct error *err) MUST_USE;
-/* Replaces it by the one with which that process has started, unless that cannot be read. */
+/* Replaces the kept environment by the one with which process `pid` has started, unless that cannot be read. */
 void user_environment_take_from(long pid);
 /* Removes the entries that `is_foreign` chooses, unless the environment was taken from another process. */
 void user_environment_drop(bool (*is_foreign)(const char *entry));
 
-/* For child_spec.environment. It is NULL before user_environment_keep(). */
+/* Returns the kept environment, for child_spec.environment. It is NULL before user_environment_keep(). */
 const char *const *user_environment(void);
 
 #endif

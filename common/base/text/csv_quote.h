@@ -10,7 +10,8 @@
 enum csv_quote_mode {
     /* For programs: the field reads back as the same bytes. */
     CSV_QUOTE_EXACT,
-    /* For both: a field that csv_could_run() gets an apostrophe in front. Ids such as -5, -aB_x and @ann stay. */
+    /* For programs and spreadsheets: a field that csv_could_run() gets an apostrophe in front. Ids such as -5, -aB_x
+     * and @ann stay. */
     CSV_QUOTE_SAFE,
     /* For spreadsheets, which run a cell as a formula if it begins with =, +, -, @, a tab
      * or a CR. Such a field gets an apostrophe in front, unless it is a negative number. */

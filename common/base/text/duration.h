@@ -4,9 +4,9 @@
 
 enum { DURATION_SIZE = 32 };
 
-/* A negative duration or NaN becomes "0 s". Returns out. */
+/* Formats a duration into `out`, and returns out. A negative duration or NaN becomes "0 s". */
 const char *duration_text(double seconds, char out[DURATION_SIZE]);
-/* The same, but in days from two days on: "7.5 d". */
+/* Like duration_text(), but in days from two days on: "7.5 d". */
 const char *duration_text_long(double seconds, char out[DURATION_SIZE]);
 
 #endif

@@ -13,19 +13,19 @@ struct every_cfg {
     double seconds;
 };
 
-/* Each function returns false unless the whole text is such a value. */
+/* Parses a truth value. Each parser here returns false unless the whole text is a value of its kind. */
 bool number_bool(const char *text, bool *out);
-/* 1024, 64k, 200M, 2G: the units are powers of 1000. */
+/* Parses a count such as 1024, 64k, 200M or 2G. The units are powers of 1000. */
 bool number_count(const char *text, uint64_t *out);
-/* A finite decimal number. */
+/* Parses a finite decimal number. */
 bool number_real(const char *text, double *out);
-/* 0.2 or 20%; *percent says which form it was. */
+/* Parses a fraction, as 0.2 or 20%; *percent says which form it was. */
 bool number_share(const char *text, double *out, bool *percent);
-/* 90, 90 s, 1.5 min, 2 h, 1 d, 500 ms */
+/* Parses a duration such as 90, 90 s, 1.5 min, 2 h, 1 d or 500 ms. */
 bool number_seconds(const char *text, double *out);
-/* 4096, 512 MiB, 1G: the units are powers of 1024. */
+/* Parses a size such as 4096, 512 MiB or 1G. The units are powers of 1024. */
 bool number_bytes(const char *text, uint64_t *out);
-/* 2000 steps, 1 epoch, 10 min. Sets one field of *out and leaves the others. */
+/* Parses a period such as 2000 steps, 1 epoch or 10 min. Sets one field of *out and leaves the others. */
 bool number_period(const char *text, struct every_cfg *out);
 
 /* The shortest text that reads back as the same number. */

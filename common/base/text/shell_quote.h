@@ -7,8 +7,8 @@
 /* Appends the word, in quotes if a shell needs them. */
 void shell_quote(struct buffer *b, const char *word);
 
-/* The same as an argument of a message: shell_word(path).text lasts until the statement ends.
- * A word that is too long for a message becomes "...". */
+/* A quoted word as an argument of a message: shell_word(path).text lasts until the statement ends. A word that is
+ * too long for a message becomes "...". */
 struct shell_word {
     char text[1024];
 };

@@ -6,14 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Its magnitude is `digits` times ten to the power of `exponent`. */
+/* A decimal number, whose magnitude is `digits` times ten to the power of `exponent`. */
 struct shortest {
     uint64_t digits; /* without trailing zeros */
     int exponent;
     double value; /* the nearest double, with the sign */
 };
 
-/* x is a finite float of `width` bytes: 2, 4 or 8. */
+/* Returns the shortest decimal that rounds to x, which is a finite float of `width` bytes: 2, 4 or 8. */
 struct shortest shortest_of(double x, size_t width);
 
 #endif

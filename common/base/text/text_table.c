@@ -40,7 +40,7 @@ static const char *next_row(const char *row)
     return strchr(row + 1, '\n');
 }
 
-/* False, with an empty text, if the row ends before that column. */
+/* Copies one cell of a row. Returns false, with an empty text, if the row ends before that column. */
 static bool get_cell(const char *row, size_t column, char out[CELL_BYTES])
 {
     const char *at = row + 1;
@@ -51,7 +51,7 @@ static bool get_cell(const char *row, size_t column, char out[CELL_BYTES])
     return true;
 }
 
-/* It is 0 only if no row has that column. */
+/* Returns the width of a column's widest cell. It is 0 only if no row has that column. */
 static size_t widest_cell(const struct text_table *t, size_t column)
 {
     size_t widest = 0;
@@ -64,7 +64,7 @@ static size_t widest_cell(const struct text_table *t, size_t column)
     return widest;
 }
 
-/* Long names give way to the other columns, but keep a third of the line. */
+/* Returns the width of the first column. Long names give way to the other columns, but keep a third of the line. */
 static size_t width_of_names(const struct text_table *t, size_t width)
 {
     size_t names = widest_cell(t, 0), others = 0;
@@ -102,7 +102,7 @@ static void add_row(const struct text_table *t, const struct column_block *b, co
 {
     size_t done[MAX_BLOCK_COLUMNS] = {0};
     for (bool continues = true; continues;) {
-        size_t spaces = 0; /* they wait for a text, so that no line ends with them */
+        size_t spaces = 0; /* spaces are written only before a text, so that no line ends with them */
         continues = false;
         for (size_t i = 0; i < b->n; i++) {
             char cell[CELL_BYTES], *rest = cell + done[i];

@@ -29,7 +29,7 @@ void text_table_cell(struct text_table *t, const char *fmt, ...) PRINTF_LIKE(2, 
 void text_table_print(const struct text_table *t, FILE *out);
 void text_table_log(const struct text_table *t, enum log_level level, const char *topic);
 
-/* The table is empty afterwards, and can be filled again. */
+/* Frees the cells. The table is empty afterwards, and can be filled again. */
 void text_table_free(struct text_table *t);
 
 #endif

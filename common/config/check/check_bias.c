@@ -20,7 +20,7 @@ static enum status find_listed(struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* Without sampling no task is decisive. */
+/* Finds the *decisive* tasks of data.negatives, whose labels make a row positive. Without sampling there are none. */
 static enum status check_negatives(struct settings *s, struct error *err)
 {
     struct negatives_cfg *c = &s->data.negatives;

@@ -6,7 +6,8 @@
 #include "common/config/config.h"
 #include "common/config/late_event.h"
 
-/* Shorter periods could not be told apart in a time that is stored in seconds since 1970. */
+/* The shortest period of a counter, in seconds. Shorter ones could not be told apart in a time that is stored in
+ * seconds since 1970. */
 static const double SHORTEST_PERIOD = 1e-3;
 
 const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name)
@@ -94,8 +95,8 @@ bool counters_read_earlier_rows(const struct data_cfg *data)
     return false;
 }
 
-/* The default of `keep` cannot depend on the column: the same file must go on resuming the runs
- * that it has started. So a feature that drops a history's newest values gets a warning. */
+/* Warns of a feature that drops a history's newest values. The default of `keep` cannot depend on the column
+ * instead: the same file must go on resuming the runs that it has started. */
 static enum status warn_of_cut_history(struct settings *s, size_t feature, struct error *err)
 {
     const struct feature_cfg *f = &s->features[feature];

@@ -1,4 +1,5 @@
-/* Loading knows no checkpoint, so it assumes that a hot start loads all. common/config/load/hot_mode.h corrects that. */
+/* The mode of a hot start that the file leaves open. Loading knows no checkpoint, so it assumes `all`.
+ * common/config/load/hot_mode.h corrects that. */
 #ifndef MTPS_CONFIG_CHECK_CHECK_HOT_START_H
 #define MTPS_CONFIG_CHECK_CHECK_HOT_START_H
 

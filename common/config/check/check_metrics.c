@@ -17,7 +17,7 @@ size_t settings_top_index(const struct settings *s, const char *kind, const char
     return SIZE_MAX;
 }
 
-/* 0 means that there is none. */
+/* Returns the default K of metrics.top_k, or 0 if there is none. */
 static size_t default_top_k(const struct settings *s)
 {
     if (s->retrieve) return RETRIEVAL_TOP_K;

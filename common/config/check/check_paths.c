@@ -17,7 +17,8 @@ static enum status check_path_or_address(const char *key, const char *text, stru
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
 }
 
-/* A pattern takes the folders that it matches only in a followed job. */
+/* Whether an entry of `files` includes the address. A pattern takes the folders that it matches only in a followed
+ * job. */
 static bool covers(const struct settings *s, const char *files, const char *address)
 {
     size_t n = strlen(files);
@@ -26,7 +27,8 @@ static bool covers(const struct settings *s, const char *files, const char *addr
     return s->follow.enabled && !fnmatch(files, address, FNM_PATHNAME | FNM_LEADING_DIR);
 }
 
-/* The job would read what it writes, and a followed one would never stop doing so. */
+/* Refuses an output address within the data. The job would read what it writes, and a followed one would never stop
+ * doing so. */
 static enum status check_outside(const struct settings *s, const char *key, const char *address, const char *files,
                                  struct error *err)
 {

@@ -7,7 +7,7 @@
 
 enum { MOST_PARAMS = 256, LONGEST_NAME = 64 };
 
-/* Such a name needs no quotes in an expression, a tensor's name, a metric or a URL. */
+/* Whether a name needs no quotes in an expression, a tensor's name, a metric or a URL. */
 static bool is_plain(const char *name)
 {
     size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789");

@@ -8,8 +8,8 @@
 
 /* ---- the task ---- */
 
-/* Retrieval needs the user's column for its seen items, its metrics and its requests. A group that
- * is an expression cannot stand in for it. */
+/* Lets data.user default to data.group, unless that is an expression. Retrieval needs the user's column for its seen
+ * items, its metrics and its requests. */
 static void default_user(struct data_cfg *d)
 {
     if (d->user.text || !d->group.text) return;
@@ -18,8 +18,8 @@ static void default_user(struct data_cfg *d)
     d->user = d->group;
 }
 
-/* Retrieval tasks share the items, their vectors and the negatives. A stored configuration has those
- * keys only in the first task, so that one --set changes them for all. */
+/* Gives a later retrieval task the keys that all share: the items, their vectors and the negatives. A stored
+ * configuration has those keys only in the first task, so that one --set changes them for all. */
 static enum status take_shared_keys(struct settings *s, const struct task_cfg *t, struct error *err)
 {
     const char *first_name = s->tasks[s->n_ranking_tasks].name;
@@ -41,7 +41,7 @@ static enum status take_shared_keys(struct settings *s, const struct task_cfg *t
     return ST_OK;
 }
 
-/* Both kinds of tasks keep their written order. */
+/* Moves the ranking tasks before the retrieval tasks. Both kinds keep their written order. */
 static void put_ranking_first(struct settings *s)
 {
     s->n_ranking_tasks = 0;
@@ -54,7 +54,8 @@ static void put_ranking_first(struct settings *s)
     }
 }
 
-/* The first task's biases are those of all. A later task adds its own to them. */
+/* Names the feature of a retrieval task's item biases. The first task's biases are those of all, and a later task
+ * adds its own to them. */
 static enum status name_biases(struct settings *s, struct task_cfg *t, struct error *err)
 {
     struct retrieve_cfg *r = &t->retrieve;
@@ -166,7 +167,8 @@ static struct table_cfg *table_named(const struct settings *s, const char *name)
     return NULL;
 }
 
-/* Rows come and go with those of the item's table, and have one float that starts at 0. */
+/* Adds the table of item biases. Its rows come and go with those of the item's table, and have one float that starts
+ * at 0. */
 static enum status add_bias_table(struct settings *s, const char *name, const char *item_table, struct error *err)
 {
     struct table_cfg *table = table_named(s, name);
@@ -202,7 +204,8 @@ static enum status check_bias_name(const struct settings *s, const char *task, c
     return ST_OK;
 }
 
-/* As a feature of its own, a bias is stored, published and hot-started like any embedding. */
+/* Adds the item biases as a feature of their own, so that they are stored, published and hot-started like any
+ * embedding. */
 static enum status add_bias_feature(struct settings *s, const char *task, struct retrieve_cfg *r, struct error *err)
 {
     TRY(check_bias_name(s, task, r, err));

@@ -6,8 +6,8 @@
 #include "common/config/seen.h"
 #include "common/upgrade/config.h"
 
-/* Evaluation's own search does not restart the list of retrieve.seen, so a `gap` there may only let go
- * of users who have left. */
+/* The least `gap` of the list of retrieve.seen. Evaluation's own search does not restart that list, so a `gap` there
+ * may only let go of users who have left. */
 static const double LEAST_GAP_S = 30 * 86400;
 
 const struct counter_cfg *seen_items(const struct data_cfg *data)
@@ -35,7 +35,8 @@ const struct text_cfg *seen_clock(const struct data_cfg *data)
     return NULL;
 }
 
-/* The items of a session are not all that a user has seen, so a list with `gap` does not count. */
+/* Returns the longest list counter of the user's items, or NULL. The items of a session are not all that a user has
+ * seen, so a list with `gap` does not count. */
 static const struct counter_cfg *longest_list(const struct data_cfg *data, const char *item_column)
 {
     const struct counter_cfg *best = NULL;
@@ -74,7 +75,7 @@ bool counter_has_histories(const struct settings *s, const struct counter_cfg *c
     return counter_is_untimed(c) || (seen && !strcmp(seen, c->name));
 }
 
-/* An expression that mentions the item's column may give its ids. */
+/* Whether a list counter may hold item ids. Any expression that mentions the item's column may give them. */
 static bool may_list_items(const struct counter_cfg *c, const struct retrieve_cfg *r)
 {
     const char *value = c->value.text;

@@ -8,7 +8,7 @@
 
 struct alignment {
     struct settings *s;
-    bool *is_read;  /* [n_blocks] by the sequence at work */
+    bool *is_read;  /* [n_blocks] whether the current sequence reads the block */
     size_t *groups; /* [n_counters] equal for the lists that are aligned with each other */
 };
 
@@ -130,7 +130,8 @@ static enum status align_pair(struct alignment *a, const struct block_cfg *seque
     return ST_OK;
 }
 
-/* Each list joins the first one that has the same rows, or else is reported with the very first. */
+/* Aligns the list counters of one sequence block. Each list joins the first one that has the same rows, or else is
+ * reported with the very first. */
 static enum status align_sequence(struct alignment *a, size_t block, size_t *lists, struct error *err)
 {
     const struct data_cfg *data = &a->s->data;
@@ -164,7 +165,7 @@ static void insert_once(struct list_cfg *sorted, const char *text)
     sorted->v[at] = text;
 }
 
-/* Lists of one and the same value are aligned as they are. */
+/* Fills in `beside` and `filler` of an aligned list counter. Lists of one and the same value need neither. */
 static enum status fill_beside(struct alignment *a, size_t counter, struct error *err)
 {
     struct data_cfg *data = &a->s->data;

@@ -27,7 +27,8 @@ static bool misfits_products(const struct settings *s, const struct table_cfg *v
     return true;
 }
 
-/* One file must serve for a comparison of model types, so this is no error. */
+/* Makes a table ignore its vectors, with a warning, if the model type cannot use them. One file must serve for a
+ * comparison of model types, so this is no error. */
 static enum status leave_out(struct settings *s, struct table_cfg *t, struct error *err)
 {
     t->vectors.text = NULL;
@@ -68,7 +69,7 @@ enum status check_vectors(struct settings *s, struct error *err)
                                 .center = t->center,
                                 .dtype = t->dtype,
                                 .init.kind = INIT_ZERO,
-                                .optimizer.kind = OPT_SGD, /* which has no state */
+                                .optimizer.kind = OPT_SGD, /* SGD has no state */
                                 .admit.min_count = 1,
                                 .at = t->at};
     }

@@ -107,8 +107,8 @@ static bool is_script(const struct list_cfg *command, size_t i)
     return shell && before[0] == '-' && before[1] != '-' && before[strlen(before) - 1] == 'c';
 }
 
-/* The placeholder must be a whole argument, or end one like --input={file}. Inside the text
- * of an awk or Python program, a file name would be run as code. */
+/* Whether the placeholder {file} is a whole argument, or ends one like --input={file}. Inside the text of an awk or
+ * Python program, a file name would be run as code. */
 static bool is_argument(const char *text)
 {
     const char *found = strstr(text, COMMAND_FILE);

@@ -5,7 +5,7 @@
 
 #include "common/config/config.h"
 
-/* No expression has these signs outside a string. */
+/* Separates a written condition from the resolved one. No expression has these signs outside a string. */
 static const char MARK[] = " #= ";
 
 static const char *find_mark(const char *text)

@@ -12,11 +12,11 @@
 /* The text of any expression of these settings, as the user wrote it. */
 struct text splits_written(const struct settings *s, const struct text_cfg *expression);
 
-/* Gives one of the three conditions a resolved text, which is copied. */
+/* Gives the `where` of data.train, data.eval or data.valid a resolved text, which is copied. */
 enum status splits_resolve(struct settings *s, struct text_cfg *where, const char *resolved,
                            struct error *err) MUST_USE;
 
-/* Takes up what a stored configuration has resolved. */
+/* Uses the resolved conditions that a stored configuration has. */
 void splits_adopt(struct settings *s);
 
 #endif

@@ -111,7 +111,8 @@ static const struct score_cfg *score_once_named(const struct settings *s, const 
     return NULL;
 }
 
-/* An unknown name is taken for that of a removed task, unless it was just typed or resembles a known one. */
+/* Whether an unknown task name was just typed or resembles a known one. Otherwise it is taken for that of a removed
+ * task. */
 static bool is_mistyped(const struct settings *s, const char *name)
 {
     bool is_near = nearest_word(name, (const char *[]){"mean"}, 1);
@@ -120,7 +121,7 @@ static bool is_mistyped(const struct settings *s, const char *name)
     return is_near || has_origin(s, STOP_TASK_KEY, "--set");
 }
 
-/* A job that follows a log hot-starts from its own checkpoint, without hot_start.from. */
+/* Whether the run may hot-start. A job that follows a log does so from its own checkpoint, without hot_start.from. */
 static bool starts_hot(const struct settings *s)
 {
     return s->hot_start.given && (s->hot_start.from || s->follow.enabled);

@@ -34,9 +34,10 @@ enum status stop_rule_adapt(struct settings *s, struct error *err) MUST_USE;
 bool stop_rule_is_open(const struct settings *s);
 
 struct stop_rule stop_rule_of(const struct settings *s);
-/* The metric is NULL if memory is short, which stop_rule_put() reports. */
+/* Returns the early stopping rule that follows this task. Its metric is NULL if memory is short, which
+ * stop_rule_put() reports. */
 struct stop_rule stop_rule_for_task(const struct settings *s, const struct task_cfg *t);
-/* The rule's metric must be a known one. */
+/* Whether an early stopping rule suits the tasks. Its metric must be a known one. */
 bool stop_rule_suits(const struct settings *s, struct stop_rule rule);
 /* Copies the rule into the settings and their effective tree. stop_rule_is_open() is then true. */
 enum status stop_rule_put(struct settings *s, struct stop_rule rule, struct error *err) MUST_USE;

@@ -25,7 +25,7 @@ static const struct node *scalar_of(const struct node *map, const char *key)
     return value && value->kind == NODE_SCALAR ? value : NULL;
 }
 
-/* Enters a dim of a table. *loses: a higher layer that was entered has another value. */
+/* Records a dim of a table. *loses is set if a higher layer that was recorded has another value. */
 static enum status enter(struct dims *d, const char *table, const struct node *dim, bool *loses)
 {
     uint32_t at = text_set_add(&d->tables, raw_text_of(table));
@@ -53,8 +53,8 @@ static enum status enter_tables(struct dims *d, struct node *tables)
     return ST_OK;
 }
 
-/* Enters the dim of features[*at]. A name that loses leaves its group; *at is then its place,
- * and the rest of the group is the next element. */
+/* Records the dim of features[*at]. A name whose dim is overridden leaves its group; *at is then its place, and the
+ * rest of the group is the next element. */
 static enum status enter_feature(struct dims *d, struct node *features, size_t *at)
 {
     const struct node *element = features->items[*at];

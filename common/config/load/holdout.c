@@ -4,7 +4,7 @@
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"
 
-/* The first training only gives figures, and is repeated if they are lost. */
+/* Turns off the outputs of the first training, which only gives figures, and is repeated if they are lost. */
 static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
 
 /* Gives the source a `where` that holds if both its own and `condition` do. */
@@ -29,7 +29,8 @@ enum status holdout_split(struct arena *a, struct node *data, const struct text_
     return narrow(a, train, others, chosen->at, err);
 }
 
-/* With data.eval, training refuses the key. Other commands set data.eval to name their input. */
+/* Whether data.holdout applies. With data.eval, training refuses the key, and other commands set data.eval to name
+ * their input. */
 static bool holds_out(const struct settings *s)
 {
     const struct data_cfg *d = &s->data;

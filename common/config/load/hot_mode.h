@@ -5,7 +5,7 @@
 
 #include "common/config/settings.h"
 
-/* For a new hot start, after the other keys are inherited. */
+/* Chooses the mode of a new hot start. Call it after the other keys are inherited. */
 enum status hot_mode_choose(struct settings *s, const char *config, struct error *err) MUST_USE;
 /* Gives a run that goes on the mode that it began with. `then` may be NULL. */
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;

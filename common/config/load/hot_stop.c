@@ -36,8 +36,8 @@ static bool old_rule_suits(const struct settings *s, const struct settings *then
            (!has_k || node_equal(config_node(s, "metrics.top_k"), config_node(then, "metrics.top_k")));
 }
 
-/* Without a new task, the checkpoint's rule goes on. So a run resumes with the rule that it began
- * with, and the days after an added task stop like the first one. */
+/* Chooses the early stopping rule. Without a new task, the checkpoint's rule goes on. So a run resumes with the rule
+ * that it began with, and the days after an added task stop like the first one. */
 static struct stop_rule choose(const struct settings *s, const struct settings *then, enum inheritance how)
 {
     if (!then) return stop_rule_for_task(s, s->tasks);
@@ -46,7 +46,8 @@ static struct stop_rule choose(const struct settings *s, const struct settings *
     return stop_rule_for_task(s, added ? added : s->tasks);
 }
 
-/* *then stays NULL if the text is NULL or invalid. Whatever loads the checkpoint reports the latter. */
+/* Parses a checkpoint's configuration. *then stays NULL if the text is NULL or invalid. Whatever loads the
+ * checkpoint reports the latter. */
 static enum status parse(const char *config, struct settings **then, struct error *err)
 {
     const bool lacks_memory =

@@ -7,7 +7,7 @@
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/settings.h"
 
-/* For settings_inherit(). Chooses the rule again if loading has chosen its task. */
+/* Chooses the early stopping rule again if loading has chosen its task. settings_inherit() calls it. */
 enum status hot_stop_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
 /* Logs which task and metric stop the training, if they differ from the written ones or from the

@@ -16,7 +16,7 @@ struct include {
     struct error *err;
 };
 
-/* Paths in `include` start at the folder of the file that says it. */
+/* Resolves a path in `include`, which starts at the folder of the file that says it. */
 static const char *beside(struct arena *a, const char *file, const char *path)
 {
     const char *slash = strrchr(file, '/');
@@ -26,8 +26,8 @@ static const char *beside(struct arena *a, const char *file, const char *path)
 
 static enum status read_bases(struct include *inc, const char *file, struct included *own, size_t depth);
 
-/* The outermost file alone decides the version, so that a file keeps its meaning when one
- * that it includes moves to a newer version. */
+/* Validates and removes an included file's `version`. The outermost file alone decides the version, so that a file
+ * keeps its meaning when one that it includes moves to a newer version. */
 static enum status drop_version(struct include *inc, struct node *root)
 {
     size_t at = node_find(root, "version"), version;

@@ -4,7 +4,7 @@
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
 
-/* Adds the key to *kept, unless `kept` is NULL. */
+/* Sets a task's key in the tree, and adds it to *kept unless `kept` is NULL. */
 static enum status write_key(struct settings *s, const char *task, const char *key, const char *text, const char **kept,
                              struct error *err)
 {

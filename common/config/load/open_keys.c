@@ -1,4 +1,5 @@
-/* The findings have the form of a stored configuration, so one code reads both. */
+/* Fills in the keys that a file leaves open. What was found in the rows has the form of a stored configuration, so
+ * one code reads both. */
 #include "common/config/load/open_keys.h"
 
 #include <assert.h>
@@ -62,7 +63,7 @@ static bool is_computed(const struct node *feature)
     return node_get(feature, "expr") || node_get(feature, "cross") || node_get(feature, "column");
 }
 
-/* A higher layer may have said what a plain column is. */
+/* Whether the rows must still settle a feature's kind. A higher layer may have said what a plain column is. */
 static bool is_open_feature(const struct node *entry)
 {
     return entry->is_open && !is_computed(entry) && !node_get(entry, "kind") && !node_get(entry, "bucketize") &&
@@ -268,11 +269,11 @@ enum status open_keys_note_newest(struct settings *s, const char *time, const ch
 struct filling {
     const struct settings *s;
     struct arena *arena;
-    const struct node *earlier, *found; /* each may be NULL */
+    const struct node *earlier, *found; /* the checkpoint's tree, and the findings; each may be NULL */
     struct error *err;
 };
 
-/* `keys` ends with NULL, and `from` may be NULL. */
+/* Copies the listed keys that `to` lacks. `keys` ends with NULL, and `from` may be NULL. */
 static enum status copy_missing(const struct filling *f, const struct node *from, const char *const *keys,
                                 struct node *to)
 {
@@ -298,7 +299,7 @@ static const char *loss_of(const struct node *task)
     return loss ? loss : "bce";
 }
 
-/* `used` is the checkpoint's entry or the `found` one. Each may be NULL. */
+/* Records an open key's value as a decision. `used` is the checkpoint's entry or the `found` one. Each may be NULL. */
 static void record(const struct filling *f, struct decision d, const char *(*value_of)(const struct node *),
                    const struct node *used, const struct node *found)
 {
@@ -494,7 +495,8 @@ static struct text find_hash(const struct node *root)
     return (struct text){0};
 }
 
-/* *out stays NULL while nothing is known about the rows. */
+/* Writes the condition that selects this fraction of the rows for testing. *out stays NULL while nothing is known
+ * about the rows. */
 static enum status share_condition(const struct filling *f, double share, const char **out)
 {
     *out = text_of(child(child(f->found, "data"), "newest"));
@@ -506,7 +508,8 @@ static enum status share_condition(const struct filling *f, double share, const 
     return *out ? ST_OK : config_no_memory(f->err);
 }
 
-/* Scoring reads no training rows, so a share by time stands for the checkpoint's test rows. */
+/* Copies the checkpoint's definition of the test rows. Scoring reads no training rows, so that stands for a split by
+ * time. */
 static enum status take_earlier_rows(const struct filling *f, struct node *data)
 {
     const char *const keys[] = {node_get(data, "eval") ? "eval" : "holdout", NULL};
@@ -529,7 +532,8 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
-/* A model that matches by spelling has had no finding. */
+/* Sets data.decimal to comma if the checkpoint or else the rows say so. A model that matches by spelling has had no
+ * such finding. */
 static enum status fill_decimal(const struct filling *f, struct node *data)
 {
     const struct node *from = child(f->earlier ? f->earlier : f->found, "data");

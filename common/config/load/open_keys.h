@@ -16,9 +16,10 @@
 
 /* ---- for commands ---- */
 
-/* Whether the file of these settings has such keys, filled in or not. */
+/* Whether the file of these settings leaves any keys for the rows to settle, filled in or not. */
 bool open_keys_exist(const struct settings *s);
-/* These two hold until the keys are filled in, which expands patterns. */
+/* Whether the file leaves a feature's kind, or a task's loss, to the rows. Both are valid until the keys are filled
+ * in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
 /* Whether the file of a feed with data.user leaves out both retrieve.keep_seen and retrieve.seen. */
@@ -34,7 +35,8 @@ bool open_keys_is_found(const struct settings *s, const char *path);
 /* Where the file asks for a share of test rows, or NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
-/* `keys` is a mapping as flow text, such as {bucketize: 32}. The reason goes to the run's decisions. */
+/* Notes the keys that the rows suggest for a feature. `keys` is a mapping as flow text, such as {bucketize: 32}. The
+ * reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys, const char *reason,
                                    struct error *err) MUST_USE;
 /* Adds the feature NAME_as_number, which reads the same column with these keys. */
@@ -45,19 +47,20 @@ enum status open_keys_note_comma(struct settings *s, struct error *err) MUST_USE
 enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,
                                 struct error *err) MUST_USE;
-/* A message about the loss that was noted for this task. It waits for open_keys_tell_losses(),
- * because a checkpoint may still bring another loss. */
+/* Stores a message about the loss that was noted for this task. It waits for open_keys_tell_losses(), because a
+ * checkpoint may still bring another loss. */
 enum status open_keys_note_message(struct settings *s, const char *task, const char *text, bool is_warning,
                                    struct error *err) MUST_USE;
-/* `values` are arguments of concat(). Rows with the same values stay together. */
+/* Notes that a hash chooses the test rows. `values` are arguments of concat(). Rows with the same values stay
+ * together. */
 enum status open_keys_note_hash(struct settings *s, const char *values, struct error *err) MUST_USE;
-/* The arguments of newest(), whose `list` may be NULL. */
+/* Notes that the newest rows are the test rows. `time` and `list`, which may be NULL, are the arguments of newest(). */
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list, struct error *err) MUST_USE;
 
 /* Logs the noted messages of the tasks whose loss comes from the rows. Without `knows_checkpoint`,
  * the messages of a hot start say that its checkpoint comes first. */
 void open_keys_tell_losses(const struct settings *s, bool knows_checkpoint);
-/* The same for one task, which no checkpoint has. */
+/* Logs the noted message about the loss of one task, which no checkpoint has. */
 void open_keys_tell_loss(const struct settings *s, const char *task);
 /* Warns where a checkpoint's choice has replaced a finding, and may not suit the new rows. */
 void open_keys_warn_of_kept(const struct settings *s);
@@ -70,7 +73,7 @@ const char *open_keys_describe_rows(const char *condition, char *out, size_t siz
 struct node;
 /* Whether an entry of `features` or `tasks`, which may be NULL, was written in its short form. */
 bool open_keys_among(const struct node *entries);
-/* The number if it is between 0 and 1, and otherwise 0. `value` may be NULL. */
+/* Returns a node's number if it is between 0 and 1, and otherwise 0. `value` may be NULL. */
 double open_keys_share_of(const struct node *value);
 /* Fills in a copy of the written tree. `earlier` is the tree of a stored configuration, or NULL. */
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier,

@@ -9,7 +9,7 @@
 struct rewrite {
     struct arena *arena;
     const struct settings *main;
-    const struct node *pretrain; /* with its defaults filled in */
+    const struct node *pretrain; /* the section `pretrain`, with its defaults filled in */
     struct node *root;           /* the copy that is rewritten */
     struct name_match features;  /* of pretrain.features */
     struct error *err;
@@ -36,7 +36,7 @@ static const char *const fixed_changes[] = {"pretrain=",
                                             "tasks={}",
                                             "model={type: share_bottom, bottom: {norm: layer}, towers: {layers: []}}"};
 
-/* A NULL value is a failed allocation, so callers need no check of their own. */
+/* Sets a key of a mapping. A NULL value is a failed allocation, so callers need no check of their own. */
 static enum status put(const struct rewrite *w, struct node *map, const char *key, struct node *value)
 {
     if (value != NULL && node_put(w->arena, map, key, value->at, value)) return ST_OK;
@@ -101,7 +101,8 @@ static bool share_file(const struct list_cfg *a, const struct list_cfg *b)
     return false;
 }
 
-/* A side table built from the pretraining's own files would leak its labels. */
+/* Makes pretrain.data the training data, and drops each side table that is built from its files, which would leak
+ * its labels. */
 static enum status write_data(const struct rewrite *w)
 {
     const struct settings *s = w->main;
@@ -136,7 +137,7 @@ static enum status check_dependency(const struct settings *s, const char *featur
     return error_hint(err, ST_USAGE, "add '%s' to pretrain.features, or remove '%s' from it", part, feature);
 }
 
-/* A cross needs both of its features in pretrain.features, and attention needs its target. */
+/* Checks that pretrain.features has both features of each cross, and the target of each attention. */
 static enum status check_dependencies(const struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->n_features; i++) {

@@ -19,11 +19,11 @@ enum {
     KIND_OF_JOB = RETRIEVES_FINISHED | RETRIEVES_FOLLOWED,
 };
 
-/* A cosine does not depend on the length of a vector, so what counts is the ratio of the rate to
- * the initial values. The general defaults make the first gradients a thousand times too large,
- * and AdaGrad never recovers from those. SGD does not slow down, so with it the biases of a
- * followed job stay with the present. Beside ranking tasks the embeddings must keep their small
- * initial values, and a plain dot product leaves their gradients small.
+/* The defaults of retrieval. A cosine does not depend on the length of a vector, so what counts is the ratio of the
+ * rate to the initial values. The general defaults make the first gradients a thousand times too large, and AdaGrad
+ * never recovers from those. SGD does not slow down, so with it the biases of a followed job stay with the present.
+ * Beside ranking tasks the embeddings must keep their small initial values, and a plain dot product leaves their
+ * gradients small.
  *
  * Of two rows with one key, the first that holds gives the value. */
 const struct retrieval_default retrieval_defaults[] = {
@@ -70,10 +70,10 @@ const struct retrieval_trait_text retrieval_traits[] = {
 struct filling {
     struct arena *arena;
     struct node *root;
-    const struct node *earlier; /* or NULL */
+    const struct node *earlier; /* the checkpoint's tree, or NULL */
     enum inheritance how;
     const struct node *tasks;
-    size_t first; /* of the tasks that retrieve */
+    size_t first; /* the index of the first retrieval task */
     const char *item;
     unsigned traits;
     struct error *err;
@@ -109,7 +109,7 @@ static bool says_bool(const struct node *map, const char *key, bool wanted)
     return number_bool(text_of(child(map, key)), &value) && value == wanted;
 }
 
-/* "adam" of both `adam` and {adam: {lr: 0.1}}. */
+/* Returns the name of a choice: "adam" for both `adam` and {adam: {lr: 0.1}}. */
 static const char *choice_of(const struct node *node)
 {
     return text_of(count(node, NODE_MAP) == 1 ? node->keys[0] : node);
@@ -173,7 +173,8 @@ static unsigned traits_of_rates(const struct filling *f)
     return init ? RETRIEVES_UNTUNED : RETRIEVES_UNTUNED | RETRIEVES_AT_USUAL_RATES;
 }
 
-/* Both sides must be equally wide, and a file may rely on the general dim for that. */
+/* Whether the default width of embeddings may change. Both sides must be equally wide, and a file may rely on the
+ * general dim for that. */
 static bool has_free_width(const struct filling *f)
 {
     const struct node *features = child(f->root, "features");
@@ -229,7 +230,8 @@ struct place {
     size_t n;
 };
 
-/* Later retrieval tasks take the keys of `retrieve` from the first one. */
+/* Whether a default's key applies to this task. Later retrieval tasks take the keys of `retrieve` from the first
+ * one. */
 static bool is_for_task(const struct filling *f, const char *key, size_t task)
 {
     bool is_first = task == f->first;
@@ -270,7 +272,7 @@ static enum status add_keys(const struct filling *f, struct node *to, const stru
     return ST_OK;
 }
 
-/* A written value stays. A written choice, such as an optimiser, gets the keys that it lacks if
+/* Adds a default unless the key is written. A written choice, such as an optimiser, gets the keys that it lacks if
  * `value` has chosen the same. */
 static enum status put_value(const struct filling *f, struct node *map, const char *key, struct node *value)
 {
@@ -310,7 +312,8 @@ static const char *earlier_task(const struct filling *f, size_t task)
     return first < count(tasks, NODE_MAP) ? tasks->keys[first]->text : NULL;
 }
 
-/* Trained weights need their settings, even if a hot start changes the kind of model or job. */
+/* Whether a key takes the checkpoint's value instead of the default. Trained weights need their settings, even if a
+ * hot start changes the kind of model or job. */
 static bool is_inherited(const struct filling *f, const struct retrieval_default *row, size_t task)
 {
     if (!f->earlier) return false;
@@ -321,7 +324,8 @@ static bool is_inherited(const struct filling *f, const struct retrieval_default
     return kinds & RETRIEVES_FOLLOWED ? follows(f->earlier) : f->how == INHERIT_RUN;
 }
 
-/* *out stays NULL if the checkpoint lacks the key, as it may lack the entry of a table. */
+/* Copies the checkpoint's value of a key. *out stays NULL if the checkpoint lacks the key, as it may lack the entry
+ * of a table. */
 static enum status find_earlier(const struct filling *f, const char *key, size_t task, struct node **out)
 {
     struct place place;
@@ -346,8 +350,8 @@ static enum status add_row(const struct filling *f, const struct retrieval_defau
     return put_at(f, &place, value);
 }
 
-/* Without an entry, biases are admitted and evicted as the item's embeddings are. An entry that
- * was added for them must not end that. */
+/* Gives the added entries of bias tables the keys of the item's table. Without an entry, biases are admitted and
+ * evicted as the item's embeddings are, and adding one must not end that. */
 static enum status complete_bias_tables(const struct filling *f, size_t n_written)
 {
     const struct node *tables = child(f->root, "tables");

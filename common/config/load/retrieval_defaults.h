@@ -26,7 +26,7 @@ enum inheritance {
  * that were not loaded from a file. INHERIT_RUN includes own_dim_keep(), for any settings. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
-/* The stored configurations that give each kind of keys. Each may be NULL. */
+/* The stored configurations from which each kind of keys is inherited. Each may be NULL. */
 struct inherited {
     const char *open_keys; /* with the defaults of retrieval, if former_defaults is set too */
     const char *former_defaults;
@@ -36,7 +36,8 @@ enum status settings_inherit_apart(struct settings *s, struct inherited from, en
 
 /* ---- inside common/config ---- */
 
-/* A row holds if a configuration has all of its traits. */
+/* Properties of a configuration. A row of retrieval_defaults[] applies if the configuration has all of the row's
+ * traits. */
 enum retrieval_trait {
     RETRIEVES_ALONE = 1 << 0,
     RETRIEVES_BESIDE_RANKING = 1 << 1,
@@ -53,15 +54,16 @@ enum retrieval_trait {
 };
 
 struct retrieval_default {
-    /* In a key, TASK is each retrieval task, ITEM_bias the table of the first one's biases, and
-     * ITEM_bias_TASK that of each later one's. */
+    /* The key's path. TASK stands for each retrieval task, ITEM_bias for the table of the first one's biases, and
+     * ITEM_bias_TASK for that of each later one's. */
     const char *key;
-    const char *value; /* flow text */
+    const char *value; /* as flow-style YAML */
     unsigned traits;
 };
 extern const struct retrieval_default retrieval_defaults[]; /* ends with a NULL key */
 
-/* By the number of a trait's bit, and ending with a NULL name. The manual is made from these. */
+/* The name and meaning of a trait, for the manual. retrieval_traits[] is indexed by the number of a trait's bit, and
+ * ends with a NULL name. */
 struct retrieval_trait_text {
     const char *name, *meaning;
 };

@@ -27,7 +27,7 @@ static enum status wrap(struct arena *a, struct node **place, const char *key, s
     return ST_OK;
 }
 
-/* One word stands for a list of it. With a comma, it is a list that lacks its brackets. */
+/* Turns a single word into a list. A word with a comma is a list that lacks its brackets. */
 static enum status make_list(struct arena *a, struct node **place, struct error *err)
 {
     if (!is_word(*place) || is_number(*place) || strchr((*place)->text, ',')) return ST_OK;
@@ -37,7 +37,7 @@ static enum status make_list(struct arena *a, struct node **place, struct error 
     return ST_OK;
 }
 
-/* Each column of a range gets its own entry, because their kinds may differ. */
+/* Adds a feature entry for each column of a name or a range, because their kinds may differ. */
 static enum status add_columns(struct arena *a, const struct node *word, struct node *features, struct error *err)
 {
     struct name_list names = {0};
@@ -71,7 +71,7 @@ static enum status expand_features(struct arena *a, struct node **place, struct 
     return ST_OK;
 }
 
-/* An entry of a list of tasks is NAME, {NAME: ...} or {name: NAME, ...}. */
+/* Adds an entry of a list of tasks, which is NAME, {NAME: ...} or {name: NAME, ...}. */
 static enum status add_task(struct arena *a, struct node *entry, struct node *tasks, struct error *err)
 {
     struct node *name = node_take(entry, "name"), *task = entry;

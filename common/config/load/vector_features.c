@@ -127,8 +127,8 @@ static bool only_shortens(const struct node *model)
     return n && except && n == except->n && n + 1 == blocks->n && child(input, "concat") && lists(of, "*");
 }
 
-/* A network that reads these blocks would bypass cross layers. If a later file or --set adds such
- * layers, it reads those instead. */
+/* Removes model.bottom.of if a later file or --set adds cross layers. A network that reads those inputs would bypass
+ * the cross layers. */
 static void give_way_to_cross(const struct node *model, const char *feature)
 {
     struct node *bottom = child(model, "bottom");
@@ -224,7 +224,8 @@ static bool is_dense(const struct node *feature)
     return is_text(child(feature, "kind"), "dense");
 }
 
-/* The earlier weights fit only the numbers as that feature has prepared them. */
+/* Copies `default` and `transform` from the checkpoint's feature, because the earlier weights fit only numbers that
+ * are prepared in that way. */
 static enum status copy_preparation(struct arena *a, const struct node *from, struct node *to, struct error *err)
 {
     static const char *const keys[] = {"default", "transform"};
@@ -261,7 +262,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
     return make_dense(s, root, t, !is_in_log, err);
 }
 
-/* A network that has read a dense vector directly would lose those weights behind a new block. */
+/* Removes the blocks in front of dense vectors that the checkpoint's network has read directly. It would lose those
+ * weights behind a new block. */
 static void keep_direct_inputs(const struct settings *s, struct node *root, const struct node *earlier)
 {
     struct node *model = child(root, "model");

@@ -11,13 +11,15 @@
  * wrong in it is left for binding to report. */
 enum status vector_features_adapt(struct settings *s, struct node *root, struct error *err) MUST_USE;
 
-/* Without a written `kind`, the rows or a checkpoint may still make the feature dense (open_keys.h). */
+/* Whether some vector feature, or the named one, has no written `kind`, so that the rows or a checkpoint may still
+ * make it dense (open_keys.h). */
 bool vector_features_are_open(const struct settings *s);
 bool vector_feature_is_open(const struct settings *s, const char *name);
 /* Notes that the source "train", "valid" or "eval" has the feature's column itself. The first note counts. */
 enum status vector_feature_note_column(struct settings *s, const char *name, const char *source,
                                        struct error *err) MUST_USE;
-/* Decides in a copy of the written tree. `earlier` is the tree of a stored configuration, or NULL. */
+/* Decides which vector features become dense, in a copy of the written tree. `earlier` is the tree of a stored
+ * configuration, or NULL. */
 enum status vector_features_inherit(struct settings *s, struct node *root, const struct node *earlier,
                                     enum inheritance how, struct error *err) MUST_USE;
 

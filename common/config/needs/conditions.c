@@ -32,8 +32,8 @@ static bool is_in(const struct need_site *site, const char *section)
     return !strcmp(site->section, section);
 }
 
-/* The least writer of a need that `cause` decides. Whoever types that key, as in
- * --set hot_start.mode=cold, means to turn off the keys of the file that depend on it. */
+/* Returns the lowest writer to be warned about a need that `cause` decides. Whoever types that key, as in --set
+ * hot_start.mode=cold, means to turn off the keys of the file that depend on it. */
 static enum writer unless_typed(const struct node *cause)
 {
     return value_is_typed(cause) ? WRITER_TYPED : WRITER_IN_FILE;
@@ -70,8 +70,8 @@ static bool reads_only_jsonl(const struct need_site *site)
     return true;
 }
 
-/* The least writer of a need that the format of the key's source decides. Python and `train --from` type the
- * format of the rows that replace those of the file. */
+/* Returns the lowest writer to be warned about a need that the format of the key's source decides. Python and `train
+ * --from` type the format of the rows that replace those of the file. */
 static enum writer unless_format_is_typed(const struct need_site *site)
 {
     static const char *const formats[] = {"data.format", "data.train.format", "data.eval.format", "data.valid.format"};
@@ -85,7 +85,8 @@ static bool scores_test(const struct need_site *site)
     return site->command->scored && !strcmp(site->command->scored, "data.eval");
 }
 
-/* Beside the test rows, only counters and retrieval read the training and validation rows. */
+/* Whether the command reads only the test rows. Beside those, only counters and retrieval read the training and
+ * validation rows. */
 static bool scores_only_test_rows(const struct need_site *site)
 {
     return scores_test(site) && !site->s->data.n_counters && !site->s->retrieve;
@@ -113,7 +114,7 @@ static bool names_other_files(const struct need_site *site)
     return false;
 }
 
-/* A folder or a pattern may cover each path that begins like it. */
+/* Whether two lists of files may overlap. A folder or a pattern may cover each path that begins like it. */
 static bool may_share_files(const struct list_cfg *a, const struct list_cfg *b)
 {
     for (size_t i = 0; i < a->n; i++)
@@ -133,8 +134,8 @@ static bool may_read_training_rows(const struct need_site *site)
            may_share_files(test, &d->train.files);
 }
 
-/* Of the keys that shape only training, some also reach the reported losses, the reading of rows, the loading
- * of tables or `eval --against`. */
+/* Whether a key may affect scoring. Of the keys that shape only training, some also reach the reported losses, the
+ * reading of rows, the loading of tables or `eval --against`. */
 static bool may_shape_scoring(const struct need_site *site)
 {
     static const char *const sections[] = {"data", "data.joins.events", "tasks", "calibration", "cluster"};
@@ -165,7 +166,7 @@ static bool takes(const struct node *own, const struct node *general)
     return !overrides(own, general, value_is_typed(general));
 }
 
-/* The site is an entry of `tables`. */
+/* Whether some table uses the site, which is an entry of `tables`. */
 static bool some_table_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -178,19 +179,20 @@ static bool some_table_takes(const struct need_site *site)
     return open_keys_exist(s);
 }
 
-/* Only the type blocks reads `output`. */
+/* Whether the model reads `output`, which only the type `blocks` does. */
 static bool reads_outputs(const struct settings *s)
 {
     return preset_uses(&s->model, option_find(&option_task, "output"));
 }
 
-/* The gate that omoe's tasks share, and that of each lower level of ple, belong to no task. */
+/* Whether the model has a gate that belongs to no task: the one that omoe's tasks share, or that of a lower level of
+ * ple. */
 static bool has_shared_gate(const struct settings *s)
 {
     return !preset_uses(&s->model, option_find(&option_task, "gate")) || s->model.expert_levels > 1;
 }
 
-/* The site is model.towers, model.gates, model.output or model.experts.own. */
+/* Whether some task inherits the site, which is model.towers, model.gates, model.output or model.experts.own. */
 static bool some_task_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -216,7 +218,7 @@ static bool has_tower(const struct need_site *site)
     return false;
 }
 
-/* A later retrieval task without a user_side has a copy of the first one's. */
+/* Whether the site is in a copy of the first retrieval task's user_side, which a later task without its own gets. */
 static bool is_copied_side(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -266,7 +268,8 @@ static bool has_other_embeddings(const struct settings *s)
     return s->model.n_blocks || s->retrieve || s->pretrain.given;
 }
 
-/* The site is in a feature or a table. False if only the wide part of wide_deep reads that table. */
+/* Whether the table of the site, which is in a feature or a table, may have embeddings. False if only the wide part
+ * of wide_deep reads it. */
 static bool may_be_embedded(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -294,7 +297,8 @@ static bool has_id_feature(const struct settings *s)
     return open_keys_exist(s);
 }
 
-/* The types without a place for cross layers have no dense layers, except for blocks. */
+/* Whether the model may have matrix products. The types without a place for cross layers have no dense layers,
+ * except for blocks. */
 static bool may_multiply_matrices(const struct settings *s)
 {
     if (!preset_lacks_cross(&s->model) || has_other_embeddings(s) || has_bias_tower(s)) return true;
@@ -328,14 +332,15 @@ static bool has_loss(const struct task_cfg *t, const char *name)
     return !strcmp(loss_names[t->loss], name);
 }
 
-/* A table with evict.each_epoch is exempt from the schedule, even in a single epoch. */
+/* Whether the learning rate has a warm-up or a decay. A table with evict.each_epoch is exempt from that schedule,
+ * even in a single epoch. */
 static bool has_schedule(const struct settings *s)
 {
     return s->train.schedule.warmup_steps || s->train.schedule.decay != DECAY_NONE;
 }
 
-/* The least writer of a need that the epochs decide. The file may also be that of a hot start or a followed job,
- * which the command line has turned off. */
+/* Returns the lowest writer to be warned about a need that the epochs decide. The file may also be that of a hot
+ * start or a followed job, which the command line has turned off. */
 static enum writer unless_epochs_are_typed(const struct need_site *site)
 {
     static const char *const causes[] = {"train.epochs", "train.schedule", "hot_start", "follow"};
@@ -344,7 +349,7 @@ static enum writer unless_epochs_are_typed(const struct need_site *site)
     return WRITER_IN_FILE;
 }
 
-/* A followed job may later load its own checkpoint, whatever the mode. */
+/* Whether a hot start may load any weights. A followed job may later load its own checkpoint, whatever the mode. */
 static bool loads_parts(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;

@@ -7,28 +7,29 @@
 
 /* What the settings do not say about the command that reads them. */
 struct need_command {
-    bool retrains; /* it is `mtps retrain`, which publishes and may start hot on later days */
-    /* The source that a stored model scores: "data.eval", "data.valid" or "data.train". NULL: it trains. */
+    bool retrains; /* the command is `mtps retrain`, which publishes and may start hot on later days */
+    /* The source that a stored model scores: "data.eval", "data.valid" or "data.train". NULL: the command trains. */
     const char *scored;
-    struct list_cfg files; /* which the command line names in place of that source's */
-    bool has_config;       /* it has -c, so its options may repeat those of the training */
+    struct list_cfg files; /* the files that the command line names in place of the scored source's */
+    bool has_config;       /* the command has -c, so its options may repeat those of the training */
 };
 
-/* A key in its place. */
+/* A key of a configuration whose needs are being checked, with its surroundings. */
 struct need_site {
     const struct settings *s;
     const struct need_command *command;
-    /* Of the mapping around the key, without the names of elements: "tasks.tower". */
+    /* The path of the mapping around the key, without the names of elements: "tasks.tower". */
     const char *section;
     const char *key;
-    const struct node *map, *value; /* that mapping, and the key's value */
-    size_t element;                 /* the number of the feature, table, task or side table around it */
+    const struct node *map, *value; /* the mapping around the key, and the key's value */
+    size_t element;                 /* the number of the feature, table, task or side table around the key */
     unsigned shapes;                /* enum option_shapes; 0 for a mapping of keys */
 };
 
-/* A command that scores is asked only for the needs that concern commands, so all others hold. */
+/* Whether a key's need (need.h) is met. A command that scores is asked only for the needs that concern commands, so
+ * all others hold. */
 bool need_holds(enum need need, const struct need_site *site);
-/* The least writer who is warned if the need does not hold. */
+/* Returns the lowest enum writer (writers.h) whose value gets a warning if the need does not hold. */
 enum writer need_least_writer(enum need need, const struct need_site *site);
 
 #endif

@@ -5,7 +5,7 @@
 #include "common/config/presets/presets.h"
 #include "common/config/table/option_rows.h"
 
-/* A failed allocation is remembered by the arena, and unmet_find() asks it at the end. */
+/* The state of unmet_find(). The arena remembers a failed allocation, and is asked at the end. */
 struct search {
     struct arena *arena;
     const struct settings *s;
@@ -117,8 +117,8 @@ static bool is_in_same_file(const struct node *a, const struct node *b)
     return a && a->at.file && b->at.file && !strcmp(a->at.file, b->at.file);
 }
 
-/* Under `model`, one file may hold the sizes of several types. It has mistaken the key if it names a type, and sizes
- * only the parts of others. */
+/* Whether a file names a model type, and sizes only the parts of other types. It has then mistaken the key, whereas
+ * one file may well hold the sizes of several types. */
 static bool sizes_only_other_types(const struct search *x, const struct key *k)
 {
     const struct node *model = config_node(x->s, "model");
@@ -153,7 +153,8 @@ static bool lacks_any(struct search *x, const struct key *k)
 
 static void visit_mapping(struct search *x, const struct option_group *group, const struct node *map, struct place p);
 
-/* The settings have the retrieval tasks last, so a task's number is not its place in the tree. */
+/* Returns an element's index in the settings. They have the retrieval tasks last, so a task's index is not its place
+ * in the tree. */
 static size_t number_of(const struct settings *s, const struct option *o, const char *name, size_t place)
 {
     for (size_t k = 0; o->group == &option_task && k < s->n_tasks; k++)
@@ -170,7 +171,8 @@ static const char *name_of(const struct search *x, const struct key *list, size_
     return text ? text : "";
 }
 
-/* The needs of `tables` are asked for each entry, because they concern only one of them. */
+/* Visits each element of a list of features, tasks or the like. The needs of `tables` are asked for each entry,
+ * because they concern only one of them. */
 static void visit_elements(struct search *x, const struct key *list)
 {
     for (size_t i = 0; i < list->value->n; i++) {

@@ -8,8 +8,8 @@
 struct unmet_key {
     enum need need; /* NEED_NOTHING if the model's type does not use the key */
     struct origin at;
-    const char *path; /* of the key */
-    const char *text; /* the key, the reason and the remedy */
+    const char *path; /* the key's path */
+    const char *text; /* a message with the key, the reason and the remedy */
     bool deserves_warning;
 };
 
@@ -18,8 +18,8 @@ struct unmet_keys {
     size_t n, capacity;
 };
 
-/* The result is in the arena. `kinds` has a row for each kind of block, as docs_explain() takes it; the
- * options of other kinds are not examined. It fails only for lack of memory. */
+/* Finds the values that have no effect. The result is in the arena. `kinds` has a row for each kind of block, as
+ * docs_explain() takes it; the options of other kinds are not examined. It fails only for lack of memory. */
 enum status unmet_find(struct arena *a, const struct settings *s, const struct need_command *command,
                        const struct option_group *kinds, struct unmet_keys *out, struct error *err) MUST_USE;
 

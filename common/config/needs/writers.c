@@ -30,7 +30,7 @@ static bool is_number(const struct option *o)
            o->type == OPTION_SECONDS || o->type == OPTION_BYTES;
 }
 
-/* Numbers are compared by value, so 0.0 is 0 and 60 min is 1 h. */
+/* Compares two numbers by value, so 0.0 is 0 and 60 min is 1 h. */
 static bool is_same_number(struct arena *a, const struct option *o, const struct node *x, const struct node *y)
 {
     const struct node *nodes[] = {x, y};
@@ -67,8 +67,9 @@ static const char *file_with_default(const struct writers *w, const struct setti
     return is_default(w, option_path(path, &group, bad, sizeof bad), value) ? value->at.file : NULL;
 }
 
-/* A printed configuration has no mark of its own, but it lists even the defaults that people seldom write.
- * Every release prints at least six of these keys. Some may have other values, or come from another file. */
+/* Finds the configuration file that mtps has printed, if any. It has no mark of its own, but it lists even the
+ * defaults that people seldom write. Every release prints at least six of these keys. Some may have other values, or
+ * come from another file. */
 static const char *find_printed_file(const struct writers *w, const struct settings *s)
 {
     static const char *const rare_keys[] = {

@@ -4,7 +4,7 @@
 
 #include "common/config/config.h"
 
-/* A later writer is more likely to expect an effect in this very run. */
+/* Who has written a value. A later writer in this list is more likely to expect an effect in this very run. */
 enum writer {
     WRITER_NOBODY,  /* the value is a default, or equals one */
     WRITER_PRINTED, /* mtps, in a file such as a run's config.yaml */
@@ -18,16 +18,16 @@ bool value_is_typed(const struct node *value);
 bool value_is_left_out(const struct node *value);
 
 struct writers {
-    struct arena *arena; /* borrowed. It remembers a failed allocation. */
+    struct arena *arena; /* borrowed; remembers a failed allocation */
     size_t version;
-    const char *printed_file; /* or NULL */
+    const char *printed_file; /* the configuration file that mtps has printed, or NULL */
 };
 
 struct writers writers_open(struct arena *a, const struct settings *s);
 
 /* The latest writer of a value of the effective tree, or of the keys inside it. */
 enum writer writers_of(const struct writers *w, const struct option *o, const struct node *value);
-/* The same for one key of the option table, by its path. */
+/* Returns the latest writer of one key of the option table, given its path. */
 enum writer writers_of_key(const struct settings *s, const char *path);
 
 #endif

@@ -36,7 +36,7 @@ static enum status check_own(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* Experts that are their input are all equal, and so is every mixture of them. */
+/* Refuses experts without layers. They would all equal their input, and so would every mixture of them. */
 static enum status empty_expert(const struct settings *s, struct error *err)
 {
     bool is_default;
@@ -47,7 +47,8 @@ static enum status empty_expert(const struct settings *s, struct error *err)
                       "use type share_bottom");
 }
 
-/* What aitm hands on is as wide as what the next step's tower makes of it. */
+/* Checks that the towers of aitm's steps end in one width: what a step hands on is as wide as what the next tower
+ * makes of it. */
 static enum status check_widths(const struct settings *s, struct error *err)
 {
     size_t width = 0;
@@ -59,7 +60,7 @@ static enum status check_widths(const struct settings *s, struct error *err)
     }
     for (size_t i = 0; i < s->model.steps.n; i++) {
         const struct task_cfg *t = &s->tasks[s->model.steps.v[i]];
-        if (t->retrieve.given) continue; /* it has no tower, and a rule refuses it as a step */
+        if (t->retrieve.given) continue; /* a retrieval task has no tower, and a rule refuses it as a step */
         size_t last = t->tower.layers.v[t->tower.layers.n - 1];
         if (!width) width = last;
         if (last == width) continue;
@@ -74,7 +75,7 @@ static enum status check_widths(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* Each task names its logit or has a tower. */
+/* Checks that each task names its logit or has a tower. */
 static enum status check_outputs(const struct settings *s, struct error *err)
 {
     if (!s->model.n_blocks)
@@ -159,8 +160,8 @@ static bool is_id_feature(const struct settings *s, const char *name)
     return false;
 }
 
-/* Drafts name their ids in model.interactions, and an ablation changes only `features`.
- * So a removed feature takes its products with it, as it does its entry of `tables`. */
+/* Removes absent features from model.interactions. Drafts name their ids there, and an ablation changes only
+ * `features`. So a removed feature takes its products with it, as it does its entry of `tables`. */
 static enum status drop_absent_interactions(struct settings *s, struct error *err)
 {
     const struct list_cfg written = s->model.interactions;

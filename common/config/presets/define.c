@@ -9,7 +9,7 @@
 #include "common/config/table/option_rows.h"
 #include "common/config/tree/flow.h"
 
-/* A failed allocation is remembered by the arena, and preset_define() asks it at the end. */
+/* The state of preset_define(). The arena remembers a failed allocation, and is asked at the end. */
 struct writer {
     struct arena *arena;
     const struct model_cfg *model;
@@ -17,11 +17,11 @@ struct writer {
     size_t n_tasks; /* without the retrieval task */
     const struct preset_features *features;
     struct definition *out;
-    struct origin at; /* of what the preset itself says */
+    struct origin at; /* the origin of what the preset itself says */
     struct error *err;
 };
 
-/* An entry before it is added. */
+/* An entry of model.blocks, before it is added to the definition. */
 struct entry {
     const char *name, *kind;
     const char *options; /* flow text without its braces; NULL: none */
@@ -50,7 +50,7 @@ static struct list_cfg names(const struct writer *w, const char *const *words)
     return (struct list_cfg){v, v ? n : 0, w->at};
 }
 
-/* A user's list may name a feature twice, but a block reads it once. */
+/* Copies a list without its repeats. A user's list may name a feature twice, but a block reads it once. */
 static enum status without_repeats(const struct writer *w, const struct list_cfg *list, struct list_cfg *out)
 {
     *out = (struct list_cfg){arena_take(w->arena, list->n + 1, sizeof *out->v), 0, list->at};
@@ -103,7 +103,7 @@ static enum status push(const struct writer *w, struct block_cfg block)
     return ST_OK;
 }
 
-/* task: the only one that the entry is for, or NULL. Errors point at the user's `of`, if any. */
+/* Adds a block. `task` is the only task that it is for, or NULL. Errors point at the user's `of`, if any. */
 static enum status add_to(const struct writer *w, struct entry e, const char *task)
 {
     const char *text = TEXT(w, "{%s}", or_empty(e.options));
@@ -159,7 +159,7 @@ static enum status set_outputs(const struct writer *w, struct list_cfg output)
 
 /* ---- parts that several types have ---- */
 
-/* The features side by side, with the cross layers over them. *x names the result. */
+/* Adds the input: the features side by side, with the cross layers over them. *x names the result. */
 static enum status add_input(const struct writer *w, struct list_cfg except, const char **x)
 {
     const struct model_cfg *m = w->model;
@@ -170,7 +170,7 @@ static enum status add_input(const struct writer *w, struct list_cfg except, con
     return add(w, (struct entry){"cross", "cross", options, .of = NAMES(w, "input")});
 }
 
-/* A bottom without layers is its input. */
+/* Adds the bottom network. A bottom without layers is its input. */
 static enum status add_bottom(const struct writer *w, const char **x)
 {
     const struct mlp_cfg *mlp = &w->model->bottom;
@@ -220,7 +220,8 @@ static bool has_interactions(const struct writer *w)
     return w->model->interactions.n > 0 && !preset_lacks_interactions(w->model);
 }
 
-/* It comes before the blocks of the type, whose names could hide a feature. */
+/* Adds the products of model.interactions. Their block comes before those of the type, whose names could hide a
+ * feature. */
 static enum status add_pairs(const struct writer *w)
 {
     struct list_cfg features;
@@ -229,9 +230,8 @@ static enum status add_pairs(const struct writer *w)
     return add(w, (struct entry){"interaction_pairs", "pairs", .of = features});
 }
 
-/* Each task's logit is the block `network`, plus a weighted sum of the pairs' products.
- * The weights start at 1: embeddings start near 0, and with weights of 0 as well,
- * neither would get a gradient. */
+/* Makes each task's logit the block `network`, plus a weighted sum of the pairs' products. The weights start at 1:
+ * embeddings start near 0, and with weights of 0 as well, neither would get a gradient. */
 static enum status set_logits(const struct writer *w, const char *network)
 {
     if (!has_interactions(w)) return set_outputs(w, NAMES(w, network));
@@ -244,7 +244,7 @@ static enum status set_logits(const struct writer *w, const char *network)
 
 struct level {
     size_t index;
-    size_t n_shared;  /* experts */
+    size_t n_shared;  /* shared experts */
     bool has_own;     /* tasks have the experts that tasks.TASK.own says */
     bool task_gates;  /* each task has a gate over its own and the shared experts */
     bool shared_gate; /* one gate mixes all experts */
@@ -266,7 +266,7 @@ static struct entry experts(const struct writer *w, const struct level *l, const
     return (struct entry){name, "mlp", stack(w, mlp, NULL), of, .count = count, .is_absent = !count};
 }
 
-/* Afterwards the level's inputs name its outputs. */
+/* Adds one level of experts and gates. Afterwards the level's inputs name its outputs. */
 static enum status add_level(const struct writer *w, struct level *l)
 {
     const char *expert = TEXT(w, "expert/level%zu", l->index);
@@ -294,7 +294,7 @@ static enum status add_level(const struct writer *w, struct level *l)
     return ST_OK;
 }
 
-/* Every level but the last has a shared gate, if shared experts are there to read it. */
+/* Adds the levels of experts. Every level but the last has a shared gate, if shared experts are there to read it. */
 static enum status add_levels(const struct writer *w, struct level l, size_t n_levels)
 {
     TRY(add_input(w, (struct list_cfg){0}, &l.task_input));
@@ -315,7 +315,7 @@ static enum status define_lr(const struct writer *w)
     return set_outputs(w, NAMES(w, "lr"));
 }
 
-/* Rendle 2010. */
+/* The factorisation machine (Rendle 2010). */
 static enum status define_fm(const struct writer *w)
 {
     TRY(add_fm(w, "bias: true, vectors: vector"));
@@ -328,7 +328,7 @@ static enum status define_dnn(const struct writer *w)
     return set_logits(w, "dnn");
 }
 
-/* Cheng et al. 2016. */
+/* Wide & Deep (Cheng et al. 2016). */
 static enum status define_wide_deep(const struct writer *w)
 {
     const struct preset_features *f = w->features;
@@ -344,7 +344,7 @@ static enum status define_wide_deep(const struct writer *w)
     return set_outputs(w, NAMES(w, "dnn", "wide"));
 }
 
-/* Guo et al. 2017. Cross layers change the input of the network alone. */
+/* DeepFM (Guo et al. 2017). Cross layers change the input of the network alone. */
 static enum status define_deepfm(const struct writer *w)
 {
     TRY(add_fm(w, "vectors: vector"));
@@ -352,7 +352,7 @@ static enum status define_deepfm(const struct writer *w)
     return set_outputs(w, NAMES(w, "dnn", "fm", "wide"));
 }
 
-/* Caruana 1997. */
+/* A bottom network that all tasks share (Caruana 1997). */
 static enum status define_share_bottom(const struct writer *w)
 {
     const char *x;
@@ -389,7 +389,7 @@ static enum status define_ple(const struct writer *w)
     return add_extraction(w, w->model->expert_levels);
 }
 
-/* Tasks share the hidden layers of a side, and each has its own last layer. */
+/* Adds one side of two_tower. Tasks share its hidden layers, and each has its own last layer. */
 static enum status add_side(const struct writer *w, const char *name, const struct side_cfg *side)
 {
     const struct model_cfg *m = w->model;
@@ -450,7 +450,7 @@ static enum status define_aitm(const struct writer *w)
     return set_logits(w, "head");
 }
 
-/* The user's blocks are there already. */
+/* Completes the type `blocks`. The user's blocks are there already. */
 static enum status define_blocks(const struct writer *w)
 {
     struct definition *d = w->out;
@@ -476,7 +476,8 @@ static enum status add_vector(const struct writer *w, const struct retrieve_cfg 
     return add(w, (struct entry){TEXT(w, "%s/vector", name), "scale", options, .of = of});
 }
 
-/* The names of the task's blocks begin with `own`. */
+/* Adds a retrieval task's score: a dot product, plus `bias` if there is one. The names of the task's blocks begin
+ * with `own`. */
 static enum status add_score(const struct writer *w, size_t task, const char *own, const char *bias)
 {
     const char *score = TEXT(w, "%s/score", own), *dot = bias ? TEXT(w, "%s/dot", own) : score;
@@ -487,8 +488,8 @@ static enum status add_score(const struct writer *w, size_t task, const char *ow
     return ST_OK;
 }
 
-/* The softmax sends no gradient to the regression, which has a loss of its own. *bias names the
- * items' own biases or is NULL, and then names the sum. */
+/* Adds the regression of an item's popularity. The softmax sends no gradient to it, since it has a loss of its own.
+ * *bias names the items' own biases or is NULL, and then names the sum. */
 static enum status add_popularity(const struct writer *w, const struct popularity_cfg *p, const char **bias)
 {
     const char *content = "retrieve/content", *input = "retrieve/content/direction", *fixed = "retrieve/predicted",
@@ -504,7 +505,7 @@ static enum status add_popularity(const struct writer *w, const struct popularit
     return own ? add(w, (struct entry){*bias, "add", .of = NAMES(w, own, term)}) : ST_OK;
 }
 
-/* A later retrieval task has a user's vector of its own, and adds its biases to the first task's. */
+/* Adds a later retrieval task, which has a user's vector of its own, and adds its biases to the first task's. */
 static enum status add_later_retrieval(struct writer w, size_t task, const char *shared)
 {
     const struct retrieve_cfg *r = &w.tasks[task].retrieve;
@@ -515,8 +516,8 @@ static enum status add_later_retrieval(struct writer w, size_t task, const char 
     return add_score(&w, task, own, bias);
 }
 
-/* Covington et al. 2016 and Yi et al. 2019. Its blocks come before those of the type, whose names
- * could hide a feature. model/blocks/retrieval.c finds the sides by the form of the score. */
+/* Adds the blocks of retrieval (Covington et al. 2016, Yi et al. 2019). They come before those of the type, whose
+ * names could hide a feature. model/blocks/retrieval.c finds the sides by the form of the score. */
 static enum status add_retrieval(struct writer w, size_t n_all_tasks)
 {
     const struct retrieve_cfg *r = &w.tasks[w.n_tasks].retrieve;
@@ -592,7 +593,8 @@ bool preset_lacks_interactions(const struct model_cfg *model)
     return lacks_key(model, "interactions");
 }
 
-/* An output names an entry, or one copy of it as NAME/TASK. A later entry hides an earlier one. */
+/* Whether an output is a block of the kind `match`. An output names an entry, or one copy of it as NAME/TASK. A
+ * later entry hides an earlier one. */
 static bool is_match(const struct model_cfg *model, const char *output)
 {
     for (size_t i = model->n_blocks; i-- > 0;) {

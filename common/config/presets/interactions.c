@@ -10,7 +10,7 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* A pattern passes over a feature without an embedding, but a name must be obeyed. */
+/* Refuses a feature without an embedding that model.interactions names. A pattern only passes over such a feature. */
 static enum status check_not_named(const struct list_cfg *written, const char *feature, struct error *err)
 {
     for (size_t i = 0; i < written->n; i++) {

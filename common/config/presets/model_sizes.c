@@ -32,7 +32,7 @@ static const struct model_size sizes[] = {
     {FOR(MODEL_PLE), "experts", "levels", "2", NULL},
 };
 
-/* FOR(its type), or 0. */
+/* Returns the model's type as a bit of FOR(), or 0. */
 static unsigned type_of(const struct node *model)
 {
     const struct node *type = node_get(model, "type");

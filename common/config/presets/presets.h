@@ -12,9 +12,9 @@
 struct preset_features {
     const char **names;
     bool *is_cross;
-    const char **targets; /* of pool: attention, else NULL */
+    const char **targets; /* each feature's target if it has `pool: attention`, else NULL */
     size_t n;
-    size_t *dims; /* of the embeddings, else 0; only preset_define() needs them */
+    size_t *dims; /* each feature's embedding width, or 0; only preset_define() needs them */
 };
 
 struct definition {
@@ -70,7 +70,7 @@ enum status preset_check_features(const struct settings *s, const struct preset_
 
 /* ---- inside this folder ---- */
 
-/* check_wide.c */
+/* check_wide.c: checks which features the two parts of wide_deep read. */
 enum status preset_check_wide(const struct settings *s, const struct preset_features *features,
                               struct error *err) MUST_USE;
 /* interactions.c: the features of model.interactions, in order of name. */

@@ -30,16 +30,16 @@ enum status settings_needed_resize(const struct settings *checkpoint, const stru
                                    struct needed_resize *out, struct error *err) MUST_USE;
 
 enum diff_part {
-    /* These two make up settings_diff_resume(). A resume accepts other lists of files if they give
-     * the digest of its data. */
+    /* DIFF_FILES and DIFF_BESIDE_FILES make up settings_diff_resume(). A resume accepts other lists of files if they
+     * give the digest of its data. */
     DIFF_FILES,
     DIFF_BESIDE_FILES,
     DIFF_HOT_START,
     DIFF_RATES,       /* learning rates, each as "KEY from OLD to NEW" */
     DIFF_NEEDS_STEPS, /* keys that may change on resume, but act only on later steps */
-    DIFF_OUTCOME      /* all that shape the model, its metrics or its published version */
+    DIFF_OUTCOME      /* all keys that shape the model, its metrics or its published version */
 };
-/* Like settings_diff_resume(), for these keys. */
+/* Lists the differences like settings_diff_resume(), but for the keys of `part`. */
 enum status settings_diff_part(const struct settings *checkpoint, const struct settings *now, enum diff_part part,
                                char **out, size_t *n_diff, struct error *err) MUST_USE;
 

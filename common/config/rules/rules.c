@@ -26,7 +26,7 @@ static bool is_counted_list(const struct settings *s, const struct feature_cfg *
     return false;
 }
 
-/* A task inherits these keys, so only the tree shows whether it has its own. */
+/* Whether a task writes layers of its own. It inherits those keys otherwise, so only the tree shows that. */
 static bool has_own_layers(const struct settings *s, const struct task_cfg *t)
 {
     const struct node *written = node_get(config_node(s, "tasks"), t->name);

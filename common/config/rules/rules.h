@@ -17,15 +17,16 @@ enum trait {
     N_TRAITS
 };
 
-/* Checkpoints and bundles are loaded too, so a new refusal at LOADING can lock stored models out. */
+/* When a rule is applied. Checkpoints and bundles are loaded too, so a new refusal at LOADING can lock stored models
+ * out. */
 enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTING };
 
 /* What the caller knows beyond the settings. */
 struct rule_facts {
     bool has[N_TRAITS];
-    const char *feature; /* that the facts are about; or NULL */
-    struct origin at;    /* where the subject is written, if that is known */
-    bool is_published;   /* messages then name publish.rows in place of --rows */
+    const char *feature; /* the feature that the facts are about, or NULL */
+    struct origin at;    /* where the rule's subject is written, if that is known */
+    bool is_published;   /* messages name publish.rows in place of --rows */
 };
 
 /* Applies the rules of a stage. Without settings, only the facts count. ST_USAGE with the place, the
@@ -34,16 +35,16 @@ enum status rules_check(enum rule_stage stage, const struct settings *s, const s
                         struct error *err) MUST_USE;
 /* Gives the table's refusal of a list that has `pool: attention` and the trait `with`. */
 enum status rules_refuse_attention(enum trait with, const char *list, struct origin at, struct error *err) MUST_USE;
-/* The stage LOADING. */
+/* Applies the rules of the stage RULES_LOADING. */
 enum status rules_check_settings(const struct settings *s, struct error *err) MUST_USE;
 
 /* A key that a training ignores, by a rule with the effect SKIPPED_WITH. */
 struct skipped_key {
-    const struct node *value; /* or NULL */
+    const struct node *value; /* the key's value, or NULL */
     const char *text, *hint;  /* the text lasts only for the call */
 };
 typedef enum status skipped_key_fn(void *arg, const struct skipped_key *key);
-/* Calls `found` for each such key, until that fails. */
+/* Calls `found` for each key that training ignores, until a call fails. */
 enum status rules_find_skipped(const struct settings *s, skipped_key_fn *found, void *arg, struct error *err) MUST_USE;
 
 /* Whether the settings have the trait. Outside the scope JOB, `element` is a number in the scope's list. */

@@ -18,14 +18,14 @@ struct origin {
 /* ST_USAGE with the place, "FILE:LINE:COLUMN" or "--set", in front of a text. */
 enum status config_fail(struct error *err, struct origin at, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
-/* What a value means (data/feature/values/values.h). Sources and expressions lead to that of
- * `data`; NULL is as_written. */
+/* How the values of the data are interpreted (data/feature/values/values.h). Sources and expressions point to the
+ * values_cfg of `data`; NULL is as_written. */
 enum value_reading { READ_AS_WRITTEN, READ_NORMALIZED };
 enum decimal_sign { DECIMAL_OPEN, DECIMAL_POINT, DECIMAL_COMMA };
 enum date_order { DATES_OPEN, DATES_DAY_FIRST, DATES_MONTH_FIRST };
 struct values_cfg {
     enum value_reading reading;
-    enum decimal_sign decimal; /* the rest: normalized alone */
+    enum decimal_sign decimal; /* this and the later members apply only to READ_NORMALIZED */
     enum date_order dates;
     bool hex_ids;          /* 12e4 is an id of its own, not 120000 */
     bool typed;            /* typed numbers and timestamps are ids by value, not by spelling */
@@ -36,7 +36,7 @@ struct values_cfg {
 struct text_cfg {
     const char *text; /* NULL = not given */
     struct origin at;
-    const struct values_cfg *values; /* filled in: how it reads columns */
+    const struct values_cfg *values; /* filled in: how the expression reads columns */
 };
 
 struct list_cfg {
@@ -50,10 +50,10 @@ struct sizes_cfg {
     size_t n;
 };
 
-/* `NAME: value` each. */
+/* A mapping, with an entry for each `NAME: value`. */
 struct pairs_cfg {
     const char **key, **value;
-    struct origin *where; /* [n] of the keys */
+    struct origin *where; /* [n] where each key was written */
     size_t n;
 };
 

@@ -20,7 +20,7 @@ enum key_kind { KEY_HASH, KEY_UINT64 };
 enum transform_kind { TRANSFORM_LOG1P, TRANSFORM_STANDARDIZE, TRANSFORM_MINMAX, TRANSFORM_CLIP };
 struct transform_cfg {
     enum transform_kind kind;
-    double low, high; /* clip */
+    double low, high; /* the limits of clip */
 };
 enum { MAX_TRANSFORMS = 8 };
 
@@ -33,25 +33,25 @@ struct feature_cfg {
     struct list_cfg except; /* patterns taken out of a group */
     enum feature_kind kind;
     const char *column;       /* NULL = the feature's name */
-    struct text_cfg expr;     /* instead of a column */
-    struct list_cfg cross;    /* instead: names of two id features; empty = not a cross */
+    struct text_cfg expr;     /* computes the feature, instead of a column */
+    struct list_cfg cross;    /* names of the two id features to cross; empty = not a cross */
     size_t bucketize;         /* N quantile buckets; 0 = not bucketized */
     const char *split;        /* multi-valued: separator; NULL = single-valued */
-    const char *weight_split; /* between an item's id and its weight; NULL = no weights */
+    const char *weight_split; /* separates an item's id from its weight; NULL = no weights */
     bool multi;               /* slot format: every id feature is multi-valued */
     enum keep_side keep;
     size_t max_len; /* 0 = no limit */
     enum pool pool;
     struct attention_cfg attention; /* of pool: attention */
     const char *table;              /* NULL = the feature's name */
-    size_t dim;                     /* of its table, copied into settings.tables; 0 = the table says */
+    size_t dim;                     /* the width of its table, copied into settings.tables; 0 = the table says */
     enum key_kind key;
-    size_t width; /* dense vector; 1 otherwise */
+    size_t width; /* the length of a dense vector; 1 otherwise */
     struct transform_cfg transform[MAX_TRANSFORMS];
     size_t n_transforms;
-    double default_value; /* dense, when missing, before transforms */
+    double default_value; /* replaces a missing dense value, before the transforms */
     bool default_mean;
-    size_t max_levels; /* one_hot */
+    size_t max_levels; /* the most levels of a one_hot feature */
     bool has_missing;
     bool keeps_missing_items;
     bool training_only; /* read by the bias tower alone, and absent when scoring */
@@ -64,8 +64,8 @@ enum init_kind { INIT_ZERO, INIT_NORMAL, INIT_UNIFORM, INIT_CONSTANT };
 enum row_dtype { ROWS_F32, ROWS_BF16 };
 struct init_cfg {
     enum init_kind kind;
-    double scale;         /* standard deviation; bound; value */
-    enum row_dtype dtype; /* that of the table: values are rounded to it */
+    double scale;         /* the standard deviation, bound or value, by `kind` */
+    enum row_dtype dtype; /* the table's type, to which values are rounded */
 };
 
 /* The number of a line in common/kinds/optimizers.def. A new optimiser needs no name here, because
@@ -80,7 +80,7 @@ struct optimizer_cfg {
     double beta, l1, l2; /* ftrl */
     double weight_decay; /* decoupled; dense part only */
     double batches;      /* base batches in one step (shape.h); 0 stands for 1 */
-    bool rescales_beta2; /* adam: beta2 acts once for each of them; dense part only */
+    bool rescales_beta2; /* adam: beta2 acts once for each base batch; dense part only */
 };
 
 /* `tables:` after merging `default`; one entry per name written. Tables used by
@@ -90,18 +90,18 @@ struct table_cfg {
     size_t dim;
     /* The column of a side table that gives the rows, which are then never trained. */
     struct text_cfg vectors;
-    bool center;          /* those vectors lose their mean, and get the length 1 */
-    enum row_dtype dtype; /* of weights */
+    bool center;          /* subtract the mean from the vectors, and scale them to length 1 */
+    enum row_dtype dtype; /* how weights are stored */
     struct init_cfg init;
     struct optimizer_cfg optimizer;
-    double l2; /* of used rows */
+    double l2; /* the L2 penalty of used rows */
 
     double id_dropout; /* the share of the ids that each training step hides */
     struct {
         size_t min_count; /* occurrences with which an id gets a row */
     } admit;
     struct {
-        size_t unseen_days; /* a hot start leaves such rows behind; 0: none */
+        size_t unseen_days; /* a hot start drops rows that were unseen for so many days; 0: none */
         double unseen;      /* seconds after which a followed job evicts a row; 0: never */
         size_t max_rows;    /* 0: any number */
         bool each_epoch;    /* all rows go when another epoch begins */

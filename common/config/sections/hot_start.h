@@ -5,35 +5,35 @@
 #include "common/config/sections/data.h"
 
 enum hot_mode { HOT_COLD, HOT_SPARSE, HOT_SPARSE_SHARED, HOT_ALL };
-const char *hot_mode_name(enum hot_mode mode); /* as in a configuration */
+const char *hot_mode_name(enum hot_mode mode); /* the mode as a configuration writes it */
 enum hot_state { HOT_KEEP, HOT_RESET };
 enum hot_statistics { HOT_STATISTICS_KEEP, HOT_STATISTICS_FIT };
 enum hot_resize { HOT_RESIZE_ERROR, HOT_RESIZE_PAD, HOT_RESIZE_CUT };
 
 /* Loaded values become shrink * value + noise * a normal number. */
 struct perturb_cfg {
-    const char *name; /* pattern */
+    const char *name; /* a pattern of the parts to perturb */
     double shrink, noise;
     struct origin at;
 };
 
 struct freeze_cfg {
-    struct list_cfg names; /* patterns */
-    uint64_t until;        /* step from which they learn; UINT64_MAX = never */
+    struct list_cfg names; /* patterns of the parts to freeze */
+    uint64_t until;        /* the step from which the parts learn; UINT64_MAX = never */
     struct origin at;
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp, open; /* steps */
+    uint64_t only_new, ramp, open; /* lengths of the phases, in steps */
     const char *gate;              /* "uniform", or a task's name */
 };
 
 struct hot_start_cfg {
     bool given;
-    const char *from; /* NULL: the pretraining, or nothing is loaded */
+    const char *from; /* the checkpoint; NULL: the pretraining, or nothing is loaded */
     enum hot_mode mode;
-    struct list_cfg include, exclude;         /* patterns */
-    struct pairs_cfg rename;                  /* new: old */
+    struct list_cfg include, exclude;         /* patterns of parts */
+    struct pairs_cfg rename;                  /* maps each new name to the old one */
     enum hot_state state_sparse, state_dense; /* filled in by mode */
     enum hot_statistics statistics;           /* filled in by mode */
     enum hot_resize resize;
@@ -45,8 +45,8 @@ struct hot_start_cfg {
     size_t n_perturb;
     struct freeze_cfg *freeze;
     size_t n_freeze;
-    struct pairs_cfg lr_scale; /* pattern: factor */
-    double *lr_factor;         /* [lr_scale.n] */
+    struct pairs_cfg lr_scale; /* maps a pattern to a factor on the learning rate */
+    double *lr_factor;         /* [lr_scale.n] the factors as numbers */
     struct new_task_cfg new_task;
 };
 
@@ -58,8 +58,8 @@ struct pretrain_cfg {
     double epochs, weight;
     size_t batch_size; /* 0 = train.batch_size */
     struct sizes_cfg layers;
-    /* All this as a training of its own, in RUN_DIR/pretrain. Owned by the settings that hold
-     * it. NULL when there is no pretraining or it is skipped, and in bundles. */
+    /* The pretraining as a training of its own, in RUN_DIR/pretrain. Owned by the settings that hold it. NULL when
+     * there is no pretraining or it is skipped, and in bundles. */
     struct settings *settings;
 };
 

@@ -22,9 +22,9 @@ struct mlp_cfg {
     bool given;
     struct sizes_cfg layers;
     enum activation activation;
-    enum norm norm;     /* of what goes into the activation */
-    double dropout;     /* share of what comes out of it */
-    struct list_cfg of; /* inputs in place of those that the model's type gives it */
+    enum norm norm;     /* normalises the input of the activation */
+    double dropout;     /* the fraction of the activations that is dropped */
+    struct list_cfg of; /* inputs in place of those that the model's type gives the stack */
 };
 
 /* The two sides of two_tower and of the retrieval task. */
@@ -39,8 +39,8 @@ struct popularity_cfg {
     struct list_cfg of;
     double weight; /* of the prediction in the score */
 };
-/* The regression's input has this length. Its weights are then small enough for Adam's usual rate to
- * reach them in a few hundred steps. */
+/* The Euclidean length of the popularity regression's input. Its weights are then small enough for Adam's usual rate
+ * to reach them in a few hundred steps. */
 enum { POPULARITY_INPUT_LENGTH = 12 };
 #define POPULARITY_BLOCK "retrieve/popularity"
 
@@ -48,13 +48,13 @@ enum { POPULARITY_INPUT_LENGTH = 12 };
 struct retrieve_cfg {
     bool given;
     struct text_cfg item;    /* name of the id feature that names an item */
-    const char *item_column; /* filled in: the column that this feature reads */
+    const char *item_column; /* filled in: the column that the item's feature reads */
     enum catalogue_source catalogue;
     struct list_cfg columns;      /* further columns of the log that belong to the item */
     struct mlp_cfg side[N_SIDES]; /* `of` is filled in */
-    size_t negatives;             /* drawn in each step; 0 with all_negatives */
+    size_t negatives;             /* negative items drawn in each step; 0 with all_negatives */
     bool all_negatives;
-    double sampling; /* exponent of an item's count */
+    double sampling; /* items are drawn by their count to this power */
     double temperature;
     bool normalize, bias;
     const char *bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
@@ -62,27 +62,27 @@ struct retrieve_cfg {
     struct text_cfg seen;       /* name of a list counter */
     bool keep_seen;             /* lists may repeat seen items, unless a request drops them */
     struct list_cfg candidates; /* names of counters whose items are ranked too */
-    enum draw_new draw_new;     /* for the reserved places of an explored list */
+    enum draw_new draw_new;     /* how items are drawn for the reserved places of an explored list */
     struct origin at;
 };
 
 struct task_cfg {
     const char *name;
     struct text_cfg label, present, row_weight; /* present, row_weight may be NULL */
-    struct text_cfg duration;                   /* of completion, else NULL */
+    struct text_cfg duration;                   /* the divisor of the label for the loss `completion`, else NULL */
     double weight;
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
-    bool standardize;         /* the labels of mse and huber, if their size is unusual */
+    bool standardize;         /* standardise the labels of mse and huber, if their size is unusual */
     bool standardize_is_auto; /* `weight` may refer to the raw loss (label_rules.h) */
-    double list_weight;       /* of the loss within the lists of data.group; 0: none */
+    double list_weight;       /* the weight of the loss within the lists of data.group; 0: none */
     struct list_cfg output;   /* blocks whose sum is the logit: own or the model's, filled in */
-    struct mlp_cfg tower;     /* own or the model's, filled in */
+    struct mlp_cfg tower;     /* filled in: the task's own tower, or the model's */
     struct mlp_cfg gate;
-    size_t own;           /* experts of its own (cgc, ple), filled in */
-    bool has_own;         /* 0 is a value of its own */
-    size_t own_dim;       /* of its own embeddings; 0: it has none */
+    size_t own;           /* filled in: the task's own experts (cgc, ple) */
+    bool has_own;         /* `own` is given, even if it is 0 */
+    size_t own_dim;       /* the width of the task's own embeddings; 0: it has none */
     bool own_dim_is_auto; /* a checkpoint decides (load/own_dim.h) */
     struct retrieve_cfg retrieve;
     struct origin at;
@@ -102,14 +102,14 @@ enum model_type {
     MODEL_TWO_TOWER,
     MODEL_ESMM,
     MODEL_AITM,
-    MODEL_BLOCKS /* the others are presets: common/config/presets/ */
+    MODEL_BLOCKS /* the user's own blocks; the other types are presets (common/config/presets/) */
 };
-/* As it is written: "lr". */
+/* Returns a model type's name as it is written, such as "lr". */
 const char *model_type_name(enum model_type type);
 
 struct side_cfg {
     struct list_cfg features; /* names and patterns; ranges are expanded */
-    struct mlp_cfg mlp;       /* its last layer is the vector */
+    struct mlp_cfg mlp;       /* the side's layers, of which the last gives its vector */
 };
 
 /* How the losses of several tasks become one gradient (docs/train/models.md). */
@@ -131,9 +131,9 @@ struct open_cfg {
 /* An entry of model.blocks. Kinds and their options are known only to model/blocks/. */
 struct block_cfg {
     const char *name;
-    struct open_cfg kind; /* its value is a mapping of options */
+    struct open_cfg kind; /* the block's kind, whose value is a mapping of options */
     struct list_cfg of, except;
-    struct list_cfg tasks; /* `for`, unless it is for all tasks */
+    struct list_cfg tasks; /* the tasks of `for`, unless the block is for all tasks */
     bool for_all_tasks;
     size_t count; /* 0: one block, without a number in its name */
     struct origin at;
@@ -148,12 +148,12 @@ struct model_cfg {
     size_t expert_count;                    /* omoe, mmoe */
     size_t expert_own;                      /* cgc, ple */
     size_t expert_shared;                   /* cgc, ple */
-    bool has_expert_own, has_expert_shared; /* 0 is a value of its own */
+    bool has_expert_own, has_expert_shared; /* the number is given, even if it is 0 */
     size_t expert_levels;                   /* ple */
     struct list_cfg wide_features;          /* wide_deep: names and patterns, ranges expanded */
-    struct list_cfg wide_only;              /* those of them that nothing else reads ... */
-    bool has_wide_only;                     /* ... false: the crosses */
-    struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: of direct inputs */
+    struct list_cfg wide_only;              /* the wide features that nothing else reads */
+    bool has_wide_only;                     /* if false, wide_only stands for the crosses */
+    struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: the optimiser of direct inputs */
     struct mlp_cfg experts;                 /* layers of one expert */
     struct mlp_cfg gates;                   /* hidden layers; none = one linear layer */
     struct mlp_cfg towers;
@@ -165,7 +165,7 @@ struct model_cfg {
     struct side_cfg user, item; /* two_tower */
     double temperature;         /* two_tower: divides the cosine */
     struct list_cfg funnel;     /* names of tasks in order, two or more; empty: none */
-    struct sizes_cfg steps;     /* the same as indices of tasks, filled in */
+    struct sizes_cfg steps;     /* filled in: the funnel's tasks as indices */
     size_t members;             /* models that differ by their seed; scores are their mean */
     double aitm_constraint;     /* weight of the label constraint */
     bool aitm_stop_gradient;

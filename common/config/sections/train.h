@@ -9,8 +9,8 @@ struct schedule_cfg {
     uint64_t warmup_steps; /* linear from lr/warmup to lr */
     enum decay_kind decay;
     double decay_floor;   /* cosine: lr ends at floor * lr */
-    uint64_t decay_every; /* step: every N updates ... */
-    double decay_factor;  /* ... lr *= factor */
+    uint64_t decay_every; /* step decay: the updates between two decays */
+    double decay_factor;  /* step decay: the factor on lr at each decay */
 };
 
 enum layer1_form { FORM_AUTO, FORM_GATHER, FORM_PROJECT };
@@ -19,26 +19,26 @@ enum products { PRODUCTS_OWN, PRODUCTS_BLAS };
 
 struct train_cfg {
     size_t batch_size;      /* global; while it is auto, the base batch (shape.h) */
-    size_t base_batch_size; /* that the optimisers' settings and state refer to; filled in */
+    size_t base_batch_size; /* filled in: the batch that the optimisers' settings and state refer to */
     size_t lanes;           /* power of two dividing batch_size; 1 while it is auto */
-    size_t window_rows;     /* of a lane, which are shuffled together; filled in */
+    size_t window_rows;     /* filled in: the rows of a lane that are shuffled together */
     double epochs;
-    size_t continued_epochs; /* 0: no limit */
+    size_t continued_epochs; /* the most epochs when a hot start continues a model; 0: no limit */
     uint64_t max_steps;
     bool has_max_steps;         /* false = epochs alone decide */
-    uint64_t staleness;         /* updates that a step's rows lack */
-    uint64_t network_staleness; /* the same of the dense part */
+    uint64_t staleness;         /* updates that a step's embedding rows lag behind */
+    uint64_t network_staleness; /* updates that a step's dense parameters lag behind */
     bool has_network_staleness;
-    uint64_t fresh_steps;           /* that come first and lack none */
-    struct optimizer_cfg optimizer; /* dense part */
+    uint64_t fresh_steps;           /* the first steps, which have no staleness */
+    struct optimizer_cfg optimizer; /* the optimiser of the dense part */
     struct schedule_cfg schedule;
     uint64_t table_memory; /* bytes of all tables on all servers; 0 = no limit */
     double clip_norm;      /* global norm of the dense gradient; 0 = off */
     bool average_weights;  /* scoring uses a running mean of the dense weights */
     enum layer1_form form;
     enum precision precision;    /* of matrix products */
-    enum products products;      /* what computes them in f32 */
-    struct every_cfg eval_every; /* on data.valid */
+    enum products products;      /* what computes matrix products in f32 */
+    struct every_cfg eval_every; /* how often data.valid is evaluated */
     bool early_stop;
     const char *early_stop_task;   /* a score's name or "mean" (of the tasks) */
     const char *early_stop_metric; /* such as auc or ndcg@10 */
@@ -47,7 +47,7 @@ struct train_cfg {
 
 enum publish_rows { PUBLISH_F32, PUBLISH_F16, PUBLISH_INT8 };
 struct publish_cfg {
-    size_t keep; /* versions */
+    size_t keep; /* the number of versions to keep */
     enum publish_rows rows;
     bool with_joins, with_counters;
     bool recounts;          /* with_counters: always (export_spec.recounts_early_rows) */
@@ -60,8 +60,8 @@ struct publish_cfg {
 struct checkpoint_cfg {
     struct every_cfg every;
     size_t keep;
-    size_t increments;       /* in a row between full checkpoints; 0: none */
-    double increments_share; /* and their bytes, of those of the full one */
+    size_t increments;       /* incremental checkpoints in a row between full ones; 0: none */
+    double increments_share; /* the most bytes of the increments, as a fraction of the full checkpoint */
     const char *mirror;      /* address of the run's copy (common/store/mirror), or NULL */
 };
 

@@ -11,7 +11,7 @@ struct key_query {
     const char *where, *word;
     struct key_search *out;
     char choice[KEY_PATH];       /* the most recent OPTION_CHOICE, such as train.optimizer */
-    char default_path[KEY_PATH]; /* its default alternative: train.optimizer.adam */
+    char default_path[KEY_PATH]; /* the path of the choice's default: train.optimizer.adam */
 };
 
 static bool same_word(const char *key, const char *word)

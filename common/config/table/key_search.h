@@ -22,7 +22,7 @@ struct option_group;
 const char *key_search_meant(const char *where, const char *word, const struct option_group *group,
                              struct key_search *elsewhere);
 
-/* "'a'", "'a' or 'b'", "'a', 'b' or 'c'"; "" when nothing was found. */
+/* Formats the keys that were found: "'a'", "'a' or 'b'", "'a', 'b' or 'c'"; "" when there are none. */
 const char *key_search_text(const struct key_search *found, char *out, size_t size);
 
 #endif

@@ -14,7 +14,7 @@ static bool append_word(struct arena *a, struct node *list, const char *text)
     return word && node_append(a, list, NULL, word);
 }
 
-/* A command keeps its program, and whether it takes a file. Its other arguments may hold a password. */
+/* Removes a command's arguments, which may hold a password. It keeps its program, and whether it takes a file. */
 static enum status drop_arguments(struct arena *a, struct node **command, struct error *err)
 {
     const struct node *written = *command;
@@ -32,7 +32,8 @@ static enum status drop_arguments(struct arena *a, struct node **command, struct
     return is_made ? ST_OK : config_no_memory(err);
 }
 
-/* `value` is a mapping with the keys of the group, or a list of such mappings. */
+/* Removes the arguments of all commands in `value`, which is a mapping with the keys of the group, or a list of such
+ * mappings. */
 static enum status drop_all_arguments(struct arena *a, const struct option_group *group, struct node *value,
                                       struct error *err)
 {

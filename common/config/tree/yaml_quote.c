@@ -33,7 +33,7 @@ static bool is_control(char c)
     return (unsigned char)c < ' ' || c == 0x7f;
 }
 
-/* Only double quotes can hold control characters. */
+/* Writes a text in quotes. Only double quotes can hold control characters. */
 static void put_quoted(struct buffer *out, const char *text, char quote, enum yaml_place place)
 {
     buffer_add(out, &quote, 1);

@@ -1,4 +1,4 @@
-/* softplus(z) - y z, from the logit and without clipping. */
+/* The binary cross entropy, softplus(z) - y z, from the logit and without clipping. */
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 

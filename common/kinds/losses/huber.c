@@ -1,4 +1,4 @@
-/* With the error e: e^2 / 2 where |e| <= delta, and delta (|e| - delta / 2) beyond. */
+/* The Huber loss of the error e: e^2 / 2 where |e| <= delta, and delta (|e| - delta / 2) beyond. */
 #include <math.h>
 
 #include "common/kinds/loss.h"

@@ -1,4 +1,4 @@
-/* (z - log(1 + label))^2 */
+/* The squared error of the label's logarithm: (z - log(1 + label))^2 */
 #include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_log_mse = {

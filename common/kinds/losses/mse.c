@@ -1,4 +1,4 @@
-/* (z - y)^2 */
+/* The squared error: (z - y)^2 */
 #include "common/kinds/loss.h"
 
 double loss_squared_error(UNUSED double parameter, double z, double y, double *dz)

@@ -1,5 +1,5 @@
-/* Training compares an item with its negatives (model/retrieval/softmax.h), so one example has no
- * loss of its own. Code that sums a value for every task gets a squared error. */
+/* The loss of retrieval. Training compares an item with its negatives (model/retrieval/softmax.h), so one example
+ * has no loss of its own. Code that sums a value for every task gets a squared error. */
 #include "common/kinds/loss.h"
 
 const struct loss_entry loss_entry_softmax = {

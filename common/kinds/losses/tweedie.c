@@ -22,7 +22,7 @@ static double value(double power, double z, double y, double *dz)
     *dz -= y * m_a;
     const double first = a > -NEAR_POISSON ? log_y - z : (y_a - m_a) / a;
     const double loss = y * first - (y * y_a - m_b) / b;
-    return loss < 0 ? 0 : loss; /* by rounding; NaN stays */
+    return loss < 0 ? 0 : loss; /* only rounding makes it negative; NaN stays */
 }
 
 static double unit(double power, double mean)

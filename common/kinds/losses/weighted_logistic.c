@@ -1,4 +1,4 @@
-/* y softplus(-z) + softplus(z), which is least where e^z is the mean of y. */
+/* The weighted logistic loss y softplus(-z) + softplus(z), which is least where e^z is the mean of y. */
 #include "common/kinds/loss.h"
 #include "common/math/fmath.h"
 

@@ -1,4 +1,4 @@
-/* metric_rank_auc() in model/metrics computes it. */
+/* The area under the ROC curve. metric_rank_auc() in model/metrics computes it. */
 #include "common/kinds/metric.h"
 
 const struct metric_entry metric_entry_auc = {

@@ -1,4 +1,4 @@
-/* metric_rank_groups() in model/metrics computes it. */
+/* The metric gxauc, which is xauc within groups. metric_rank_groups() in model/metrics computes it. */
 #include "common/kinds/metric.h"
 
 const struct metric_entry metric_entry_gxauc = {

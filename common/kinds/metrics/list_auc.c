@@ -1,4 +1,4 @@
-/* metric_rank_groups() in model/metrics computes it. */
+/* The metric list_auc. metric_rank_groups() in model/metrics computes it. */
 #include "common/kinds/metric.h"
 
 const struct metric_entry metric_entry_list_auc = {

@@ -1,4 +1,4 @@
-/* The loss of that name. It is computed from the logits, so it does not depend on the task's factor. */
+/* The loss log_mse as a metric. It is computed from the logits, so it does not depend on the task's factor. */
 #include "common/kinds/metric.h"
 #include "common/math/fmath.h"
 

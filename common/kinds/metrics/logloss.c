@@ -1,4 +1,4 @@
-/* It is computed from the logits, so it needs no clipping. */
+/* The log loss. It is computed from the logits, so it needs no clipping. */
 #include "common/kinds/metric.h"
 #include "common/math/fmath.h"
 

@@ -1,4 +1,4 @@
-/* metric_top_add() in model/metrics computes it, and list_hits_of() for retrieval. */
+/* The metric nDCG@K. metric_top_add() in model/metrics computes it, and list_hits_of() for retrieval. */
 #include "common/kinds/metric.h"
 
 const struct metric_entry metric_entry_ndcg = {

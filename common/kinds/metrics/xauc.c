@@ -1,4 +1,4 @@
-/* metric_rank_xauc() in model/metrics computes it. */
+/* The AUC of a numeric label. metric_rank_xauc() in model/metrics computes it. */
 #include "common/kinds/metric.h"
 
 const struct metric_entry metric_entry_xauc = {

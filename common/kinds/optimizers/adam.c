@@ -38,8 +38,8 @@ ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g
 
 OPTIMIZER_KERNELS(adam)
 
-/* Less noise allows a higher rate, but the curvature of the loss still limits it, most of all in a
- * new network (docs/internals/reasons.md). */
+/* Returns the factor by which a step of k base batches raises the rate. Less noise allows a higher rate, but the
+ * curvature of the loss still limits it, most of all in a new network (docs/internals/reasons.md). */
 static double adam_rise(double lr, double k, uint64_t t)
 {
     enum { RISING_UPDATES = 50 };
@@ -49,9 +49,9 @@ static double adam_rise(double lr, double k, uint64_t t)
     return t < RISING_UPDATES ? 1 + (most - 1) * (double)t / RISING_UPDATES : most;
 }
 
-/* With beta2 for each step, a run of a thousand steps would never forget its large first gradients,
- * and would learn too slowly. The mean of the squares gets the weights of beta2^k, but v remains
- * that mean times 1 - beta2^t, so a resume or a hot start may change k. */
+/* Applies beta2 once for each base batch. With beta2 for each step, a run of a thousand steps would never forget its
+ * large first gradients, and would learn too slowly. The mean of the squares gets the weights of beta2^k, but v
+ * remains that mean times 1 - beta2^t, so a resume or a hot start may change k. */
 static void rescale_beta2(struct optim *o, double beta2, double k, uint64_t t)
 {
     static const double LOWEST = 0.95; /* the mean of fewer squares is too noisy */
@@ -89,7 +89,7 @@ static const char *other_meaning(const struct optimizer_cfg *now, const struct o
     return now->beta2 != then->beta2 ? "beta2" : NULL;
 }
 
-/* The moments must give the same means under the new bias corrections. */
+/* Scales the moments, so that they give the same means under the new bias corrections. */
 static void convert(const struct optim *now, const struct optim *then, double *factor)
 {
     const double root = (double)then->root_scale / (double)now->root_scale;

@@ -1,4 +1,4 @@
-/* w -= lr k g */
+/* SGD for a step of k base batches: w -= lr k g */
 #include "common/kinds/optimizer_parts.h"
 
 static const struct option table_keys[] = {LR("0.1")};

@@ -20,9 +20,9 @@
  * for permission, which then applies to all threads of the process. */
 struct bf16_kernels;
 const struct bf16_kernels *bf16_pick(const char **refused);
-/* "amx", "avx512_bf16", "avx512", "avx2", "neon" or "plain". */
+/* Returns the kernels' name: "amx", "avx512_bf16", "avx512", "avx2", "neon" or "plain". */
 const char *bf16_name(const struct bf16_kernels *kernels);
-/* Names their order of summation: "amx", "avx512_bf16", or "f32 vectors" for all others. */
+/* Names the kernels' order of summation: "amx", "avx512_bf16", or "f32 vectors" for all others. */
 const char *bf16_order(const struct bf16_kernels *kernels);
 /* Returns why the system keeps a processor from its faster kernels, or NULL. */
 const char *bf16_obstacle(void);

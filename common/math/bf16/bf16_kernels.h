@@ -11,7 +11,7 @@
 
 enum {
     BF16_PANEL = 16, /* columns of a panel of b */
-    BF16_DEPTH = 32, /* rows of b are padded to a multiple of it */
+    BF16_DEPTH = 32, /* the rows of b are padded to a multiple of this */
     BF16_ROWS = 32   /* the most rows of a strip that is multiplied at once */
 };
 
@@ -39,7 +39,7 @@ struct bf16_strip {
     size_t row_step, pair_step;
     const uint32_t *b;
     size_t ldb;
-    const float *start; /* these four as in struct gemm */
+    const float *start; /* start, ld_start, bias and relu are as in struct gemm */
     size_t ld_start;
     const float *bias;
     bool relu;
@@ -65,7 +65,7 @@ ALWAYS_INLINE void bf16_prefetch_results(const struct bf16_strip *t, size_t i, s
     }
 }
 
-/* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
+/* A packed b that is being written. The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
 struct bf16_panels {
     uint32_t *first;
     size_t step, panel_step;
@@ -112,7 +112,7 @@ struct bf16_kernels {
     const char *name;
     size_t rows, depth; /* a strip's a is padded to multiples of these */
     bool tiles;         /* rows of a must be contiguous: pair_step is 2 */
-    bool own_order;     /* its sums are not one chain in the order of k */
+    bool own_order;     /* the kernels' sums are not one chain in the order of k */
     bool (*runs_here)(void);
     /* Returns why a processor that has the instructions may not use them, or NULL. May be NULL. */
     const char *(*obstacle)(void);
@@ -122,7 +122,7 @@ struct bf16_kernels {
     void (*multiply)(const struct bf16_strip *t);
     /* Computes a product without the zeros of a, or returns false if that does not pay. May be NULL. */
     bool (*skip_zeros)(const struct bf16_product *p);
-    const struct bf16_passes *passes; /* NULL: it has none of its own */
+    const struct bf16_passes *passes; /* NULL: the kernels have none of their own */
 };
 
 extern const struct bf16_kernels bf16_kernels_plain;

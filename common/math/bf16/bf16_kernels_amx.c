@@ -10,7 +10,7 @@
 
 #include "common/math/bf16/bf16_kernels.h"
 
-/* This uses cpuid because __builtin_cpu_supports of gcc 12 does not know AMX. */
+/* Whether the processor has AMX. It uses cpuid because __builtin_cpu_supports of gcc 12 does not know AMX. */
 static bool has_tiles(void)
 {
     const unsigned amx_bf16 = 1u << 22, amx_tile = 1u << 24;
@@ -20,8 +20,7 @@ static bool has_tiles(void)
     return (d & amx_bf16) && (d & amx_tile);
 }
 
-/* Linux lets a process use tiles only after it has asked; the permission covers all of its
- * threads. */
+/* Asks Linux for permission to use tiles, which then covers all threads of the process. */
 static bool tiles_granted(void)
 {
     enum { ARCH_REQ_XCOMP_PERM = 0x1023, XFEATURE_XTILEDATA = 18 };
@@ -92,7 +91,7 @@ static void store_sums(float *to, size_t ld)
     _tile_stored(3, to + TILE * ld + TILE, ld * sizeof *to);
 }
 
-/* A block that is cut off by the edge of c goes through `sums`. */
+/* Loads the initial sums of a block into the tiles. A block that is cut off by the edge of c goes through `sums`. */
 static void begin_block(const struct bf16_strip *t, size_t j, size_t n, float *sums)
 {
     if (t->start == NULL) {
@@ -108,7 +107,7 @@ static void begin_block(const struct bf16_strip *t, size_t j, size_t n, float *s
     }
 }
 
-/* A tile of b holds 16 pairs of rows of one panel. */
+/* Adds the products of a block to the tiles of sums. A tile of b holds 16 pairs of rows of one panel. */
 static void add_terms(const struct bf16_strip *t, size_t j, size_t n)
 {
     const uint32_t *b = t->b + j / BF16_PANEL * t->ldb;
@@ -126,7 +125,7 @@ static void add_terms(const struct bf16_strip *t, size_t j, size_t n)
     }
 }
 
-/* Sums that need no further step go from the tiles straight to c. */
+/* Multiplies a strip. Sums that need no further step go from the tiles straight to c. */
 static void multiply(const struct bf16_strip *t)
 {
     _Alignas(64) float sums[BLOCK * BLOCK];

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Products are best split at multiples of these. BLAS keeps its bits only with such splits. */
+/* Products are best split at multiples of these sizes. BLAS keeps its bits only with such splits. */
 enum { GEMM_ROWS = 16, GEMM_COLUMNS = 64, GEMM_TERMS = 256 };
 
 struct gemm_operand {
@@ -41,8 +41,8 @@ struct gemm {
 
 /* Computes a product of training: as gemm_chain does, unless BLAS is selected. */
 void gemm_run(const struct gemm *g);
-/* Computes a product in the order above. It needs 80 KB of stack, or 470 KB if a is
- * transposed. */
+/* Computes a product with one chain of fused multiply-adds for each element. It needs 80 KB of stack, or 470 KB if a
+ * is transposed. */
 void gemm_chain(const struct gemm *g);
 /* Names what gemm_run uses: "avx512", "avx2", "neon", "plain" or "BLAS". */
 const char *gemm_name(void);
@@ -66,7 +66,7 @@ size_t gemm_packed_floats(size_t k, size_t n);
 /* Packs one of n_parts equal parts of b[k, n]. Threads may pack different parts at once.
  * `packed` should be aligned to 64 bytes. Its layout depends on the processor. */
 void gemm_pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts, float *packed);
-/* The same for a b whose stored row i is at b.v + rows[i] * b.ld. NULL means rows[i] = i. */
+/* Like gemm_pack(), for a b whose stored row i is at b.v + rows[i] * b.ld. NULL means rows[i] = i. */
 void gemm_pack_rows(struct gemm_operand b, const size_t *rows, size_t k, size_t n, size_t part, size_t n_parts,
                     float *packed);
 
@@ -75,7 +75,7 @@ void gemm_pack_rows(struct gemm_operand b, const size_t *rows, size_t k, size_t 
 /* Sends the products of gemm_run to BLAS (gemm_run_blas of blas.h), or with NULL back to
  * gemm_chain. It applies to the whole process, and no product may be running. */
 void gemm_select_blas(void (*run)(const struct gemm *g));
-/* With BLAS, the bits of a result depend on the processor and on the other rows. */
+/* Whether gemm_run() uses BLAS. The bits of a result then depend on the processor and on the other rows. */
 bool gemm_is_blas(void);
 
 /* gemm_begin copies start to c, if there is one; gemm_end applies bias, relu and mask. */

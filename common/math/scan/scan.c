@@ -21,10 +21,10 @@
 
 enum {
     MAX_CODE = 127,
-    TILE_BLOCKS = 16, /* that are tested against one floor */
+    TILE_BLOCKS = 16, /* blocks that are tested against one floor */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
-    HEAD_BLOCKS = 2048, /* the first ones, whose bounds are kept */
-    HEAD_SAMPLE = 1024, /* of so many bounds, at most */
+    HEAD_BLOCKS = 2048, /* the first blocks, whose bounds are kept */
+    HEAD_SAMPLE = 1024, /* the most bounds of those blocks that are sampled */
     MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
 
@@ -33,7 +33,7 @@ struct scan_index {
     size_t n_groups, n_blocks;
     const int8_t *shared; /* the first n_shared blocks, which another index owns */
     size_t n_shared;
-    int8_t *blocks;              /* the others */
+    int8_t *blocks;              /* the blocks after the shared ones */
     float *centre;               /* [dim] */
     _Atomic float longest_codes; /* max |X|_2 */
     /* The largest magnitudes of an element's distance from the centre, of an element of the centre,
@@ -111,7 +111,7 @@ static uint32_t round_up(float x)
     return (x > 0 ? bits + 0xffffu : bits) & 0xffff0000u;
 }
 
-/* x is at most MAX_CODE in size, apart from rounding. */
+/* Rounds x to an int8 code. x is at most MAX_CODE in size, apart from rounding. */
 ALWAYS_INLINE int8_t nearest_code(float x)
 {
     return (int8_t)(x + copysignf(0.5f, x));
@@ -122,7 +122,7 @@ static bool is_usable(const struct scan_items *items, size_t i)
     return vec_is_moderate(items->dim, scan_vector(items, i)) && vec_is_moderate(1, items->biases + i);
 }
 
-/* Any centre is right, and one near the mean makes the bounds tight. */
+/* Chooses the centre of the codes. Any centre is right, and one near the mean makes the bounds tight. */
 static void find_centre(struct scan_index *x, const struct scan_items *items)
 {
     enum { SAMPLE = 4096 };
@@ -142,7 +142,8 @@ static void raise_to(_Atomic float *most, float x)
     while (x > known && !atomic_compare_exchange_weak(most, &known, x)) continue;
 }
 
-/* Magnitudes are ordered like their bits, and a maximum of integers becomes vector code. */
+/* Returns the largest distance of an element from the centre. Magnitudes are ordered like their bits, and a maximum
+ * of integers becomes vector code. */
 ALWAYS_INLINE float farthest_from(const float *centre, const float *v, size_t dim)
 {
     int32_t most = 0, bits;
@@ -359,7 +360,7 @@ struct scanning {
      * vectors. */
     uint32_t waiting[TILE];
     size_t n_waiting;
-    enum status status; /* of query->dots */
+    enum status status; /* the result of query->dots */
     struct error *err;
 };
 
@@ -392,7 +393,8 @@ static size_t most_hits(size_t k)
     return k + k / 2;
 }
 
-/* An item with the same score may still win, so the floor lies just below. */
+/* Raises the floor that a bound must exceed. An item with the same score may still win, so the floor lies just
+ * below. */
 static void raise_floor(struct scanning *s)
 {
     s->to_beat = keep_best(s->work, s->k);
@@ -462,7 +464,7 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
 /* A value that about so many of the head's n bounds exceed. */
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
-    enum { SAMPLED_ABOVE = 16 }; /* are enough for a guess */
+    enum { SAMPLED_ABOVE = 16 }; /* so many sampled bounds are enough for a guess */
     const size_t stride = smaller(n / HEAD_SAMPLE, MOST_STRIDE) + wanted / SAMPLED_ABOVE + 1;
     const size_t n_keys = n / stride, rank = wanted / stride + 2;
     if (rank > n_keys) return -INFINITY;
@@ -481,10 +483,9 @@ VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, floa
     }
 }
 
-/* In the order of the items, the floor would rise slowly, and about k log(n / k) of them would be
- * scored. So the first blocks, which are all of a small catalogue, are taken in bands of falling
- * bounds, until a band reaches the floor. Vectors that are not kept are costly, so all blocks are then taken
- * in this way. */
+/* Scans the first blocks, which are all of a small catalogue, in bands of falling bounds, until a band reaches the
+ * floor. In the order of the items, the floor would rise slowly, and about k log(n / k) of them would be scored.
+ * Vectors that are not kept are costly, so all blocks are then taken in this way. */
 static void scan_head(struct scanning *s, size_t n_blocks)
 {
     struct scan_work *w = s->work;

@@ -17,8 +17,8 @@
 
 enum { SCAN_MAX_DIM = 1 << 16 };
 
-/* The arrays are borrowed for as long as the index is used. An item is never found unless
- * its numbers are moderate (vec_is_moderate). */
+/* The items to scan. The arrays are borrowed for as long as the index is used. An item is never found unless its
+ * numbers are moderate (vec_is_moderate). */
 struct scan_items {
     size_t n, dim;        /* n < 2^32, and 1 <= dim <= SCAN_MAX_DIM */
     const float *vectors; /* [n, dim]; NULL if they are not kept (scan_index_begin) */
@@ -37,8 +37,8 @@ void scan_dots(const struct scan_items *items, const float *query, const uint32_
 
 struct scan_index;
 enum status scan_index_create(const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
-/* The same, but it encodes only the items behind the shared ones. Those are the first items of `base`,
- * with the same biases. It borrows `base`, which comes from scan_index_create(), but not its arrays. */
+/* Creates an index that encodes only the items behind the shared ones. Those are the first items of `base`, with the
+ * same biases. It borrows `base`, which comes from scan_index_create(), but not its arrays. */
 enum status scan_index_extend(const struct scan_index *base, const struct scan_items *items, struct scan_index **out,
                               struct error *err) MUST_USE;
 /* Begins an index of items whose vectors are not kept. It either extends `base`, or that is NULL and
@@ -46,8 +46,8 @@ enum status scan_index_extend(const struct scan_index *base, const struct scan_i
 enum status scan_index_begin(const struct scan_index *base, const struct scan_items *sample,
                              const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
 size_t scan_index_first_own(const struct scan_index *index);
-/* The item's bias must be set. Without a vector it is never found. Several threads may put different
- * items at once. */
+/* Encodes one item into an index from scan_index_begin(). Its bias must be set. Without a vector it is never found.
+ * Several threads may put different items at once. */
 void scan_index_put(struct scan_index *index, size_t item, const float *vector);
 void scan_index_destroy(struct scan_index *index);
 
@@ -92,7 +92,7 @@ struct scan_work {
 };
 void scan_work_close(struct scan_work *w);
 
-/* It fails only for lack of memory, or if query->dots does. */
+/* Finds the k best items for a query. It fails only for lack of memory, or if query->dots does. */
 enum status scan_best(const struct scan_index *index, const struct scan_query *query, struct scan_work *w,
                       struct error *err) MUST_USE;
 /* Finds all items, as scan_best() would without `accepts`. It is faster than that function if k

@@ -24,12 +24,12 @@ enum {
     SCAN_AHEAD = 4096                    /* bytes that are prefetched; so many follow the last block */
 };
 
-/* An item's bound is scale * (step * <codes, its codes> + slack) + bias. It passes if that is
- * above the floor. */
+/* A query's test of items. An item's bound is scale * (step * <codes, its codes> + slack) + bias. It passes if that
+ * is above the floor. */
 struct scan_test {
     const int8_t *codes; /* [n_groups, SCAN_GROUP] of the query */
     size_t n_groups;
-    int32_t sum; /* of these codes */
+    int32_t sum; /* the sum of the query's codes */
     float step, slack, floor;
 };
 
@@ -42,7 +42,7 @@ struct scan_kernel {
     bool (*is_supported)(void);
     scan_run *run;
 };
-/* The fastest comes first, and plain C last. A zeroed one ends them. */
+/* The kernels of the scan. The fastest comes first, and plain C last. A zeroed one ends them. */
 extern const struct scan_kernel scan_kernels[];
 
 ALWAYS_INLINE int32_t scan_query_group(const struct scan_test *t, size_t group)

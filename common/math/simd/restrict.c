@@ -36,7 +36,7 @@ int __wrap___cpu_indicator_init(void)
 }
 /* NOLINTEND */
 
-/* A build without VECTOR_CLONES has no other caller. */
+/* Applies the restriction at startup, since a build without VECTOR_CLONES has no other caller. */
 __attribute__((constructor)) static void restrict_instructions(void)
 {
     __wrap___cpu_indicator_init();

@@ -33,7 +33,7 @@ ALWAYS_INLINE simd simd_load_first(const float *x, size_t n)
     return LIKELY(n == SIMD_WIDTH) ? simd_load(x) : _mm256_maskload_ps(x, simd_first(n));
 }
 
-/* Masked stores are slow on AMD processors. */
+/* Stores the first n floats. It avoids masked stores where it can, since they are slow on AMD processors. */
 ALWAYS_INLINE void simd_store_first(float *x, size_t n, simd v)
 {
     red_zone_check(x, n * sizeof *x);

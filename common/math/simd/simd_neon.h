@@ -24,7 +24,7 @@ ALWAYS_INLINE simd simd_fma(simd a, simd b, simd c)
     return vfmaq_f32(c, b, a);
 }
 
-/* NEON has no masks for memory, so the first elements move one at a time. */
+/* Loads the first n floats. NEON has no masks for memory, so they move one at a time. */
 ALWAYS_INLINE simd simd_load_first(const float *x, size_t n)
 {
     if (LIKELY(n == SIMD_WIDTH)) return simd_load(x);

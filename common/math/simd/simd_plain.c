@@ -11,9 +11,9 @@ ALWAYS_INLINE __m128d in_double(__m128 a, __m128 b, __m128 c)
     return _mm_add_pd(_mm_mul_pd(_mm_cvtps_pd(a), _mm_cvtps_pd(b)), _mm_cvtps_pd(c));
 }
 
-/* fmaf of the C library is slow on these processors. Rounding to double and then to float
- * gives the same result, unless the double is halfway between two floats. For normal floats
- * that shows in its low 29 bits. */
+/* Computes a b + c in double, since fmaf of the C library is slow on these processors. Rounding to double and then
+ * to float gives the same result, unless the double is halfway between two floats. For normal floats that shows in
+ * its low 29 bits. */
 simd simd_fma(simd a, simd b, simd c)
 {
     __m128d low = in_double(a, b, c), high = in_double(_mm_movehl_ps(a, a), _mm_movehl_ps(b, b), _mm_movehl_ps(c, c));

@@ -24,7 +24,7 @@ ALWAYS_INLINE void simd_store(float *x, simd v)
     *(simd *)x = v;
 }
 
-/* These touch only the first n floats, 0 <= n <= SIMD_WIDTH. The others load as 0. */
+/* Load and store only the first n floats, 0 <= n <= SIMD_WIDTH. The others load as 0. */
 static inline simd simd_load_first(const float *x, size_t n)
 {
     simd v = {0};
@@ -67,7 +67,7 @@ ALWAYS_INLINE simd simd_fma(simd a, simd b, simd c)
 }
 #endif
 
-/* NaN stays NaN. */
+/* Returns max(v, 0). NaN stays NaN. */
 ALWAYS_INLINE simd simd_relu(simd v)
 {
     return (simd)((simd_bits)v & ~(v <= simd_all(0)));
