@@ -6,9 +6,9 @@
 #include "common/base/partition.h"
 
 enum {
-    LINE = 64,               /* a copy is only cut at multiples of it */
+    LINE = 64,               /* a copy is only cut at multiples of so many bytes */
     THREAD_BYTES = 32 << 10, /* the least that a thread is woken for */
-    SPREAD_BYTES = 128 << 10 /* less takes no longer than waking the threads */
+    SPREAD_BYTES = 128 << 10 /* fewer bytes take no longer than waking the threads */
 };
 
 static size_t lines_of(size_t bytes)
@@ -16,7 +16,7 @@ static size_t lines_of(size_t bytes)
     return (bytes + LINE - 1) / LINE;
 }
 
-/* The bytes [first, end) of the destination. */
+/* Copies the bytes [first, end) of the destination. */
 static void copy_part(const struct copy *c, size_t first, size_t end)
 {
     void *to = (char *)c->to + first;

@@ -17,7 +17,7 @@ enum copy_kind {
     COPY_BYTES,
     COPY_PACK,  /* floats to bfloat16, rounded */
     COPY_WIDEN, /* bfloat16 to floats */
-    COPY_DELTA  /* see copies_add_delta() */
+    COPY_DELTA  /* applies a delta; see copies_add_delta() */
 };
 
 enum { COPIES_CAPACITY = 2048 };
@@ -34,11 +34,11 @@ struct copies {
     } v[COPIES_CAPACITY];
 };
 
-/* threads: a pool that is not in a run, or NULL for the caller alone. */
+/* Begins an empty list of copies. `threads` is a pool that is not in a run, or NULL for the caller alone. */
 void copies_begin(struct copies *c, struct threads *threads);
-/* bytes: of the destination. */
+/* Adds a copy to the list. `bytes` is the size of the destination. */
 void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from, size_t bytes);
-/* dense_delta_apply() for the whole vector. */
+/* Adds a copy that does dense_delta_apply() for the whole vector. */
 void copies_add_delta(struct copies *c, float *after, const float *before, const struct dense_delta *delta);
 void copies_finish(struct copies *c);
 

@@ -31,7 +31,8 @@ static size_t block_length(size_t first, size_t n)
 
 /* ---- sending ---- */
 
-/* high[i]: the rest of the difference, whose low byte is 0. needed[i]: 1 unless that is 0. */
+/* Subtracts `last` from x rounded, and updates `last`. low[i] is the difference's low byte, and high[i] the rest,
+ * whose low byte is 0. needed[i] is 1 unless that rest is 0. */
 NARROWING_CLONES
 static void subtract(size_t n, const float *x, uint16_t *restrict last, int8_t *restrict low, uint16_t *restrict high,
                      uint8_t *restrict needed)
@@ -121,7 +122,7 @@ ALWAYS_INLINE void add(size_t n, const int8_t *restrict differences, float *rest
     for (size_t i = 0; i < n; i++) add_bits(x + i, (uint32_t)(int32_t)differences[i], x + i);
 }
 
-/* The mispredicted end of each block's patches keeps the processor from reading ahead. */
+/* Prefetches a block, since the mispredicted end of each block's patches keeps the processor from reading ahead. */
 ALWAYS_INLINE void prefetch_block(const int8_t *differences, const float *x)
 {
     for (size_t i = 0; i < DENSE_DELTA_BLOCK; i += LINE_BYTES) PREFETCH(differences + i);

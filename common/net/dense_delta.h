@@ -18,7 +18,7 @@ enum { DENSE_DELTA_BLOCK = 256 }; /* elements; an index in a block fits in a byt
 struct dense_delta {
     size_t n, n_patches;
     const int8_t *differences; /* [n] */
-    const uint16_t *counts;    /* [blocks] the number of patches of each */
+    const uint16_t *counts;    /* [blocks] the number of patches in each block */
     /* [n_patches] by block. The low byte is an index in the block, and the rest is added to
      * that element. */
     const uint16_t *patches;
@@ -34,9 +34,9 @@ struct dense_delta_encoder {
     uint16_t *last; /* [n] the current vector */
     int8_t *differences;
     uint16_t *counts;
-    uint16_t *patches; /* [n] until they are encoded, a block's begin at its first element */
+    uint16_t *patches; /* [n] until encoding, a block's patches begin at its first element */
 };
-/* The arena owns its memory and remembers a failure. */
+/* Prepares an encoder of n elements. The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);
 
 /* Sets the elements [first, first + n), which are whole blocks, to x rounded. Every element
@@ -48,8 +48,8 @@ bool dense_delta_encode(struct dense_delta_encoder *s, struct dense_delta *out) 
 
 /* Whether a received delta may be applied: its counts and indices are within bounds. */
 bool dense_delta_is_valid(const struct dense_delta *c) MUST_USE;
-/* Writes the sender's vector to after[n], in the blocks that begin in [first, end). before[n]
- * is the previous one, and may be the same array. */
+/* Applies a delta: writes the sender's vector to after[n], in the blocks that begin in [first, end). before[n] is
+ * the previous one, and may be the same array. */
 void dense_delta_apply(const struct dense_delta *c, size_t first, size_t end, const float *before, float *after);
 
 #endif

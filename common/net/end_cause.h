@@ -9,7 +9,7 @@
  * for them, because it sees only the ranks' stderr. */
 #define END_CAUSE_UNKNOWN "its process has ended while"
 
-/* Call it before transport_take_word(). */
+/* Sets the failure that this rank's last heartbeats report. Call it before transport_take_word(). */
 void transport_set_cause(struct transport *t, enum status st, const struct error *err);
 
 /* The failure of the first rank that was heard to end the job, or ST_OK. It does not wait. */

@@ -9,15 +9,15 @@ struct identity {
     char host[256], boot[40];
     uint64_t pid, pid_namespace, secret;
     struct shared_note note; /* shared memory with the secret; capacity 0: none */
-    int wake_pipe;           /* see wake.h */
+    int wake_pipe;           /* the pipe that wakes the rank (wake.h) */
 };
 
 /* Describes this process. `trial` must be zeroed; it keeps the secret in shared memory
  * until the caller closes it. */
 void identity_make(struct identity *id, struct shared_out *trial);
 
-/* Whether both run in one PID namespace of one booted system, so that process ids mean
- * the same to both. The host name is not enough, since hosts may share one. */
+/* Whether two ranks run in one PID namespace of one booted system, so that process ids mean the same to both. The
+ * host name is not enough, since hosts may share one. */
 bool identity_same_host(const struct identity *a, const struct identity *b);
 
 /* Whether this process can map the shared memory of another one on the same host. */

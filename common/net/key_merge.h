@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
-/* From the highest bits down: the bucket in 32 bits, the key in 64, and its list in 32. */
+/* The sort order of a key. From the highest bits down: the bucket in 32 bits, the key in 64, and its list in 32. */
 typedef __uint128_t key_rank;
 #define KEY_RANK_END ((key_rank)N_BUCKETS << 96)
 
@@ -24,17 +24,17 @@ struct key_merge {
     struct key_list {
         const uint64_t *keys;
         size_t first, at, end;
-        key_rank next; /* of the key after `at`, so that no comparison waits for a hash */
+        key_rank next; /* the rank of the key after `at`, so that no comparison waits for a hash */
     } * lists;
     key_rank *tree; /* [2 n] node i is the least of 2 i and 2 i + 1; list i is node n + i */
 };
 
-/* Where a key stands. */
+/* The list that a key comes from, and its index there. */
 struct key_source {
     size_t list, index;
 };
 
-/* The arena owns its memory and remembers a failure. */
+/* Allocates a merge of up to so many lists. The arena owns its memory and remembers a failure. */
 static inline void key_merge_make(struct arena *a, size_t most_lists, struct key_merge *m)
 {
     ARENA_ARRAY(a, m->lists, most_lists);
@@ -53,7 +53,7 @@ ALWAYS_INLINE key_rank key_merge_rank(const struct key_list *l, size_t list, siz
     return (key_rank)partition_bucket(key) << 96 | (key_rank)key << 32 | list;
 }
 
-/* Either is as likely as the other, so a branch would be mispredicted half of the time. */
+/* Returns the lesser rank. Either is as likely as the other, so a branch would be mispredicted half of the time. */
 ALWAYS_INLINE key_rank key_merge_least(key_rank a, key_rank b)
 {
     const key_rank difference = a - b;

@@ -8,8 +8,8 @@
 
 enum {
     BLOCK = 256,        /* pairs of neighbouring keys whose buckets are computed together */
-    THREAD_KEYS = 4096, /* the least that a thread is woken for */
-    SPREAD_KEYS = 8192  /* fewer take no longer than waking the threads */
+    THREAD_KEYS = 4096, /* the fewest keys that a thread is woken for */
+    SPREAD_KEYS = 8192  /* fewer keys take no longer than waking the threads */
 };
 
 /* Compares key i with key i + 1, for each i in `pairs`. */

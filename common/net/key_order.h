@@ -5,9 +5,9 @@
 
 #include "common/net/wire.h"
 
-/* Both fail with ST_PEER unless every list is strictly increasing in (bucket, key) order. */
+/* Fails with ST_PEER unless the keys are strictly increasing in (bucket, key) order. */
 enum status key_order_check(const uint64_t *keys, size_t n, struct error *err) MUST_USE;
-/* `threads` share the work, and may be NULL. */
+/* Applies key_order_check() to every list of keys in a step message. `threads` share the work, and may be NULL. */
 enum status key_order_check_step(const struct wire_step *m, struct threads *threads, struct error *err) MUST_USE;
 
 /* Compares two keys for qsort() and bsearch(). */

@@ -13,16 +13,16 @@ typedef float floats LOOSE_VECTOR_OF(VECTOR * sizeof(float));
 typedef float half LOOSE_VECTOR_OF(HALF * sizeof(float));
 typedef uint32_t words LOOSE_VECTOR_OF(VECTOR * sizeof(uint32_t));
 
-/* As bfloat16_upper_of_number(). A NaN that travelled as bf16, or that a sum made, has no low
- * bits, and so stays a NaN. */
+/* Rounds to bfloat16 if asked, as bfloat16_upper_of_number() does. A NaN that travelled as bf16, or that a sum made,
+ * has no low bits, and so stays a NaN. */
 ALWAYS_INLINE void round_if(bool bf16, floats *x)
 {
     const words u = (words)*x;
     if (bf16) *x = (floats)((u + 0x7fffu + (u >> 16 & 1)) & 0xffff0000u);
 }
 
-/* The floats [first, first + width) go up the tree together, in registers. The width is a constant:
- * PIECE, VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors that overlap. */
+/* Sums the floats [first, first + width) of all terms along the tree, in registers. The width is a constant: PIECE,
+ * VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors that overlap. */
 ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t dim, size_t first, size_t width, bool bf16,
                              float *out)
 {

@@ -21,41 +21,41 @@ struct link_spec {
     const size_t *dim; /* [n_tables] */
     bool copies;       /* if false, a message is borrowed until its reply arrives */
     bool bf16;
-    struct threads *threads; /* that share the copying of messages, or NULL */
+    struct threads *threads; /* the threads that share the copying of messages, or NULL */
 };
 
 struct link {
     const struct link_spec *spec; /* borrowed */
     size_t server;
     int rank;
-    /* the server's share; buckets may change between messages */
+    /* the buckets and dense parameters that the server owns; buckets may change between messages */
     struct range buckets, dense;
     struct wire_answer answer; /* The last reply, valid until link_release() or the next one. */
 
     struct wire_part *parts; /* [max_parts] */
     struct wire_run *runs;   /* [max_parts, n_tables] */
     struct wire_keys *pulls; /* [n_tables] */
-    struct wire_step share;  /* of the message that is being sent */
+    struct wire_step share;  /* the server's part of the message that is being sent */
     struct wire_pieces pieces;
-    unsigned char *packed; /* see wire_pack_early() */
+    unsigned char *packed; /* the packed message, or NULL (wire_pack_early()) */
     struct wire_room room;
 };
 
-/* The caller sets spec, server, rank, buckets and dense, and zeroes the rest. The arena
- * must outlive the link. Close the link even if opening fails. */
+/* Opens a link. The caller sets spec, server, rank, buckets and dense, and zeroes the rest. The arena must outlive
+ * the link. Close the link even if opening fails. */
 enum status link_open(struct link *l, struct arena *arena, struct error *err) MUST_USE;
 void link_close(struct link *l);
 
-/* Both give the server's share as a view into the argument. The slice of a step is valid
- * until the next one. If the flags name a half, it has only that half. */
+/* Return the server's part of a list of keys or of a step message, as a view into the argument. The slice of a step
+ * is valid until the next one. If the flags name a half, it has only that half. */
 struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k);
 struct wire_step link_slice_step(struct link *l, const struct wire_step *m);
 
-/* Sends each of links[n] its share, starting at `first` and wrapping around, so that
+/* Sends each of links[n] its server's part of a step message, starting at `first` and wrapping around, so that
  * different senders do not queue at the same server. */
 enum status link_send_all(struct link *links, size_t n, size_t first, const struct wire_step *m,
                           struct error *err) MUST_USE;
-/* The same, but the shares that several threads have packed for other hosts stay here until
+/* Like link_send_all(), but the parts that several threads have packed for other hosts stay here until
  * link_send_packed(). Nothing else may be sent over these links in between. */
 enum status link_pack_all(struct link *links, size_t n, size_t first, const struct wire_step *m,
                           struct error *err) MUST_USE;

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* `function` is the address of a pointer to a function. */
+/* Looks up a function in a library. `function` is the address of a pointer to a function. */
 static bool find_function(void *library, const char *name, void *function)
 {
     void *symbol = dlsym(library, name);
@@ -24,7 +24,7 @@ static bool has_rdma_adapter(void)
 
 /* ---- UCX and threads ---- */
 
-/* Open MPI's plug-in brings the very UCX that it will use, of several that a host may have.
+/* Opens Open MPI's UCX plug-in, which brings the very UCX that it will use, of several that a host may have.
  * `folder` is relative to that of libmpi. */
 static void *open_ucx_plugin(const char *folder)
 {
@@ -37,7 +37,7 @@ static void *open_ucx_plugin(const char *folder)
     return dlopen(path, RTLD_LAZY);
 }
 
-/* False also if UCX cannot be asked, as in its old releases. */
+/* Whether UCX was built without support for threads. False also if UCX cannot be asked, as in its old releases. */
 static bool ucx_lacks_threads(void *library)
 {
     enum { ASK_THREAD_LEVEL = 1, MANY_THREADS = 2 };
@@ -64,7 +64,7 @@ bool mpi_network_needs_thread_multiple(void)
 
 /* ---- the network in use ---- */
 
-/* Open MPI forgets the parameters of every component that it has not selected. */
+/* Whether Open MPI has selected a component. It forgets the parameters of all others. */
 static bool open_mpi_uses(const char *framework, const char *component)
 {
     int (*find)(const char *, const char *, const char *);
@@ -74,7 +74,7 @@ static bool open_mpi_uses(const char *framework, const char *component)
 
 static void ask_open_mpi(struct mpi_network *out)
 {
-    /* Of several that are open, Open MPI prefers any to TCP. */
+    /* The known networks. Of several that are open, Open MPI prefers any to TCP. */
     static const struct {
         const char *pml, *framework, *component, *name;
     } known[] = {{"cm", "mtl", "psm2", "Omni-Path"},
@@ -94,11 +94,11 @@ static void ask_open_mpi(struct mpi_network *out)
     }
 }
 
-/* MPICH tells only what it was built for, in a line such as "MPICH Device: ch4:ofi". */
+/* Asks MPICH for its network. It tells only what it was built for, in a line such as "MPICH Device: ch4:ofi". */
 static void ask_mpich(struct mpi_network *out)
 {
     static const char label[] = "MPICH Device:";
-    char text[8192 + 1] = ""; /* its MPI_MAX_LIBRARY_VERSION_STRING */
+    char text[8192 + 1] = ""; /* MPICH's MPI_MAX_LIBRARY_VERSION_STRING */
     int (*version)(char *, int *);
     int length;
     if (find_function(RTLD_DEFAULT, "MPI_Get_library_version", &version)) version(text, &length);

@@ -5,18 +5,18 @@
 
 #include <stdbool.h>
 
-/* Call it before MPI_Init. Whether Open MPI must be asked for MPI_THREAD_MULTIPLE, although one
- * thread calls it at a time. For MPI_THREAD_SERIALIZED, releases before 2024 tell UCX that there is
- * only one thread, and UCX then omits a flush for InfiniBand adapters. But if UCX was built without
- * --enable-mt, that request makes Open MPI abort or fall back on TCP. */
+/* Whether Open MPI must be asked for MPI_THREAD_MULTIPLE, although one thread calls it at a time. Ask before
+ * MPI_Init. For MPI_THREAD_SERIALIZED, releases before 2024 tell UCX that there is only one thread, and UCX then
+ * omits a flush for InfiniBand adapters. But if UCX was built without --enable-mt, that request makes Open MPI abort
+ * or fall back on TCP. */
 bool mpi_network_needs_thread_multiple(void);
 
 struct mpi_network {
     char name[128];    /* such as "TCP (Open MPI: pml ob1, btl tcp)"; empty if MPI does not tell */
-    bool ignores_rdma; /* it is TCP, although this host has an RDMA adapter */
+    bool ignores_rdma; /* MPI uses TCP, although this host has an RDMA adapter */
 };
 
-/* Call it after MPI_Init. It describes the messages to other hosts. */
+/* Describes the network that carries messages to other hosts. Call it after MPI_Init. */
 struct mpi_network mpi_network_in_use(void);
 
 #endif

@@ -162,7 +162,8 @@ static enum status refuse_pmi2(struct error *err)
     return launcher_refuse_once(ST_USAGE);
 }
 
-/* Every rank returns this error, because each has its own caller, and the others may not call mtps at all. */
+/* Refuses a process whose caller is itself an MPI rank. Every rank returns this error, because each has its own
+ * caller, and the others may not call mtps at all. */
 static enum status refuse_caller_with_mpi(long caller, struct error *err)
 {
     error_set(err, ST_USAGE,
@@ -173,8 +174,8 @@ static enum status refuse_caller_with_mpi(long caller, struct error *err)
                       "remove the variables OMPI_*, PMI* and SLURM_* from its environment");
 }
 
-/* Open MPI 4 aborts a process whose rank an earlier process has had, such as the second command of a script. So each
- * process leaves a file in its daemon's folder, which the daemon removes at the end. */
+/* Refuses a rank that an earlier process has had, such as the first command of a script, since Open MPI 4 would
+ * abort. For that, each process leaves a file in its daemon's folder, which the daemon removes at the end. */
 static enum status claim_rank(struct error *err)
 {
     const char *folder = getenv("PMIX_SERVER_TMPDIR"), *job = getenv("PMIX_NAMESPACE");

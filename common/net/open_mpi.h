@@ -8,7 +8,7 @@
 #include "common/base/status.h"
 
 #define OPEN_MPI_RELEASES "Open MPI 4.1 or 5"
-/* How a user gets one of them, for hints. */
+/* How a user gets a supported release of Open MPI, for hints. */
 #define OPEN_MPI_ADVICE "load your site's " OPEN_MPI_RELEASES ", or add one to the wheel with pip install 'mtps[mpi]'"
 
 /* The kind of launcher of a release such as "4.1.4". LAUNCHER_NONE unless it is one of OPEN_MPI_RELEASES. */

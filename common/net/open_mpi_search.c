@@ -102,8 +102,9 @@ static bool find_mapped(long pid, const char *part, char path[PATH_MAX])
     return file != NULL;
 }
 
-/* Open MPI 5 tells its ranks the folder, since its daemon may belong to a separate installation of PRRTE. The daemons of
- * earlier releases have loaded a part of Open MPI, which lies beside the library. */
+/* Finds the library of the mpirun that has started this rank. Open MPI 5 tells its ranks the folder, since its
+ * daemon may belong to a separate installation of PRRTE. The daemons of earlier releases have loaded a part of Open
+ * MPI, which lies beside the library. */
 static bool find_of_launcher(enum launcher_kind launcher, char path[PATH_MAX])
 {
     char file[PATH_MAX];
@@ -166,7 +167,8 @@ static bool is_connected(long pid, unsigned long port)
     return is_found;
 }
 
-/* MPI_Init connects to the PMIx server of the launcher. The library alone proves nothing where the user preloads it. */
+/* Whether a process has called MPI_Init, which connects to the PMIx server of the launcher. The library alone proves
+ * nothing where the user preloads it. */
 static bool uses_mpi(long pid)
 {
     char file[PATH_MAX];

@@ -18,7 +18,7 @@ enum status transport_outbox(struct transport *t, int peer, enum channel ch, siz
 /* Adds the copies that pack a message, if that helps. *packed is where they write, or NULL. */
 enum status wire_pack_early(const struct wire_pieces *p, struct transport *t, struct inbox to, struct copies *c,
                             unsigned char **packed, struct error *err) MUST_USE;
-/* Sends the message, after those copies are finished. */
+/* Sends a message, after the copies of wire_pack_early() are finished. */
 enum status wire_send(const struct wire_pieces *p, struct transport *t, struct inbox to, const unsigned char *packed,
                       struct error *err) MUST_USE;
 

@@ -80,7 +80,8 @@ static double busy_interval(const struct progress_thread *p, struct traffic last
     return fmin(p->first_interval + now - p->busy_since, AWAIT_INTERVAL);
 }
 
-/* A poll that finds nothing would take a core from a thread that computes. The caller holds p->mutex. */
+/* Waits for incoming bytes without polling, since a poll that finds nothing would take a core from a thread that
+ * computes. The caller holds p->mutex. */
 static void listen_for_bytes(struct transport *t, double seconds)
 {
     struct progress_thread *p = &t->progress_thread;

@@ -13,7 +13,7 @@
 #include "common/base/hash.h"
 #include "common/net/wire.h"
 
-enum { SAME_KEYS_SLOTS = 1024 }; /* at most half are used; further lists are not shared */
+enum { SAME_KEYS_SLOTS = 1024 }; /* at most half of the slots are used; further lists are not shared */
 
 struct same_keys {
     size_t n_slots, n_used;
@@ -49,7 +49,7 @@ static inline bool same_keys_in_pulls(const struct wire_keys *a, const struct wi
     return a->n == b->n && (!a->n || a->keys == b->keys);
 }
 
-/* Runs share their counts with their keys. */
+/* Whether two runs of gradients have the very same arrays of keys and of counts. */
 static inline bool same_keys_in_runs(const struct wire_run *a, const struct wire_run *b)
 {
     return a->n == b->n && (!a->n || (a->keys == b->keys && a->counts == b->counts));

@@ -33,7 +33,7 @@ int sleepers_choose(int size, const int *host, int *keeper)
     return count;
 }
 
-/* NULL wakes all ranks. The silence between two ranks counts from now. */
+/* Sets each rank's keeper; NULL wakes all ranks. The silence between two ranks counts from now. */
 static void set_keepers(struct transport *t, const int *keeper)
 {
     pthread_mutex_lock(&t->mutex);
@@ -47,7 +47,7 @@ static void set_keepers(struct transport *t, const int *keeper)
 
 void sleepers_begin(struct transport *t, const int *keeper)
 {
-    /* That thread would report the sleeper's naps as progress, and so hide a hang. */
+    /* The progress thread would report the sleeper's naps as progress, and so hide a hang. */
     if (keeper[t->rank]) transport_stop_progress(t);
     for (int r = 0; r < t->size; r++)
         if (keeper[r]) transport_name(t, r, "a sleeping process");
@@ -66,8 +66,8 @@ int sleepers_count(const struct transport *t)
     return count;
 }
 
-/* A sleeper cannot hear who else gives up. So it leaves the error to the working ranks, and
- * then to the first sleeper of its host. */
+/* Fails if the sleeper's keeper has been silent for too long. A sleeper cannot hear who else gives up, so it leaves
+ * the error to the working ranks, and then to the first sleeper of its host. */
 static enum status check_keeper(const struct transport *t, struct error *err)
 {
     const int keeper = t->keeper[t->rank];

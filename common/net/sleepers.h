@@ -16,7 +16,7 @@
  * smallest one keeps n workers. */
 int sleepers_choose(int size, const int *host, int *keeper);
 
-/* All ranks call this with the same keeper[size], right after a collective. */
+/* Turns the chosen ranks into sleepers. All ranks call this with the same keeper[size], right after a collective. */
 void sleepers_begin(struct transport *t, const int *keeper);
 /* The keeper of a rank, or 0 if that rank is awake. */
 int sleepers_keeper(const struct transport *t, int rank);
@@ -26,7 +26,7 @@ int sleepers_count(const struct transport *t);
  * is awake and *code is the job's exit code. ST_PEER if the keeper is lost, and no other rank
  * has ended the job. */
 enum status sleepers_nap(struct transport *t, int *code, struct error *err) MUST_USE;
-/* Collective over the other ranks: wakes all sleepers for transport_close(). */
+/* Wakes all sleepers for transport_close(). It is collective over the other ranks. */
 enum status sleepers_end(struct transport *t, int code, struct error *err) MUST_USE;
 
 #endif

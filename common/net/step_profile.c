@@ -41,7 +41,7 @@ struct step_profile *step_profile_open(const char *role, size_t index, struct th
         mem_free(p);
         return NULL;
     }
-    setvbuf(p->file, NULL, _IOLBF, 0); /* it may be read while the job runs */
+    setvbuf(p->file, NULL, _IOLBF, 0); /* the file may be read while the job runs */
     if (net) (void)transport_take_costs(net);
     threads_measure(threads, &p->account);
     return p;

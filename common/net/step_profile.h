@@ -12,14 +12,14 @@
 
 struct step_profile;
 
-/* The file is ROLE-INDEX.jsonl. Gives NULL without the variable, which the other functions accept.
- * The threads and the transport, which may be NULL, are borrowed. */
+/* Opens a rank's profile, the file ROLE-INDEX.jsonl. Gives NULL without MTPS_PROFILE, which the other functions
+ * accept. The threads and the transport, which may be NULL, are borrowed. */
 struct step_profile *step_profile_open(const char *role, size_t index, struct threads *threads, struct transport *net);
 /* Writes what the rank has done since the previous call. */
 void step_profile_write(struct step_profile *p, uint64_t step);
 void step_profile_close(struct step_profile *p);
 
-/* Call these at the start and the end of the process. */
+/* Begin and write the account of the whole process's processor time. Call them at its start and its end. */
 void step_profile_begin_process(void);
 void step_profile_end_process(const char *command);
 

@@ -8,8 +8,8 @@
 #include "common/net/transport.h"
 
 enum {
-    /* The bytes in flight between one rank and all its peers. Half of them keep a link of
-     * 10 Gbit/s busy for a round trip of 3 ms. */
+    /* The bytes in flight between one rank and all its peers. Half of them keep a link of 10 Gbit/s busy for a round
+     * trip of 3 ms. */
     TRANSFER_BYTES = 8 << 20,
     /* The pieces in flight for one peer. A transport takes in one message while its owner reads the
      * one before, so with two pieces no sender ever waits for a rank that is itself waiting. */

@@ -22,14 +22,14 @@
 
 enum {
     HEAD_BYTES = 3968, /* Open MPI hands up to 4 KiB to a rank of the same host at once */
-    HEAD_WORDS = 8,    /* before segment sizes or the message itself */
+    HEAD_WORDS = 8,    /* words of a head before the segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
-    BIG_PIECE = 32 * 1024, /* sent from where it stands */
-    /* Open MPI hands up to 64 KiB to TCP at once, and the kernel sends them as one large packet
-     * while both ranks compute. Longer writes save little, and under BBR they cost a timer for
-     * each packet. */
+    BIG_PIECE = 32 * 1024, /* a piece of this size is sent without being packed */
+    /* The size of a segment that leaves at once. Open MPI hands up to 64 KiB to TCP at once, and the kernel sends
+     * them as one large packet while both ranks compute. Longer writes save little, and under BBR they cost a timer
+     * for each packet. */
     EAGER_SEGMENT = 63 * 1024,
-    EAGER_MESSAGE = 16 << 20, /* at most; it is cut into segments that leave at once */
+    EAGER_MESSAGE = 16 << 20, /* the largest message that is cut into segments that leave at once */
 };
 
 #define HEAD_MAGIC UINT64_C(0x444145485350544d) /* "MTPSHEAD" */
@@ -63,24 +63,24 @@ struct mpi_inbox {
 /* One peer and channel. */
 struct mpi_lane {
     struct mpi_inbox in[2];
-    unsigned filling, taking; /* place of the next head, of the next message to take */
+    unsigned filling, taking; /* indices in `in`: for the next head, and of the next message to take */
     unsigned char *out_head, *packed;
     size_t packed_capacity;
     MPI_Request *out;
     size_t n_out, max_out;
-    bool eager; /* the last large message was cut for it */
+    bool eager; /* the last large message was cut into segments of EAGER_SEGMENT */
     struct shared_in shared_in;
     struct shared_out shared_out;
 };
 
 struct mpi_transport {
-    struct transport base; /* first: a transport is its first member */
+    struct transport base; /* must come first, for mpi_of() */
     MPI_Comm comm;
     struct mpi_lane *lanes; /* [size * CHANNEL_ALL] */
     MPI_Request *heads;     /* [size * CHANNEL_ALL], null where none is posted */
     int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
-    MPI_Status *statuses;   /* the same */
-    MPI_Request *tested;    /* the same */
+    MPI_Status *statuses;   /* scratch of a poll, as long as `done` */
+    MPI_Request *tested;    /* scratch of a poll, as long as `done` */
     int *polled;            /* the lanes in use, so that sleeping ranks do not slow a poll down */
     int n_polled;
     int *bodies; /* lanes with segments coming in */
@@ -89,9 +89,9 @@ struct mpi_transport {
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
     struct wake wake;
     int *wake_of;       /* [size] for wake_up; -1 = none */
-    uint64_t far_bytes; /* received from ranks that cannot call wake_up */
-    size_t far_step;    /* bytes of the largest step message or reply among these */
-    bool woken;         /* all of them came over sockets, so every message ends a sleep */
+    uint64_t far_bytes; /* bytes received from ranks that cannot call wake_up */
+    size_t far_step;    /* the largest step message or reply from those ranks, in bytes */
+    bool woken;         /* all far_bytes came over sockets, so every message ends a sleep */
     double next_watch;
 };
 
@@ -127,9 +127,9 @@ static inline bool mpi_ok(struct mpi_transport *m, int code, const char *what)
     return code == MPI_SUCCESS;
 }
 
-/* A test that finds no request complete moves messages, and does not say what came of it: a rank
- * could then go to sleep beside a message. So a poll moves messages once, at its start, and every
- * test has this request among its own. */
+/* Returns a request that is complete already, which every test has among its own. A test that finds no request
+ * complete moves messages, and does not say what came of it: a rank could then go to sleep beside a message. So a
+ * poll moves messages only once, at its start. */
 static inline MPI_Request complete_request(const struct mpi_transport *m)
 {
     MPI_Request r = MPI_REQUEST_NULL;
@@ -149,14 +149,14 @@ static inline bool all_complete(struct mpi_transport *m, const MPI_Request *v, s
     return true;
 }
 
-/* transport_mpi_receive.c */
+/* Receiving, in transport_mpi_receive.c. */
 void transport_mpi_post_head(struct mpi_transport *m, int lane);
 void transport_mpi_poll(struct transport *t);
 bool transport_mpi_ready(const struct transport *t, int peer, int ch);
 void transport_mpi_take(struct transport *t, int peer, int ch, struct message *out);
 void transport_mpi_release(struct transport *t, int peer, int ch);
 
-/* transport_mpi_send.c */
+/* Sending, in transport_mpi_send.c. */
 bool transport_mpi_sent(const struct transport *t, int peer, int ch);
 bool transport_mpi_share(struct transport *t, int peer, int ch, const struct message_writer *w);
 enum status transport_mpi_send(struct transport *t, int peer, int ch, const struct piece *pieces, size_t n,

@@ -12,7 +12,8 @@ static struct mpi_inbox *body_of(struct mpi_lane *l)
     return l->in[1].state == PLACE_BODY ? &l->in[1] : NULL;
 }
 
-/* One message at a time: no head is waited for while segments come in. */
+/* Posts the receive of a lane's next head. Messages come one at a time: no head is waited for while segments come
+ * in. */
 void transport_mpi_post_head(struct mpi_transport *m, int lane)
 {
     struct mpi_lane *l = &m->lanes[lane];
@@ -44,8 +45,8 @@ static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint
     return total == bytes;
 }
 
-/* The other place's memory was used last, so it is more likely to be in a cache. Both have
- * grown to the messages' size, so no later step allocates. */
+/* Swaps in the buffer of the lane's other inbox, which was used last, and so is more likely to be in a cache. Both
+ * have grown to the messages' size, so no later step allocates. */
 static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes)
 {
     struct mpi_inbox *other = p == &l->in[0] ? &l->in[1] : &l->in[0];
@@ -57,7 +58,7 @@ static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes
     other->capacity = cold.capacity;
 }
 
-/* The head, of `got` bytes, says which segments follow: receive them side by side. */
+/* Starts to receive, side by side, the segments that a head of `got` bytes announces. */
 static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p, const struct mpi_head *h, size_t got)
 {
     uint64_t sizes[MAX_SEGMENTS];
@@ -90,7 +91,7 @@ static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p, c
     m->bodies[m->n_bodies++] = lane;
 }
 
-/* The head says where the message stands in memory of the sender. */
+/* Opens a message in the sender's shared memory, where its head says that it stands. */
 static void open_shared(struct mpi_transport *m, int lane, struct mpi_inbox *p, const struct mpi_head *h)
 {
     struct error err;
@@ -136,7 +137,7 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
     transport_mpi_post_head(m, lane);
 }
 
-/* True when a message is complete. */
+/* Tests the segments that are coming in. Returns true if a message is complete. */
 static bool take_bodies(struct mpi_transport *m)
 {
     int before = m->n_bodies;
@@ -154,7 +155,7 @@ static bool take_bodies(struct mpi_transport *m)
     return m->n_bodies < before;
 }
 
-/* True when a head has come. */
+/* Tests the posted receives of heads. Returns true if a head has come. */
 static bool take_heads(struct mpi_transport *m)
 {
     int n = m->n_polled, n_done = 0;
@@ -171,7 +172,7 @@ static bool take_heads(struct mpi_transport *m)
 void transport_mpi_poll(struct transport *t)
 {
     struct mpi_transport *m = mpi_of(t);
-    int found; /* never: no message has this tag */
+    int found; /* stays false: no message has this tag */
     mpi_ok(m, MPI_Iprobe(t->rank, CHANNEL_ALL, m->comm, &found, MPI_STATUS_IGNORE), "poll");
     while (t->broken == ST_OK && (take_heads(m) || take_bodies(m))) {
     }

@@ -47,7 +47,7 @@ struct mpi_segmenter {
     bool full;
 };
 
-/* The short segment comes first, because it may fit into the head. */
+/* Cuts bytes into segments. The short one comes first, because it may fit into the head. */
 static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes)
 {
     while (bytes) {
@@ -63,7 +63,7 @@ static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes
     }
 }
 
-/* big: pieces of at least this many bytes stand for themselves. */
+/* Cuts a message's pieces into segments. Those of fewer than `big` bytes are packed together first. */
 static void cut_pieces(struct mpi_segmenter *c, unsigned char *packed, const struct piece *v, size_t n, size_t big)
 {
     unsigned char *start = packed, *end = packed;

@@ -29,7 +29,7 @@ void wake_close(struct wake *w)
         if (all[i] >= 0) close(all[i]);
 }
 
-/* A socket leaves the set when its owner closes it. */
+/* Adds a socket to an epoll set, which it leaves when its owner closes it. */
 static bool watch(int set, int fd, uint32_t events)
 {
     struct epoll_event e = {.events = events};
@@ -88,7 +88,7 @@ int wake_connect(long pid, int their_pipe)
 {
     char path[64];
     snprintf(path, sizeof path, "/proc/%ld/fd/%d", pid, their_pipe);
-    /* Opening it for reading too avoids SIGPIPE when that process has ended. */
+    /* Opening the pipe for reading too avoids SIGPIPE when the other process has ended. */
     return open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
 }
 

@@ -14,7 +14,7 @@
 
 struct wake {
     int readable, writable; /* epoll sets of the sockets */
-    int pipe[2];            /* -1: none */
+    int pipe[2];            /* the pipe that other ranks write to; -1: none */
 };
 
 void wake_open(struct wake *w);
@@ -29,13 +29,13 @@ uint64_t wake_watch_sockets(struct wake *w);
  * a full socket becomes writable, or wake_up() has been called since the last sleep. */
 bool wake_sleep(struct wake *w, double seconds);
 
-/* The same, but it also ends when `alarm` is readable, and it consumes no wake-up. So a second thread
- * may call it at any time. */
+/* Like wake_sleep(), but it also ends when `alarm` is readable, and it consumes no wake-up. So a second thread may
+ * call it at any time. */
 void wake_listen(const struct wake *w, int alarm, double seconds);
 
 /* Opens pipe[1] of another process for wake_up(), or gives -1. The caller closes the
  * descriptor. */
 int wake_connect(long pid, int their_pipe);
-void wake_up(int connected); /* never blocks */
+void wake_up(int connected); /* wakes that process; never blocks */
 
 #endif

@@ -34,7 +34,7 @@ static struct {
 
 static struct {
     pthread_mutex_t lock;
-    double since;     /* of the first failure after the last answer, or 0 */
+    double since;     /* the time of the first failure after the last answer, or 0 */
     size_t n_overdue; /* calls that have been failing for NOTICE_AFTER */
 } outage = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -42,9 +42,9 @@ static struct {
 struct call {
     const struct remote_location *location;
     const struct rclone_request *request;
-    double seconds;               /* of patience */
-    double failing_since;         /* or 0 */
-    struct upload_reach furthest; /* of all attempts */
+    double seconds;               /* how long the call is repeated */
+    double failing_since;         /* the time of the first failure, or 0 */
+    struct upload_reach furthest; /* the furthest that any attempt has come */
     bool is_overdue;
     bool has_tried[CURE_REPEAT + 1];
 };
@@ -79,9 +79,10 @@ static void note_end(const struct call *c, bool is_answered)
 
 /* ---- large uploads ---- */
 
-/* A smaller file is sent again in about the time that rclone needs to start. */
+/* The least size of a large upload. A smaller file is sent again in about the time that rclone needs to start. */
 enum { LARGE_UPLOAD_BYTES = 16 << 20 };
-/* rclone pauses for up to 20 s between two tries of a part, and all parts so far are at stake. */
+/* The extra patience for a part of an upload. rclone pauses for up to 20 s between two tries of a part, and all
+ * parts so far are at stake. */
 static const double PART_GRACE_SECONDS = 40;
 /* rclone says nothing while it reads the file for its checksum, at this rate or faster. */
 static const double SLOWEST_READ_BYTES_PER_S = 10e6;
@@ -91,7 +92,7 @@ static bool is_stopped(void)
     return (patience.stop && *patience.stop) || (give_up_test && give_up_test());
 }
 
-/* ST_IO if it is given up before it is over. `c` is this attempt's own. */
+/* Watches an upload until it is over. ST_IO if it is given up before. `c` is this attempt's own. */
 static enum status watch_upload(struct call *c, struct upload_process *u, struct error *err)
 {
     const double longest_silence = RCLONE_SILENT_SECONDS + (double)c->request->upload_bytes / SLOWEST_READ_BYTES_PER_S;
@@ -116,8 +117,8 @@ static enum status watch_upload(struct call *c, struct upload_process *u, struct
     return ST_OK;
 }
 
-/* Only an attempt that comes further than all before it renews the call's patience and its cures,
- * so a part that always fails still ends the call. */
+/* Records how far an upload has come. Only an attempt that comes further than all before it renews the call's
+ * patience and its cures, so a part that always fails still ends the call. */
 static void note_reach(struct call *c, struct upload_reach reach)
 {
     struct upload_reach *most = &c->furthest;
@@ -145,9 +146,9 @@ static enum status upload_large(struct call *c, struct rclone_reply *reply, stru
 
 /* ---- one attempt ---- */
 
-/* rclone reads the keys when it makes the client of a store, and keeps a client that is in use for
- * ever. This has it make new ones. Returns whether its keys may be newer than those of a request
- * that began at that time. */
+/* Makes rclone read the access keys again. It reads them when it makes the client of a store, and keeps a client
+ * that is in use for ever, so it must make new clients. Returns whether its keys may be newer than those of a
+ * request that began at that time. */
 static bool renew_keys(double began)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -229,7 +230,7 @@ void remote_give_up_when(bool (*gives_up)(void))
     give_up_test = gives_up;
 }
 
-/* The pause varies, so that the requests of a throttled job do not all come back at once. */
+/* Sleeps for a varying time, so that the requests of a throttled job do not all come back at once. */
 static void pause_for(double longest)
 {
     const double end = clock_seconds() + longest * (0.5 + unique_number() / 0x1p33);

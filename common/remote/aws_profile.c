@@ -25,7 +25,8 @@ static bool take(const char **at, const char *word)
     return true;
 }
 
-/* `heading` follows a '['. Only the default profile may go without the word "profile". */
+/* Whether a heading, which follows a '[', names the profile. Only the default profile may go without the word
+ * "profile". */
 static bool names_profile(const char *heading, const char *profile)
 {
     if (!take(&heading, "profile ") && strcmp(profile, "default") != 0) return false;

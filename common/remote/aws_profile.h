@@ -5,7 +5,8 @@
 
 #include "common/base/text/text.h"
 
-/* NULL if the file or the profile has none. The file is read once. Thread-safe. */
+/* Returns the region of the user's AWS profile, or NULL if the file or the profile has none. The file is read once.
+ * Thread-safe. */
 const char *aws_profile_region(void);
 
 /* Finds a profile's region in the text of such a file. The result points into the text, and has

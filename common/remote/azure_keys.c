@@ -18,7 +18,7 @@ const char *azure_account(void)
     return own ? own : remote_variable("AZURE_STORAGE_ACCOUNT_NAME", "AZURE_STORAGE_ACCOUNT");
 }
 
-/* An identity that the variables name comes first. */
+/* Finds the first Azure secret that is set. There is none if the variables name an identity, which comes first. */
 static struct secret find_secret(void)
 {
     const char *string = remote_variable("AZURE_STORAGE_CONNECTION_STRING", NULL);
@@ -31,7 +31,7 @@ static struct secret find_secret(void)
     return (struct secret){NO_SECRET, NULL};
 }
 
-/* A connection string names its account in a field, or in the host of its endpoint. */
+/* Whether a connection string names the account, in a field or in the host of its endpoint. */
 static bool string_names_account(const char *string, struct text account)
 {
     char field[96], host[96];

@@ -118,15 +118,15 @@ enum status rclone_explain_start(int why, struct error *err)
  * A child's death signal comes when the thread that started it ends, so rclone has a thread that
  * lives as long as it does. */
 
-/* Gives an errno value, or 0. */
+/* Starts the shared rclone. Returns an errno value, or 0. */
 static int start_process(int log, pid_t *pid)
 {
     char listen[sizeof rclone.socket.sun_path + 32];
     snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
     const char *const words[] = {"rcd", listen, "--rc-no-auth", "--rc-serve",
-                                 /* It would hold every answer in memory for a minute. */
+                                 /* rclone would hold every answer in memory for a minute. */
                                  "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
-                                 /* It would drop a reply that takes over an hour. exchange.c sets the limits. */
+                                 /* rclone would drop a reply that takes over an hour. exchange.c sets the limits. */
                                  "--rc-server-read-timeout=0", "--rc-server-write-timeout=0",
                                  /* The requests are repeated here, where they are counted and can be given up. */
                                  "--low-level-retries=1", NULL};
@@ -178,8 +178,8 @@ static void remove_names(void)
     rmdir(rclone.folder);
 }
 
-/* Without a name the socket leaves nothing behind when this process is killed. Some sandboxes
- * cannot connect through /proc, and there it stays in its private folder. */
+/* Removes the socket's name, so that it leaves nothing behind when this process is killed. Some sandboxes cannot
+ * connect through /proc, and there it stays in its private folder. */
 static void unname_socket(void)
 {
     struct sockaddr_un unnamed = {.sun_family = AF_UNIX};

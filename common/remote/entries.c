@@ -15,8 +15,8 @@ static bool is(struct text t, const char *word)
     return t.n == strlen(word) && !memcmp(t.s, word, t.n);
 }
 
-/* RFC 3339. A listing may give fractions of a second where a stat gives none, so they are
- * dropped. */
+/* Parses a time of RFC 3339 into seconds. A listing may give fractions of a second where a stat gives none, so they
+ * are dropped. */
 static int64_t seconds_of(struct text t)
 {
     char text[64];
@@ -28,7 +28,7 @@ static int64_t seconds_of(struct text t)
     return timegm(&when) - zone.tm_gmtoff;
 }
 
-/* The nanoseconds of such a time. */
+/* Returns the nanoseconds of a time of RFC 3339. */
 static uint64_t fraction_of(struct text t)
 {
     const char *end = t.s + t.n, *dot = memchr(t.s, '.', t.n);
@@ -48,7 +48,7 @@ static uint64_t read_tag(struct jsonin *r)
     return tag;
 }
 
-/* Gives the path. */
+/* Parses one entry of a listing into *e, and returns its path. */
 static struct text read_entry(struct jsonin *r, enum remote_tags tags, struct remote_entry *e)
 {
     struct text key, path = {"", 0}, time;
@@ -76,7 +76,7 @@ static struct text read_entry(struct jsonin *r, enum remote_tags tags, struct re
     return path;
 }
 
-/* False when memory is short. */
+/* Parses one entry, and appends it to the listing. False when memory is short. */
 static bool add_entry(struct jsonin *r, size_t skipped, enum remote_tags tags, struct remote_listing *out)
 {
     struct remote_entry e = {0};

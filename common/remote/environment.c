@@ -11,15 +11,15 @@
 
 #define RCLONE_PREFIX "RCLONE_"
 
-/* The lists hold the beginnings of entries, so a whole name ends with '='. */
+/* The RCLONE_ variables that rclone gets. The lists hold the beginnings of entries, so a whole name ends with '='. */
 
 // clang-format off
 static const char *const configuration[] = {"CONFIG=", "CONFIG_", "PASSWORD_COMMAND=", NULL};
 static const char *const connection[] = {
     "CA_CERT=", "CLIENT_CERT=", "CLIENT_KEY=", "CLIENT_PASS=", "NO_CHECK_CERTIFICATE=",
     "TIMEOUT=", NULL};
-/* Those of rclone 1.73. A later one can be set up in rclone.conf, or with RCLONE_CONFIG_. COPY_LINKS
- * is an option of the local back end, which has no prefix. */
+/* The prefixes of the back ends of rclone 1.73. A later one can be set up in rclone.conf, or with RCLONE_CONFIG_.
+ * COPY_LINKS is an option of the local back end, which has no prefix. */
 static const char *const back_ends[] = {
     "ALIAS_", "ARCHIVE_", "AZUREBLOB_", "AZUREFILES_", "B2_", "BOX_", "CACHE_", "CHUNKER_",
     "CLOUDINARY_", "COMBINE_", "COMPRESS_", "COPY_LINKS=", "CRYPT_", "DOI_", "DRIME_", "DRIVE_",

@@ -15,7 +15,7 @@
 /* The value of the first of two variables that is not empty, or NULL. other_name may be NULL. */
 const char *remote_variable(const char *name, const char *other_name);
 
-/* The stores that need this entry of `environ`, with a bit for each address_store. */
+/* remote_variable_stores() returns the stores that need an entry of `environ`, with a bit for each address_store. */
 enum { REMOTE_ALL_STORES = (2U << ADDRESS_RCLONE) - 1 };
 unsigned remote_variable_stores(const char *entry);
 

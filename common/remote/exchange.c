@@ -77,7 +77,7 @@ static enum status send_all(const struct connection *c, const char *bytes, size_
     return ST_OK;
 }
 
-/* *got is 0 at the end. */
+/* Receives up to n bytes. *got is 0 at the end of the reply. */
 static enum status receive(const struct connection *c, void *into, size_t n, size_t *got)
 {
     const double deadline = clock_seconds() + c->silent_seconds;
@@ -146,7 +146,7 @@ static enum status read_body(const struct connection *c, const char *first, size
     return body->failed ? error_set(c->err, ST_NOMEM, "out of memory: the store's answer") : ST_OK;
 }
 
-/* A range that begins within the object is cut short at its end. */
+/* Whether a reply has all n bytes of a range. One that begins within the object is cut short at its end. */
 static bool has_whole_range(const char *head, size_t n)
 {
     const char *length = strcasestr(head, "\r\nContent-Length:");

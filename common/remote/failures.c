@@ -28,7 +28,7 @@ static const char *const missing_bucket[] = {"NoSuchBucket", "ContainerNotFound"
                                              NULL};
 static const char *const missing_object[] = {"object not found", "directory not found",   "is a directory not a file",
                                              "NoSuchKey",        "is not a regular file", NULL};
-/* S3 reports some failures of the network as bad requests. */
+/* Words of failures that may pass. S3 reports some failures of the network as bad requests. */
 static const char *const passing[] = {"RequestTimeout", "IncompleteBody", "BadDigest", "Throttl", NULL};
 static const char *const wrong_settings[] = {"StatusCode: 400",
                                              "StatusCode: 405",
@@ -51,7 +51,7 @@ static bool mentions(const char *text, const char *const *phrases)
     return *phrases;
 }
 
-/* The cause comes last in the message, after the names of all layers that it has passed. */
+/* Returns the cause, which comes last in a message, after the names of all layers that it has passed. */
 static const char *cause_of(const char *message)
 {
     static const char *const marks[] = {"api error ", "request send failed, ", "get credentials: "};
@@ -90,7 +90,7 @@ static enum status refusal(const struct remote_location *l, const char *what, co
     return error_hint(err, ST_USAGE, "%s", hint);
 }
 
-/* The refusals that other keys would not change. ST_OK if it is none of them. */
+/* Explains a refusal that other access keys would not change. ST_OK if the failure is none of those. */
 static enum status explain_place(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     if (mentions(f.message, missing_bucket)) return remote_no_bucket(l, err);
@@ -112,8 +112,8 @@ static enum status explain_place(const struct remote_location *l, struct remote_
     return ST_OK;
 }
 
-/* The refusals that old keys can cause. ST_OK if it is none of them. An answer to HEAD has no text,
- * so there an expired token looks like a wrong setting. */
+/* Explains a refusal that old access keys can cause. ST_OK if the failure is none of those. An answer to HEAD has no
+ * text, so there an expired token looks like a wrong setting. */
 static enum status explain_keys(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     const char *keys = where_keys_are(l->parts.store);

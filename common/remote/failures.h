@@ -5,7 +5,7 @@
 #include "common/remote/location.h"
 
 struct remote_failure {
-    const char *message; /* rclone's */
+    const char *message; /* rclone's message */
     bool is_of_contents; /* the object was found, but could not be opened */
     bool has_worked;     /* a store has answered this process before */
 };
@@ -17,7 +17,8 @@ enum remote_cure {
     CURE_REPEAT    /* rclone may have learnt the bucket's region from the refusal */
 };
 
-/* Gives a status of remote.h, and its error. With ST_IO the text is only the cause. */
+/* Classifies a failure: gives a status of remote.h, its error, and what may cure it. With ST_IO the text is only the
+ * cause. */
 enum status remote_explain(const struct remote_location *l, struct remote_failure f, enum remote_cure *cure,
                            struct error *err);
 

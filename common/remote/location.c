@@ -23,7 +23,7 @@ static void add_option(struct buffer *fs, const char *name, struct text value)
     buffer_puts(fs, "'");
 }
 
-/* value may be NULL. */
+/* Adds an option to a connection string, unless `value` is NULL or the user has set rclone's variable for it. */
 static void add_default(struct buffer *fs, const char *backend, const char *name, const char *value)
 {
     char own[64];
@@ -32,8 +32,8 @@ static void add_default(struct buffer *fs, const char *backend, const char *name
     if (value && !remote_variable(own, NULL)) add_option(fs, name, (struct text){value, strlen(value)});
 }
 
-/* The endpoint is passed on because rclone overlooks it when its own options give the keys, and
- * would then send the request to Amazon. */
+/* Writes the connection string of S3. The endpoint is passed on because rclone overlooks it when its own options
+ * give the keys, and would then send the request to Amazon. */
 static void add_s3(struct buffer *fs, const char *provider, const char *endpoint)
 {
     const char *region = remote_variable("AWS_REGION", "AWS_DEFAULT_REGION");
@@ -47,7 +47,7 @@ static void add_s3(struct buffer *fs, const char *provider, const char *endpoint
     buffer_puts(fs, ",no_check_bucket,no_head:");
 }
 
-/* rclone would prefer an identity to these. */
+/* Whether rclone's own variables hold an Azure secret. rclone would prefer an identity to it. */
 static bool has_own_azure_secret(void)
 {
     return remote_variable("RCLONE_AZUREBLOB_KEY", "RCLONE_AZUREBLOB_SAS_URL") ||

@@ -13,7 +13,7 @@ enum {
     LONGEST_LINE = 8192, /* has room for a path and a cause */
     KEPT_CAUSES = 64     /* more than the requests that are under way at once */
 };
-/* rclone writes the line before it answers, so only the thread that reads the log can be late. */
+/* How long to wait for a cause. rclone logs it before it answers, so only the thread that reads the log can be late. */
 static const double CAUSE_WAIT_SECONDS = 2;
 
 static struct {
@@ -21,13 +21,13 @@ static struct {
     char last_line[RCLONE_CAUSE];
     uint64_t retries;
     struct cause {
-        uint64_t path;           /* a hash */
+        uint64_t path;           /* a hash of the object's path */
         char text[RCLONE_CAUSE]; /* empty once it is taken */
     } causes[KEPT_CAUSES];
-    size_t n_causes; /* so far; the newest replaces the oldest */
+    size_t n_causes; /* all causes so far; the newest replaces the oldest */
 } heard = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* Such a line is "TIME DEBUG : PATH: Get request open error: CAUSE". */
+/* Remembers the cause in a line "TIME DEBUG : PATH: Get request open error: CAUSE". */
 static void keep_cause(const char *line)
 {
     static const char before[] = "DEBUG : ", after[] = ": Get request open error: ";

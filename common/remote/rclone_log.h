@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { RCLONE_CAUSE = 1024 }; /* bytes, with the final 0 */
+enum { RCLONE_CAUSE = 1024 }; /* the size of a cause's text, with the final 0 */
 
 /* Takes the lines of one rclone from a pipe, until that ends. */
 void rclone_log_read(int fd);
@@ -17,8 +17,8 @@ void rclone_log_last_line(char out[RCLONE_CAUSE]);
 /* The requests that rclone has repeated by itself. */
 uint64_t rclone_log_retries(void);
 
-/* When rclone finds an object and cannot open it, its answer is a bare 404. This gives the cause,
- * for which it may wait a moment. False if the log has none for that path. */
+/* Gives the reason why rclone has found an object and could not open it, which it answers with a bare 404. It may
+ * wait a moment for the log. False if the log has no cause for that path. */
 bool rclone_log_take_cause(const char *path, char out[RCLONE_CAUSE]);
 
 #endif

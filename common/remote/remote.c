@@ -26,7 +26,7 @@
 
 enum {
     COPY_BLOCK = 32 << 20, /* bytes of one request of a download */
-    COPY_TRIES = 5         /* of an object that is replaced while it is copied */
+    COPY_TRIES = 5         /* tries to copy an object that keeps being replaced */
 };
 
 /* The kinds of checksums that a stat asks for, as JSON. */
@@ -46,7 +46,7 @@ static void add_member(struct buffer *json, const char *name, const char *value)
     json_quote((struct text){value, strlen(value)}, JSON_QUOTE_LOSSLESS, put_bytes, json);
 }
 
-/* A stat that names a kind of checksum makes the store read the whole file. */
+/* Whether a call is quick. A stat that names a kind of checksum is not, since the store reads the whole file. */
 static bool is_quick(const char *function, const char *options)
 {
     if (strstr(function, "/stat")) return !strstr(options, ONE_CHECKSUM);
@@ -63,7 +63,7 @@ static struct rclone_request make_call(const char *function, struct buffer *json
     return request;
 }
 
-/* Closes the request. *answer may be NULL. */
+/* Makes a call of rclone, and closes the request. *answer may be NULL. */
 static enum status call(const struct remote_location *l, struct rclone_request request, struct buffer *answer,
                         struct error *err)
 {
@@ -90,7 +90,7 @@ static enum status call_on(const struct remote_location *l, const char *function
 
 enum {
     HAS_BUCKETS = 1,        /* other stores have real folders, and files that are seen while they are written */
-    COMPUTES_CHECKSUMS = 2, /* it reads a whole file for each one, as a disk or SFTP does */
+    COMPUTES_CHECKSUMS = 2, /* the store reads a whole file for each checksum, as a disk or SFTP does */
     IS_ALL_OF_S3 = 4,       /* a path begins with the name of a bucket of S3 */
     ALL_TRAITS = 7
 };
@@ -109,8 +109,8 @@ static unsigned traits_in(const char *info)
     return traits;
 }
 
-/* A slot has the hash of a remote's name, with its traits in the lowest bits. A collision or a race
- * costs one call. */
+/* Finds a remote's traits, and caches them. A slot has the hash of the remote's name, with its traits in the lowest
+ * bits. A collision or a race costs one call. */
 static enum status ask_traits(struct place *p, struct error *err)
 {
     static _Atomic uint64_t known[64];
@@ -167,7 +167,8 @@ static enum status ask_entries(const struct remote_location *l, const char *func
 
 /* ---- listing ---- */
 
-/* The buckets that have answered, as hashes. A collision or a race costs one request. */
+/* Returns a bucket's slot in the cache of buckets that have answered, which holds hashes. A collision or a race
+ * costs one request. */
 static _Atomic uint64_t *bucket_slot(const struct remote_location *l, uint64_t *hash)
 {
     static _Atomic uint64_t known[64];
@@ -214,7 +215,7 @@ void remote_listing_close(struct remote_listing *l)
     *l = (struct remote_listing){0};
 }
 
-/* The answer to a stat does not tell a missing object from a missing bucket, but a listing does. */
+/* Tells a missing object from a missing bucket by a listing, since the answer to a stat does not. */
 static enum status explain_absence(const struct place *p, struct error *err)
 {
     uint64_t hash;
@@ -236,7 +237,7 @@ static enum status explain_absence(const struct place *p, struct error *err)
 
 /* ---- reading ---- */
 
-/* `kinds` names the checksums that make the tag. With NULL the time makes it. */
+/* Stats an object. `kinds` names the checksums that make the tag. With NULL the time makes it. */
 static enum status stat_at(const struct place *p, const char *kinds, struct remote_info *out, struct error *err)
 {
     struct remote_listing one = {0};
@@ -283,7 +284,7 @@ static enum status changed(const char *address, struct error *err)
 static struct {
     pthread_mutex_t lock;
     struct computed_checksum {
-        uint64_t version, checksum; /* the first is a hash of all that the second depends on */
+        uint64_t version, checksum; /* `version` is a hash of all that the checksum depends on */
     } known[4096];
     atomic_bool uses_all_kinds;
 } computed = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -363,7 +364,7 @@ enum status remote_read(const char *address, const struct remote_info *version, 
 /* Reads one version of an object, somewhere. */
 typedef enum status copy_fn(const char *address, const struct remote_info *version, void *arg, struct error *err);
 
-/* A copy counts only if the object is the same before and after it. */
+/* Copies an object, and accepts the copy only if the object is the same before and after it. */
 static enum status copy_whole(const char *address, copy_fn *copy, void *arg, struct error *err)
 {
     struct remote_info before, after;
@@ -435,9 +436,9 @@ enum status remote_download(const char *address, const char *path, struct error 
 
 /* ---- writing ---- */
 
-/* rclone must not look at the target: it would skip a copy that seems needless, and after the
- * copy it would delete what another writer has put there since. The stores check the checksum of
- * each request themselves. rclone logs the progress of no other group than the one named here. */
+/* Builds the request for a copy. rclone must not look at the target: it would skip a copy that seems needless, and
+ * after the copy it would delete what another writer has put there since. The stores check the checksum of each
+ * request themselves. rclone logs the progress of no other group than the one named here. */
 static struct rclone_request make_transfer(const struct remote_location *l, const char *function, const char *from_fs,
                                            const char *from, const char *to)
 {

@@ -40,20 +40,20 @@ struct remote_info {
 bool remote_info_equal(const struct remote_info *a, const struct remote_info *b);
 /* Whether the time of an object says when it has arrived in the store. It makes no request. */
 bool remote_times_are_arrivals(const char *address);
-/* Whether it is a store of objects, and no file system. False also if that cannot be found out. */
+/* Whether the address is in a store of objects, and not in a file system. False also if that cannot be found out. */
 bool remote_has_buckets(const char *address);
 
 /* ---- reading ---- */
 
-/* ST_NOINPUT also if the address is a folder. */
+/* Gives an object's size, time and tag. ST_NOINPUT also if the address is a folder. */
 enum status remote_stat(const char *address, struct remote_info *out, struct error *err) MUST_USE;
 
 /* A hash of the checksum of the version that remote_stat() gave; 0 if the store has none. A disk or
  * SFTP reads the whole file for it, about once in a process. ST_NOINPUT if it is found changed. */
 enum status remote_checksum(const char *address, const struct remote_info *version, uint64_t *out,
                             struct error *err) MUST_USE;
-/* From now on such a remote computes every kind of checksum that it knows, and reads the file for
- * each. The digests of data in older checkpoints were made of those. */
+/* Makes a disk or SFTP remote compute every kind of checksum that it knows from now on, and read the file for each.
+ * The digests of data in older checkpoints were made of those. */
 void remote_use_all_checksums(void);
 
 struct remote_listing {
@@ -68,11 +68,12 @@ struct remote_listing {
 enum {
     REMOTE_CHILDREN = 0,    /* the objects and folders in the folder */
     REMOTE_DESCENDANTS = 1, /* the objects at any depth, named as in "a/b/c"; no folders */
-    /* May be added to either. The tag of an object that was uploaded in parts costs a request. */
+    /* Leaves out the tags, and may be added to either flag. The tag of an object that was uploaded in parts costs a
+     * request. */
     REMOTE_WITHOUT_TAGS = 2
 };
-/* Costs one request for each REMOTE_PAGE entries. A folder that does not exist is empty. *out
- * must be closed, also after a failure. */
+/* remote_list() lists a folder, with one request for each REMOTE_PAGE entries. A folder that does not exist is
+ * empty. *out must be closed, also after a failure. */
 enum { REMOTE_PAGE = 1000 };
 enum status remote_list(const char *folder, unsigned how, struct remote_listing *out, struct error *err) MUST_USE;
 void remote_listing_close(struct remote_listing *l);
@@ -92,7 +93,7 @@ enum status remote_download(const char *address, const char *path, struct error 
  * rename and no conditional write. What was written is in every later listing. */
 
 enum status remote_put(const char *address, const void *data, size_t bytes, struct error *err) MUST_USE;
-/* ST_NOINPUT if the file does not exist. It must not change during the call. */
+/* Copies a file to an object. ST_NOINPUT if the file does not exist. It must not change during the call. */
 enum status remote_upload(const char *path, const char *address, struct error *err) MUST_USE;
 /* Removes one object. ST_OK if it is gone already. */
 enum status remote_remove(const char *address, struct error *err) MUST_USE;

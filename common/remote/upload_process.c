@@ -22,8 +22,8 @@ enum {
 
 /* ---- starting ---- */
 
-/* S3's library pauses for 1, 2, 4 and 8 seconds on average, and from then on for 20. rclone goes
- * through these tries twice, which makes up for pauses that happen to be short. */
+/* Returns the tries that fill so many seconds. S3's library pauses for 1, 2, 4 and 8 seconds on average, and from
+ * then on for 20. rclone goes through these tries twice, which makes up for pauses that happen to be short. */
 static unsigned tries_for(double patience)
 {
     unsigned tries = 1;
@@ -46,7 +46,7 @@ enum status upload_process_start(struct upload_process *u, const struct rclone_r
     if (r->text.failed) return error_set(err, ST_NOMEM, "out of memory: a request to the store");
     snprintf(tries, sizeof tries, "--low-level-retries=%u", tries_for(patience));
     const char *const words[] = {"rc", "--loopback", RCLONE_COPY, "--json", rclone_request_json(r), tries,
-                                 /* These make the lines that read_line() looks for. */
+                                 /* These options make the lines that read_line() looks for. */
                                  "--dump=headers", "--stats=1s", "--stats-one-line", NULL};
     *u = (struct upload_process){.cause = "rclone has ended without a reason"};
     const bool has_pipes = !pipe2(log, O_CLOEXEC) && !pipe2(output, O_CLOEXEC);
@@ -75,8 +75,8 @@ static enum upload_news fail_request(struct upload_process *u, const char *cause
     return UPLOAD_FAILED_REQUEST;
 }
 
-/* Such as "1.1 503 Service Unavailable". A lookup that finds nothing is no failure, and GCS accepts
- * a part with 308. */
+/* Parses an HTTP status, such as "1.1 503 Service Unavailable". A lookup that finds nothing is no failure, and GCS
+ * accepts a part with 308. */
 static enum upload_news read_status(struct upload_process *u, const char *text)
 {
     const char *status = text + strcspn(text, " ");
@@ -87,7 +87,7 @@ static enum upload_news read_status(struct upload_process *u, const char *text)
     return UPLOAD_ADVANCED;
 }
 
-/* Such as "5 MiB / 20 MiB, 25%, 1 MiB/s, ETA 15s". It counts a repeated part again. */
+/* Parses rclone's progress, such as "5 MiB / 20 MiB, 25%, 1 MiB/s, ETA 15s". rclone counts a repeated part again. */
 static enum upload_news read_statistics(struct upload_process *u, const char *text)
 {
     const char *figure = after(text, ", ");
@@ -97,7 +97,8 @@ static enum upload_news read_statistics(struct upload_process *u, const char *te
     return UPLOAD_ADVANCED;
 }
 
-/* rclone would now begin the whole file again, without a pause and with the old keys. */
+/* Gives up an upload whose parts are lost. rclone would now begin the whole file again, without a pause and with the
+ * old keys. */
 static enum upload_news lose_parts(struct upload_process *u, const char *cause)
 {
     const char *end = strstr(cause, " - low level retry");
@@ -106,7 +107,7 @@ static enum upload_news lose_parts(struct upload_process *u, const char *cause)
     return UPLOAD_OVER;
 }
 
-/* A line is "TIME LEVEL : TEXT". The headers of requests have no level, and are passed over. */
+/* Parses a log line, "TIME LEVEL : TEXT". The headers of requests have no level, and are passed over. */
 static enum upload_news read_line(struct upload_process *u, const char *line)
 {
     const char *debug = after(line, " DEBUG : "), *info = after(line, " INFO  : ");
@@ -118,7 +119,7 @@ static enum upload_news read_line(struct upload_process *u, const char *line)
     return cause && strstr(cause, "low level retry") ? lose_parts(u, cause) : UPLOAD_QUIET;
 }
 
-/* Drops the beginning of a line that is too long. */
+/* Reads more of rclone's log. It drops the beginning of a line that is too long. */
 static void read_more(struct upload_process *u)
 {
     if (poll(&(struct pollfd){.fd = u->log, .events = POLLIN}, 1, POLL_MS) <= 0) return;
@@ -145,7 +146,7 @@ enum upload_news upload_process_next(struct upload_process *u)
 
 /* ---- the end ---- */
 
-/* After SIGTERM, rclone removes its parts, which the store would otherwise keep and charge for. */
+/* Stops rclone. After SIGTERM it removes its parts, which the store would otherwise keep and charge for. */
 static void stop(struct upload_process *u)
 {
     kill(-u->pid, SIGTERM);

@@ -15,36 +15,36 @@
 /* How far an upload has come. Not every back end shows its requests. */
 struct upload_reach {
     uint64_t n_answers; /* requests that the store has accepted, mostly parts */
-    uint64_t percent;   /* of the file, until a request fails */
+    uint64_t percent;   /* how much of the file is sent, until a request fails */
 };
 
-/* Callers may read the first two members. */
+/* A running upload. Callers may read the first two members. */
 struct upload_process {
     struct upload_reach reach;
-    char cause[RCLONE_CAUSE]; /* of the last failure */
+    char cause[RCLONE_CAUSE]; /* the cause of the last failure */
 
     pid_t pid;
     int log, output;
-    char lines[8192]; /* read, but not yet looked at */
+    char lines[8192]; /* log text that is read, but not yet parsed */
     size_t n;
     bool has_failed_request, has_ended;
 };
 
-/* `patience` is the time in seconds for which a part is worth repeating. The statuses are those of
- * rclone_connect(). After ST_OK, upload_process_end() must follow. */
+/* Starts an rclone for one upload. `patience` is the time in seconds for which a part is worth repeating. The
+ * statuses are those of rclone_connect(). After ST_OK, upload_process_end() must follow. */
 enum status upload_process_start(struct upload_process *u, const struct rclone_request *r, double patience,
                                  struct error *err) MUST_USE;
 
 enum upload_news {
     UPLOAD_QUIET,
     UPLOAD_ADVANCED,
-    UPLOAD_FAILED_REQUEST, /* which rclone may repeat */
-    UPLOAD_OVER            /* it has succeeded, or its parts are lost */
+    UPLOAD_FAILED_REQUEST, /* a request has failed, and rclone may repeat it */
+    UPLOAD_OVER            /* the upload has succeeded, or its parts are lost */
 };
-/* Waits for a small fraction of a second at most. */
+/* Returns the next event of an upload. It waits for a small fraction of a second at most. */
 enum upload_news upload_process_next(struct upload_process *u);
 
-/* Stops it if it still runs, and gives the reply that the shared rclone would have given. */
+/* Stops the upload if it still runs, and gives the reply that the shared rclone would have given. */
 void upload_process_end(struct upload_process *u, struct rclone_reply *reply);
 
 #endif

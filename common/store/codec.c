@@ -277,7 +277,7 @@ enum status codec_parse(const struct codec *c, struct text json, void *out, stru
 
 /* ---- copying ---- */
 
-/* A value is walked twice: without memory to measure it, and then to fill that memory. */
+/* The memory of a deep copy. A value is walked twice: without memory to measure it, and then to fill that memory. */
 struct block {
     char *memory;
     size_t used;
@@ -290,7 +290,7 @@ static char *place(struct block *b, const void *from, size_t bytes)
     return to;
 }
 
-/* `to` is a shallow copy of `from`, or NULL while measuring. */
+/* Copies all that `from` points to into the block. `to` is a shallow copy of `from`, or NULL while measuring. */
 static void deepen(const struct codec *c, const char *from, char *to, struct block *b)
 {
     for (const struct codec_field *f = c->fields; f < END(c); f++) {

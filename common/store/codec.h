@@ -55,35 +55,36 @@ struct codec {
     size_t n_fields;
 };
 
-/* A table of these is indexed by an enum, and ends with a zeroed one. */
+/* One variant of a choice. A table of them is indexed by an enum, and ends with a zeroed one. */
 struct codec_variant {
     const char *name;
-    const struct codec *of; /* NULL: it has no members */
+    const struct codec *of; /* NULL: the variant has no members */
 };
 
 // clang-format off
 #define CODEC(S, ...) {sizeof(S), (const struct codec_field[]){__VA_ARGS__}, \
     sizeof((const struct codec_field[]){__VA_ARGS__}) / sizeof(struct codec_field)}
 
-/* A uint64_t, int64_t, double, bool or const char *. */
+/* Describes a member that is a uint64_t, int64_t, double, bool or const char *. */
 #define FIELD(S, m, p) FIELD_NAMED(#m, S, m, p)
 #define FIELD_NAMED(name, S, m, p) {.key = name, .presence = p, .offset = offsetof(S, m), \
     .type = _Generic(((S *)0)->m, uint64_t: FIELD_TYPE_COUNT, int64_t: FIELD_TYPE_INTEGER, \
                      double: FIELD_TYPE_REAL, bool: FIELD_TYPE_FLAG, const char *: FIELD_TYPE_TEXT)}
-/* A uint64_t as 16 hexadecimal digits. */
+/* Describes a uint64_t member that is written as 16 hexadecimal digits. */
 #define FIELD_HASH(S, m, p) {.key = #m, .presence = p, .offset = offsetof(S, m), \
     .type = _Generic(((S *)0)->m, uint64_t: FIELD_TYPE_HASH)}
-/* A struct. */
+/* Describes a member that is a struct. */
 #define FIELD_OBJECT(S, m, codec, p) {.key = #m, .type = FIELD_TYPE_OBJECT, .presence = p, \
     .offset = offsetof(S, m), .of = &(codec)}
-/* A struct with the members `v` (the elements) and `n` (a size_t), as an array. */
+/* Describes a list that is written as an array: a struct with the members `v` (the elements) and `n` (a size_t). */
 #define FIELD_LIST(S, m, codec, p) {.key = #m, .type = FIELD_TYPE_LIST, .presence = p, \
     .offset = offsetof(S, m.v), .second = offsetof(S, m.n), .of = &(codec)}
-/* The same as an object. The elements have two fields: a text, which is the key, and its value. */
+/* Describes a list that is written as a JSON object. The elements have two fields: a text, which is the key, and its
+ * value. */
 #define FIELD_MAP(S, m, codec, p) {.key = #m, .type = FIELD_TYPE_MAP, .presence = p, \
     .offset = offsetof(S, m.v), .second = offsetof(S, m.n), .of = &(codec)}
-/* An enum, as the name of a variant. The members of that variant lie in the union that has the
- * member `u`, and their keys stand beside the other keys of S. */
+/* Describes an enum that is written as the name of a variant. The members of that variant lie in the union that has
+ * the member `u`, and their keys stand beside the other keys of S. */
 #define FIELD_CHOICE(S, m, u, table) {.key = #m, .type = FIELD_TYPE_CHOICE, \
     .offset = offsetof(S, m), .second = offsetof(S, u), .variants = (table)}
 // clang-format on
@@ -102,18 +103,18 @@ extern const struct codec TEXT_CODEC, COUNT_CODEC;
 /* Gives a JSON string in which bytes that are not UTF-8 have become '?', or NULL when memory is short. */
 json_t *codec_text(const char *text);
 
-/* *out is a new reference. */
+/* Converts a struct to JSON. *out is a new reference. */
 enum status codec_to_json(const struct codec *c, const void *value, json_t **out, struct error *err) MUST_USE;
 /* Appends the value as JSON on one line. */
 enum status codec_print(const struct codec *c, const void *value, struct buffer *out, struct error *err) MUST_USE;
 
-/* `out` is the address of a pointer, which gets one block with the value and all that it points
- * to (mem_free). ST_DATA, naming the key, if a required one is missing or one has the wrong type. */
+/* Parses JSON into a struct. `out` is the address of a pointer, which gets one block with the value and all that it
+ * points to (mem_free). ST_DATA, naming the key, if a required one is missing or one has the wrong type. */
 enum status codec_parse(const struct codec *c, struct text json, void *out, struct error *err) MUST_USE;
 
 /* A deep copy in one block (mem_free); NULL when memory is short. */
 void *codec_clone(const struct codec *c, const void *value) MUST_USE;
-/* The same in an arena, which remembers a failure. */
+/* Makes a deep copy in an arena, which remembers a failure. */
 void *codec_keep(const struct codec *c, const void *value, struct arena *arena) MUST_USE;
 
 #endif

@@ -30,7 +30,7 @@ static const char *const RUN_PARTS[] = {
     RUN_JOURNAL, RUN_PASSES, RUN_JOINS, RUN_EARLY, RUN_REQUESTS,
     RUN_IMPORTANCE, RUN_WEIGHTS, RUN_PYTHON_CALL, RUN_PYTHON_DRAFT, NULL};
 // clang-format on
-/* The folder `logs` may also hold the user's data. */
+/* The patterns of what mtps writes in the folder `logs`, which may also hold the user's data. */
 static const char *const LOG_PARTS[] = {"rank-*.log*", NULL};
 
 static enum status join(const char *folder, const char *name, char out[PATH_MAX], struct error *err)

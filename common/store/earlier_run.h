@@ -11,12 +11,13 @@
 
 #include "common/base/status.h"
 
-/* Both need the directory's lock. The first does nothing unless there is a checkpoint or a journal.
- * The second completes a move that was cut off, so that no job resumes from half a run. */
+/* earlier_run_move() moves the run out of its directory, if it has a checkpoint or a journal.
+ * earlier_run_finish_move() completes a move that was cut off, so that no job resumes from half a run. Both need the
+ * directory's lock. */
 enum status earlier_run_move(const char *run_dir, struct error *err) MUST_USE;
 enum status earlier_run_finish_move(const char *run_dir, struct error *err) MUST_USE;
 
-/* Whether there is a checkpoint or a journal. */
+/* Finds whether a run directory has a checkpoint or a journal. */
 enum status earlier_run_has_state(const char *run_dir, bool *found, struct error *err) MUST_USE;
 
 /* Gives the run that was moved last. False if there is none. */
@@ -26,13 +27,14 @@ bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);
  * is still in the directory counts as moved. False if there is no such place. */
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move, char out[PATH_MAX]);
 
-/* The hint of every refusal to resume. `remedy` says how the run could go on. `run_dir` is offered as the source
- * of a hot start, and is NULL if that would load nothing. Gives st back. */
+/* Adds the hint of every refusal to resume, and returns st. `remedy` says how the run could go on. `run_dir` is
+ * offered as the source of a hot start, and is NULL if that would load nothing. */
 enum status earlier_run_hint(struct error *err, enum status st, const char *remedy, const char *run_dir);
-/* The same for a hot start that needs more options. Each of them follows a space. */
+/* Like earlier_run_hint(), where the hot start needs more options. Each of them follows a space. */
 enum status earlier_run_hint_with(struct error *err, enum status st, const char *remedy, const char *run_dir,
                                   const char *options);
-/* Rewords such a hint for a command whose --fresh is a hot start again, or which refuses --run-dir. Other hints stay. */
+/* Rewords a hint of earlier_run_hint() for a command whose --fresh is a hot start again, or which refuses --run-dir.
+ * Other hints stay. */
 void earlier_run_fit_hint(struct error *err, bool is_hot_start, bool takes_run_dir);
 
 #endif

@@ -14,11 +14,11 @@ struct pass_event {
     uint64_t n, pass; /* the numbers of the record and of the pass */
     size_t lanes;
     bool accepted, aside;
-    bool dropped;    /* by a later rollback */
-    bool configures; /* it is the first pass of a configuration that is not undone */
-    /* The newest records about it, or NULL. */
+    bool dropped;    /* a later rollback has dropped the pass */
+    bool configures; /* the pass is the first of a configuration that is not undone */
+    /* The newest record of each of these kinds about the pass, or NULL. */
     const struct journal_record *contest, *review, *version;
-    size_t first_version; /* the index in `versions` of the first that came after it */
+    size_t first_version; /* the index in `versions` of the first version after the pass */
 };
 
 static inline bool pass_event_trains(const struct pass_event *e)
@@ -26,7 +26,8 @@ static inline bool pass_event_trains(const struct pass_event *e)
     return !e->aside && !e->dropped;
 }
 
-/* The first pass of a configuration gives the statistics, also if it is not trained on. */
+/* Whether a pass has affected the model. The first pass of a configuration gives the statistics, also if it is not
+ * trained on. */
 static inline bool pass_event_shapes_model(const struct pass_event *e)
 {
     return pass_event_trains(e) || e->configures;
@@ -36,7 +37,7 @@ struct history {
     struct pass_event *events;
     size_t n_events, max_events;
     struct rollback {
-        uint64_t n, before; /* its record, and that of the first event that it undoes */
+        uint64_t n, before; /* the numbers of its record, and of the first event that it undoes */
     } * rollbacks;
     size_t n_rollbacks, max_rollbacks;
     const struct journal_record **copies; /* the `skip` records with a copy_of */
@@ -49,7 +50,7 @@ struct history {
     struct arena records;
 };
 
-/* Close the history also after a failure. */
+/* Reads a run's history from its journal. Close the history also after a failure. */
 enum status history_read(const char *run_dir, struct history *out, struct error *err) MUST_USE;
 void history_close(struct history *h);
 /* Changes the history as the rollback in record n does. */
@@ -77,19 +78,19 @@ struct history_files {
     struct arena paths;
     bool is_within_snapshot;
 };
-/* Close them also after a failure. */
+/* Reads from the journal what a job has read of which files. Close the result also after a failure. */
 enum status history_files_read(const char *run_dir, struct history_files *out, struct error *err) MUST_USE;
 void history_files_close(struct history_files *f);
 
 /* ---- checkpoints ---- */
 
-/* A checkpoint has this in place of a digest of its data. */
+/* A checkpoint's place in the journal. It has this in place of a digest of its data. */
 struct journal_position {
-    uint64_t record;   /* that of the last pass in it */
+    uint64_t record;   /* the record of the checkpoint's last pass */
     uint64_t rollback; /* the newest rollback that was known; 0: none */
 };
 void journal_position_text(struct journal_position at, char *out, size_t size);
-/* False for a checkpoint of a run that does not follow a log. */
+/* Gives a checkpoint's place in the journal. False for a run that does not follow a log. */
 bool journal_position_of(const struct ckpt *c, struct journal_position *out);
 
 struct kept_checkpoint {
@@ -108,12 +109,13 @@ enum status history_lacked_erasure(const struct history *h, struct ckpt *c, cons
 
 /* How the checkpoint differs from the model that the job serves. */
 enum ckpt_currency {
-    CKPT_CURRENT, /* also that of a run which does not follow a log */
+    CKPT_CURRENT, /* also any checkpoint of a run that does not follow a log */
     CKPT_HELD,    /* the guard has found its model unfit */
     CKPT_BEHIND,  /* the job has learnt more since, or has erased ids */
-    CKPT_UNDONE   /* it has learnt from passes that were rolled back */
+    CKPT_UNDONE   /* the checkpoint has learnt from passes that were rolled back */
 };
-/* Unless it is current, `why` says so to the user. */
+/* Tells how a checkpoint differs from the model that the job serves. Unless it is current, `why` says so to the
+ * user. */
 enum ckpt_currency history_currency(const struct history *h, struct ckpt *c, struct error *why);
 
 #endif

@@ -27,7 +27,7 @@ enum {
     CHECK_BYTES = sizeof ",\"check\":\"0123456789abcdef\"}" - 1,
     NAME_DIGITS = 12,
     FILES_OF_JOURNAL = 4,
-    ENTRIES_OF_RECORD = 512, /* of a snapshot; the JSON tree of each takes over 1 KB */
+    ENTRIES_OF_RECORD = 512, /* file entries in one record of a snapshot; the JSON tree of each takes over 1 KB */
     RESERVED_BYTES = 64 << 10
 };
 
@@ -116,13 +116,13 @@ bool journal_exists(const char *run_dir)
 struct reading {
     journal_visit *visit;
     void *arg;
-    char path[PATH_MAX];            /* of the file that was read last, ... */
-    uint64_t bytes, snapshot_bytes; /* ... and its whole records */
-    uint64_t next;                  /* the number that is expected */
+    char path[PATH_MAX];            /* the file that was read last */
+    uint64_t bytes, snapshot_bytes; /* the bytes of that file's whole records */
+    uint64_t next;                  /* the expected number of the next record */
     bool is_within_snapshot;
 };
 
-/* `why` may be NULL. */
+/* Reports that the next record is damaged or missing. `why` may be NULL. */
 static enum status damaged(const struct reading *r, const char *why, struct error *err)
 {
     error_set(err, ST_NOINPUT, "%s: journal record %" PRIu64 " is damaged%s%s", r->path, r->next,

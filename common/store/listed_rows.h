@@ -11,8 +11,8 @@ struct listed_keys {
     size_t n;
 };
 
-/* Writes weights[keys.n, dim], and removed[keys.n]: 1 if the key has no row to publish, and then
- * its weights are 0. Several threads may call it at once. */
+/* A callback that copies the rows of these keys. It writes weights[keys.n, dim], and removed[keys.n]: 1 if the key
+ * has no row to publish, and then its weights are 0. Several threads may call it at once. */
 typedef void listed_rows_copy(const void *server, size_t table, struct listed_keys keys, uint8_t *removed,
                               float *weights);
 

@@ -16,21 +16,22 @@
 #include "common/base/status.h"
 
 enum { LOCK_SILENCE_S = 15 };
-/* A file server keeps the lock of a lost host: NFS 4 for 90 s, CephFS for 300 s, and NFS 3 until
- * that host returns. */
+/* How long to wait for the lock of a lost host. A file server keeps it: NFS 4 for 90 s, CephFS for 300 s, and NFS 3
+ * until that host returns. */
 enum { LOCK_ORPHAN_WAIT_S = 360 };
 
-/* Waits up to wait_s for a living owner to end; then ST_BUSY names it. Finding out that an
- * owner is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the file system
- * keeps its lock, whatever wait_s is. */
+/* lock_take() locks a folder. It waits up to wait_s for a living owner to end; then ST_BUSY names it. Finding out
+ * that an owner is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the file system keeps its
+ * lock, whatever wait_s is. */
 struct lock;
 enum status lock_take(const char *dir, double wait_s, struct lock **out, struct error *err) MUST_USE;
-/* The same with another name than LOCK. A program that only locks that file is kept out too. */
+/* Like lock_take(), with a lock file of another name than LOCK. A program that only locks that file is kept out too. */
 enum status lock_take_named(const char *dir, const char *name, double wait_s, struct lock **out,
                             struct error *err) MUST_USE;
-/* Makes that long wait end with ST_STOPPED on request. It holds for the whole process. */
+/* Makes the wait for a lost owner's lock end with ST_STOPPED once `stopping` returns true. It holds for the whole
+ * process. */
 void lock_stop_waiting_when(bool (*stopping)(void));
-uint64_t lock_attempt(const struct lock *l); /* one more than the last owner's */
+uint64_t lock_attempt(const struct lock *l); /* the number of this owner: one more than the last one's */
 /* True if the file system has no locks, so that only the record keeps other jobs out. */
 bool lock_is_weak(const struct lock *l);
 bool lock_is_ours(const struct lock *l); /* reads the record again */

@@ -19,10 +19,10 @@ struct file_entry {
     uint64_t hash;
     uint64_t id, head, text_bytes, text_hash, lines; /* as in log_file.h */
     uint64_t first_row, rows;
-    bool complete; /* it has no rows after these */
+    bool complete; /* the file has no rows after these */
     struct file_range {
         uint64_t begin, first_row;
-    } range; /* in which the next row lies */
+    } range; /* the range of the file in which the next row lies */
 };
 struct file_entries {
     struct file_entry *v;
@@ -46,25 +46,25 @@ struct file_copies {
 struct side_version {
     const char *hash;
     struct text_list files;
-    uint64_t state; /* of the originals' names, sizes and times */
+    uint64_t state; /* stands for the originals' names, sizes and times */
     uint64_t rows;
     bool open_line, folder_done;
     double latest;             /* the time of its newest row; 0 if it is not dated */
     struct file_copies copies; /* one for each file, or none */
-    /* If it only adds a few new keys to an earlier version: side_watch_name() and the rows of that
-     * version. Otherwise NULL and 0. */
+    /* If this version only adds a few new keys to an earlier one: side_watch_name() and the rows of that one.
+     * Otherwise NULL and 0. */
     const char *extends;
     uint64_t extended_rows;
 };
 
-/* A file of an event log, which is copied likewise. */
+/* A file of an event log, of which the run directory has a copy. */
 struct event_batch {
     const char *hash; /* NULL: there is no copy */
     struct text_list files;
     struct file_entry file;
-    uint64_t n;    /* its events, ... */
-    uint64_t used; /* ... and those that rows have taken; in checkpoints only */
-    double last;   /* the time of the latest */
+    uint64_t n;    /* the number of its events */
+    uint64_t used; /* the events that rows have taken; in checkpoints only */
+    double last;   /* the time of the latest event */
     struct time_stretches stretches;
 };
 struct event_batches {
@@ -90,7 +90,7 @@ struct events_change {
 struct delivery_file {
     const char *path;
     uint64_t from; /* the first row that is read */
-    uint64_t end;  /* its rows when the delivery began, for it may grow; 0: not known */
+    uint64_t end;  /* the file's rows when the delivery began, for it may grow; 0: not known */
 };
 struct delivery_files {
     struct delivery_file *v;
@@ -122,7 +122,7 @@ struct delivery_end {
 /* A change of what rows are joined with. */
 struct join_change {
     enum join_change_kind { JOIN_SIDE, JOIN_EVENTS, JOIN_BEGIN, JOIN_END } kind;
-    uint64_t at; /* the index of the pass's file before which it was made */
+    uint64_t at; /* the index of the pass's file before which the change was made */
     union {
         struct side_change side;
         struct events_change events;
@@ -151,8 +151,8 @@ struct event_tallies {
 struct start_record {
     const char *build;
     uint64_t ranks;
-    const char *directory; /* to which the configuration's paths are relative */
-    /* The folder of its versions. NULL: as before; "": a replay that writes none. */
+    const char *directory; /* the folder to which the configuration's paths are relative */
+    /* The folder to which the process publishes versions. NULL: as before; "": a replay that writes none. */
     const char *publish;
 };
 
@@ -160,47 +160,47 @@ struct start_record {
 struct pass_record {
     uint64_t number;
     uint64_t rows, bad_rows;
-    struct file_entries files; /* with those before it that had no rows */
-    uint64_t part;             /* its index among the passes of its delivery */
+    struct file_entries files; /* the pass's files, with those before them that had no rows */
+    uint64_t part;             /* the pass's index among those of its delivery */
     bool more;                 /* the delivery goes on in the next pass */
 
     struct join_changes joins;
     struct event_tallies events;
-    /* The period of its delivery's rows without outliers, and the clock of the log before it
+    /* The period of the delivery's rows without outliers, and the clock of the log before it
      * (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* that period without late rows; zeros if it has none */
+    struct time_span bulk; /* the delivery's period without late rows; zeros if it has none */
 
     struct text_list new_ids;  /* features with unusually many ids that are just new */
-    const char *rule;          /* of the guard, that it breaks; or NULL */
-    const char *aside;         /* why it is set aside, or NULL */
-    const char *finding;       /* what is wrong with it although it is learnt, or NULL */
-    struct count_list accepts; /* earlier passes that are learnt after it */
+    const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
+    const char *aside;         /* why the pass is set aside, or NULL */
+    const char *finding;       /* what is wrong with the pass although it is learnt, or NULL */
+    struct count_list accepts; /* earlier passes that are learnt after this one */
 
     uint64_t lanes;
-    /* Only the first pass of a configuration has these. */
+    /* The configuration and its columns. Only the first pass of a configuration has them. */
     const char *config;
     struct text_list columns;
 };
 
-/* A file gives no pass. */
+/* Records that a file gives no pass. */
 struct skip_record {
     const char *path, *why;
-    struct file_entries files; /* that count as read */
+    struct file_entries files; /* the files that count as read */
     const char *copy_of;       /* a file with the same text that is still there, or NULL */
 };
 
 /* From the time of this record on, a delivery waits for an event log. */
 struct wait_record {
-    struct delivery_file first; /* of its files */
-    double rows;                /* the time of its last rows */
-    struct file_entries file;   /* the state of that first file, or none */
+    struct delivery_file first; /* the delivery's first file */
+    double rows;                /* the time of the delivery's last rows */
+    struct file_entries file;   /* the state of the first file, or none */
 };
 
 /* A finding about the model after a pass. Its kind is spelt "gate". */
 struct review_record {
     uint64_t pass;
-    bool held;                 /* it is not published */
+    bool held;                 /* the model is not published */
     const char *why, *waiting; /* either may be empty */
     struct text_list released; /* tasks that are served from now on */
 };
@@ -216,23 +216,23 @@ struct early_tables {
     size_t n;
 };
 
-/* A version has its number. It is written afterwards. */
+/* Records that a version has got its number. The version is written afterwards. */
 struct version_record {
-    uint64_t pass; /* that led to it; 0: none */
+    uint64_t pass; /* the pass that led to the version; 0: none */
     uint64_t number, step;
-    struct text_list withheld; /* tasks */
-    const char *job;           /* its id, which the versions name; NULL in older journals */
+    struct text_list withheld; /* the tasks that the version withholds */
+    const char *job;           /* the job's id, which the versions name; NULL in older journals */
     const char *replaces;      /* the id of the version that was being served, or NULL */
-    uint64_t side_tables;      /* a hash of them */
+    uint64_t side_tables;      /* a hash of the version's side tables */
     uint64_t ranking;          /* a hash of the named scores; 0 without a retrieval task */
     struct early_tables early;
-    bool failed; /* to be written; the record is repeated whenever this changes */
+    bool failed; /* the version could not be written; the record is repeated whenever this changes */
 };
 
 /* Weighted sums over rows, of a model's loss and of the loss that it is compared with. */
 struct loss_pair {
     double rows, weight, own, other;
-    double squares; /* of the rows' differences */
+    double squares; /* the sum of the rows' squared differences */
     double noise;   /* the variance of own - other that binary labels are expected to cause */
 };
 struct task_losses {
@@ -243,37 +243,37 @@ struct task_losses {
 /* The model before a pass has been compared with the served version (worker/follow/contest.h). */
 struct contest_record {
     uint64_t pass;
-    const char *served;            /* that version's id */
+    const char *served;            /* the id of the served version */
     uint64_t side_tables, ranking; /* as in a version_record */
     bool matches;
-    const char *why; /* it does not, or "" */
+    const char *why; /* why the model does not match the served version, or "" */
     struct {
         struct task_losses *v;
         size_t n;
-    } tasks; /* on recent passes */
+    } tasks; /* each task's losses on recent passes */
 };
 
-/* These passes are dropped. */
+/* Records that the passes from `first` to `last` are dropped. */
 struct rollback_record {
     uint64_t first, last;
-    bool undoes_config; /* and so are the configurations that began with them */
+    bool undoes_config; /* the configurations that began with these passes are dropped too */
 };
 
-/* These ids are erased from the model that has learnt the passes before this record
- * (worker/erase/erasure.h). No rollback undoes that. */
+/* Records that ids are erased from the model that has learnt the passes before this record (worker/erase/erasure.h).
+ * No rollback undoes that. */
 struct erasure_record {
     const char *column;
-    struct count_list hashes; /* ascending; a snapshot leaves them out */
+    struct count_list hashes; /* the ids' hashes, ascending; a snapshot leaves them out */
 };
 
 /* What must outlive the journal's older files. */
 struct snapshot_record {
-    struct file_entries files; /* the newest entry of each */
+    struct file_entries files; /* the newest entry of each file */
     struct {
         struct newest_record *v;
         size_t n;
-    } last;    /* the journal fills this in, ... */
-    bool more; /* ... and this: the next record has further files of the snapshot */
+    } last;    /* the newest record of each kind; the journal fills it in */
+    bool more; /* the next record has further files of the snapshot; the journal fills it in */
 };
 
 enum record_kind {
@@ -293,7 +293,7 @@ enum record_kind {
 };
 
 struct journal_record {
-    uint64_t n; /* 1, 2, 3 ... */
+    uint64_t n; /* the record's number, from 1 */
     enum record_kind kind;
     double time; /* in Unix seconds */
     union {

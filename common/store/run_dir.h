@@ -24,7 +24,7 @@
 /* ---- what it has learnt ---- */
 
 #define RUN_CHECKPOINTS "checkpoints" /* a folder for each step (ckpt/ckpt.h) */
-#define RUN_BEST_NAME "best.json"     /* in that folder: the best step by validation */
+#define RUN_BEST_NAME "best.json"     /* in the folder of checkpoints: the best step by validation */
 #define RUN_BEST RUN_CHECKPOINTS "/" RUN_BEST_NAME
 /* The trainings that come before the run's own. Each of these folders is a run directory too. */
 #define RUN_PRETRAIN "pretrain" /* the training of the section `pretrain` */
@@ -34,12 +34,12 @@
 
 #define RUN_STATUS "status.json"                 /* the state and the newest step */
 #define RUN_RESULT "result.json"                 /* the final step and its metrics */
-#define RUN_REPORT "report.html"                 /* all this as a page with charts */
+#define RUN_REPORT "report.html"                 /* the run's results as a page with charts */
 #define RUN_LOGS "logs"                          /* a log file for each rank */
 #define RUN_LOG_METRICS "metrics.jsonl"          /* losses and evaluations (run_log.h) */
 #define RUN_LOG_ATTEMPTS "attempts.jsonl"        /* the starts by `mtps launch` */
 #define RUN_GAUGES "metrics.prom"                /* the newest figures, for Prometheus */
-#define RUN_GAUGES_JSON "metrics.json"           /* the same as JSON */
+#define RUN_GAUGES_JSON "metrics.json"           /* the newest figures, as JSON */
 #define RUN_EVENTS_PREFIX "events.out.tfevents." /* the files for TensorBoard */
 
 /* ---- who writes it ---- */
@@ -48,14 +48,14 @@
 #define RUN_FIRST_JOB ".job"      /* the Slurm job that began the run */
 #define RUN_FRESH ".fresh"        /* the `mtps launch` that has applied its --fresh */
 #define RUN_LEAVING ".leaving"    /* a run that --fresh is moving out (earlier_run.h) */
-#define RUN_EARLIER "earlier.txt" /* where that run has gone */
+#define RUN_EARLIER "earlier.txt" /* where --fresh has moved the earlier run */
 #define RUN_MIRROR "mirror.json"  /* which mirror has a copy (mirror/index.h) */
 
 /* ---- the folders of a job that follows a log ---- */
 
-#define RUN_JOURNAL "journal"     /* the record of its passes (journal.h) */
-#define RUN_PASSES "passes"       /* their prepared rows */
-#define RUN_JOINS "joins"         /* copies of their side tables */
+#define RUN_JOURNAL "journal"     /* the record of the job's passes (journal.h) */
+#define RUN_PASSES "passes"       /* the prepared rows of the passes */
+#define RUN_JOINS "joins"         /* copies of the side tables of the passes */
 #define RUN_EARLY "early"         /* side tables that are published before a pass has them */
 #define RUN_REQUESTS "requests"   /* the orders of `mtps passes` and `mtps forget` */
 #define RUN_PUBLISHED "published" /* local copies of versions that go to an address */
@@ -74,7 +74,7 @@ static inline const char *run_dir_path(char out[PATH_MAX], const char *run_dir, 
     return out;
 }
 
-/* The same for the checkpoint of a step. */
+/* Writes the path of a step's checkpoint into `out`, and returns `out`. A path that is too long is cut. */
 static inline const char *run_dir_checkpoint(char out[PATH_MAX], const char *run_dir, uint64_t step)
 {
     snprintf(out, PATH_MAX, "%s/" RUN_CHECKPOINTS "/step-%012" PRIu64, run_dir, step);

@@ -12,7 +12,7 @@
 #include "common/base/text/text.h"
 #include "common/store/run_dir.h"
 
-/* Valid during one call of visit(); json_incref() keeps the object. */
+/* One line of a log, valid during one call of visit(); json_incref() keeps the object. */
 struct run_log_line {
     json_t *json;
     const char *kind; /* its member "kind" ("train", "valid", "eval"), or "" */

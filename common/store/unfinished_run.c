@@ -17,8 +17,8 @@
 
 #define ADVICE "let the run finish, by repeating its command if it has ended, or name %s to accept this model"
 
-/* Gives NULL if the file cannot be opened. One that is not JSON counts as an empty object, because
- * a power cut may leave the status of a running job empty. */
+/* Reads a JSON file of the run, or gives NULL if it cannot be opened. One that is not JSON counts as an empty
+ * object, because a power cut may leave the status of a running job empty. */
 static json_t *read_object(const char *run_dir, const char *name)
 {
     char path[PATH_MAX];
@@ -78,7 +78,7 @@ static const char *cause_in(const json_t *status)
     return "it was killed, or is still running";
 }
 
-/* With data.holdout, a command that asks for more steps begins with the first training. */
+/* Whether the first training of data.holdout has begun, with which a command that asks for more steps begins. */
 static bool has_begun_holdout(const char *run_dir)
 {
     json_t *status = read_object(run_dir, RUN_HOLDOUT "/" RUN_STATUS);
@@ -121,7 +121,8 @@ static uint64_t newest_step(const char *checkpoints)
     return newest;
 }
 
-/* Gives the cause only if `path` is the directory of a run that does not follow a log, or its folder of checkpoints. */
+/* Says why a run is unfinished, but only if `path` is the directory of a run that does not follow a log, or its
+ * folder of checkpoints. */
 static const char *cause_at(const char *path)
 {
     char run[PATH_MAX], checkpoints[PATH_MAX];

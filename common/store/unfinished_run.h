@@ -16,11 +16,13 @@
  * newest checkpoint. */
 const char *unfinished_run_cause(const char *run_dir, uint64_t newest);
 
-/* ST_NOINPUT for such a run, unless the path names a checkpoint or a job that follows a log. It may be an address. */
+/* Returns ST_NOINPUT for an unfinished run, unless the path names a checkpoint or a job that follows a log. The path
+ * may be an address. */
 enum status unfinished_run_refuse(const char *path, struct error *err) MUST_USE;
 
-/* Warns of such a run, once in a process. `folder` is the path `given`, or the copy of that address, and `c` is the
- * checkpoint that ckpt_resolve() has chosen there. It says nothing of a checkpoint, or of a job that follows a log. */
+/* Warns of an unfinished run, once in a process. `folder` is the path `given`, or the copy of that address, and `c`
+ * is the checkpoint that ckpt_resolve() has chosen there. It says nothing of a checkpoint, or of a job that follows
+ * a log. */
 void unfinished_run_warn(const char *given, const char *folder, const struct ckpt *c,
                          void (*warn)(void *, const char *), void *arg);
 

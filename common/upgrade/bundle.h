@@ -5,7 +5,8 @@
 
 #include "serve/infer/loaded.h"
 
-/* Call it once the model has its settings, and before its schema is built. */
+/* Gives a bundle of an earlier release the values that keep its scores. Call it once the model has its settings, and
+ * before its schema is built. */
 enum status upgrade_bundle(struct mtps_model *m, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* The cell rule of stored models (config.h). */
+/* Sets `keep_missing_items` for stored models: the *cell rule* of config.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,7 +66,8 @@ static bool share_a_feature(const struct settings *now, const struct feature_cfg
     return false;
 }
 
-/* An entry with the very same names decides alone, so that a configuration inherits its own rules from its text. */
+/* Whether a feature kept its missing items in the earlier run. An entry with the very same names decides alone, so
+ * that a configuration inherits its own rules from its text. */
 static bool had_cell_rule(const struct settings *now, const struct feature_cfg *f, const struct settings *then)
 {
     bool had = false;

@@ -13,8 +13,8 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
 /* Whether the stored shares of labelled rows may be too low. Up to release 0.11.0, the quiet nights of an event log cost
  * rows their labels. */
 bool upgrade_may_have_gained_labels(const struct session *s, const struct ckpt *from);
-/* Collective. Raises those shares. A loss is divided by its task's share, so a task with more labels than that would
- * outweigh the others. */
+/* Raises the stored shares of labelled rows that are too low. Collective. A loss is divided by its task's share, so
+ * a task with more labels than that would outweigh the others. */
 enum status upgrade_recount_labels(struct session *s, const struct fit_source *stored, struct error *err) MUST_USE;
 
 /* A finished run whose checkpoint has no states of its counters. */

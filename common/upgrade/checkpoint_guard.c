@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-/* Version 1 has the 64 smallest hashes BY_FEATURES of each of 2,048 passes. */
+/* Reads a state of version 1, which has the 64 smallest hashes BY_FEATURES of each of 2,048 passes. */
 static enum status unpack_version_1(struct learnt *l, struct unpacker *u, struct error *err)
 {
     enum { PASSES = 2048, HASHES = 64 };

@@ -6,8 +6,8 @@
 #include "worker/guard/baseline.h"
 #include "worker/guard/periods.h"
 
-/* Up to version 3, the guard's state had the passes, with its table of ids between them. This reads
- * both. Damaged bytes set u->bad. */
+/* Reads the passes and the table of ids from a guard's state of version 3 or earlier, which had the table between
+ * the passes. Damaged bytes set u->bad. */
 enum status upgrade_guard_passes(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
                                  struct error *err) MUST_USE;
 

@@ -3,8 +3,8 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/stored/rewriting.h"
 
-/* It is followed by the keys, the ends of the states, the states, the sorted marks, and the names of their
- * columns with zeros up to a multiple of 8 bytes. */
+/* The head of a stored snapshot. It is followed by the keys, the ends of the states, the states, the sorted marks,
+ * and the names of their columns with zeros up to a multiple of 8 bytes. */
 struct released_head {
     uint64_t definition, n, state_bytes;
     struct snapshot_times times;

@@ -17,8 +17,9 @@ struct former_default {
     bool is_of_model;  /* a hot start keeps it too, and not only the same run */
 };
 
-/* A stored configuration that lacks the key gets the value, and so does a file that leaves the key out and opens a
- * checkpoint with that value. Today's program stores every key that has a default, so only earlier releases lack one. */
+/* The defaults that have changed. A stored configuration that lacks the key gets the value, and so does a file that
+ * leaves the key out and opens a checkpoint with that value. Today's program stores every key that has a default, so
+ * only earlier releases lack one. */
 static const struct former_default former_defaults[] = {
     {"version", "1", .is_of_model = true},
     {"data.eval_counters", "separate", .is_of_model = false},
@@ -101,7 +102,8 @@ static bool fill_path(const struct filling *f, const struct option_group *group,
     return !inner->n || node_put(f->arena, map, key, by_default, inner);
 }
 
-/* With a `stored` tree, the key is set only where that has `value`, or any value if that is NULL. */
+/* Sets a key where it is left out. With a `stored` tree, it does so only where that has `value`, or any value if
+ * that is NULL. */
 static enum status fill(struct arena *a, struct node *root, const struct node *stored, const char *key,
                         const char *value, struct error *err)
 {

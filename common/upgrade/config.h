@@ -27,12 +27,12 @@ const char *upgrade_default_of(const struct option *o, size_t version);
  * Releases up to 0.13.0 compared a list's `missing` only with the whole cell, as `keep_missing_items` does today.
  * Release 0.14.0 numbered the entries of `features` that skip such items, and all its other entries keep them. */
 
-/* Sets the key in an entry of `features`, unless it is written there or has no effect. */
+/* Sets `keep_missing_items` in an entry of `features`, unless it is written there or has no effect. */
 enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_items, struct error *err) MUST_USE;
-/* Sets it by the stored YAML text that the settings were parsed from. */
+/* Sets each `keep_missing_items` by the stored YAML text that the settings were parsed from. */
 enum status upgrade_read_cell_rules(struct settings *s, const char *text, struct error *err) MUST_USE;
-/* Sets it as in the earlier run `then`, which may be NULL. An entry that is new, or has another `missing`, skips
- * items. */
+/* Sets each `keep_missing_items` as in the earlier run `then`, which may be NULL. An entry that is new, or has
+ * another `missing`, skips items. */
 enum status upgrade_keep_cell_rules(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* ---- what depends on the build that has trained a model. The build may be NULL. ---- */
@@ -48,8 +48,8 @@ bool upgrade_lacks_auto_weight(const char *build);
  * counter, with this `last`. */
 enum { UPGRADE_SEEN_ITEMS_LAST = 1000 };
 
-/* Whether a feature reads that counter. It must not get the held-out rows that the seen items have, so it needs a
- * list of its own. */
+/* Whether a feature reads the counter of the seen items. It must not get the held-out rows that the seen items have,
+ * so it needs a list of its own. */
 bool upgrade_reads_seen_items(const struct settings *s);
 
 #endif

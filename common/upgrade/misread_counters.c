@@ -101,7 +101,8 @@ static void add_if_it_reads(struct readers *r, const struct text_cfg *text, enum
     expr_destroy(e);
 }
 
-/* The settings decide, because a schema for scoring lacks the expressions that only training reads. */
+/* Finds how the tasks read a counter. The settings decide, because a schema for scoring lacks the expressions that
+ * only training reads. */
 static struct readers readers_among_tasks(const struct settings *trained, const char *counter)
 {
     struct readers r = {0};

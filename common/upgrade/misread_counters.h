@@ -5,7 +5,7 @@
 
 #include "data/feature/schema.h"
 
-/* A quick test of whether a model of this build and these keys can have the fault at all. */
+/* Tests quickly whether a model of this build and these keys can have learnt a misread counter at all. */
 bool misread_counters_are_possible(const struct data_cfg *data, const char *build);
 
 /* Returns the warning for a model that `build` has trained with the settings `trained`, or NULL if there is none or

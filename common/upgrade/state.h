@@ -8,7 +8,7 @@
 /* The length of the final name in that of a temporary file, or 0. Releases up to 0.2.0 appended ".tmp-" and a random
  * number or a process id. */
 size_t upgrade_temp_target_length(const char *name);
-/* Whether this is such a file of a folder of checkpoints. */
+/* Whether this is an earlier release's temporary file in a folder of checkpoints. */
 bool upgrade_is_checkpoint_temp(const char *name);
 /* Whether this is a file of the cache that only releases up to 0.2.0 wrote. */
 bool upgrade_is_cache_file(const char *name);

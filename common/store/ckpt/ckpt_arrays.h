@@ -9,7 +9,7 @@
  * the sizes of the other files, but reads none of them and lists no tensors. */
 enum status ckpt_open_rows(const char *path, struct ckpt **out, struct error *err) MUST_USE;
 
-/* Gets a tensor with the name NAME, or a slot's array with the name SLOT/NAME. The values are valid
+/* A callback that gets a tensor with the name NAME, or a slot's array with the name SLOT/NAME. The values are valid
  * during the call, unless it takes them over and sets a->data to NULL. */
 typedef enum status ckpt_array_take(void *arg, bool is_slot, struct named_array *a, struct error *err);
 /* Reads dense.h5 one array at a time, the tensors before the slots. The manifest's digest is

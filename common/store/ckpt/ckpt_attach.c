@@ -74,11 +74,11 @@ enum status ckpt_copy_file(int from, uint64_t bytes, int to, const char *to_path
 
 struct copying {
     const struct ckpt_attachment *file;
-    const char *path;        /* of the copy */
-    const atomic_bool *stop; /* or NULL */
+    const char *path;        /* the path of the copy */
+    const atomic_bool *stop; /* ends the copying once it is set; or NULL */
 };
 
-/* The bytes are verified on their way, so a sound copy is not read back. */
+/* Copies a file, and verifies the bytes on their way, so that a sound copy is not read back. */
 static enum status copy_pieces(const struct copying *c, int from, int to, char *piece, struct error *err)
 {
     struct file_sum sum = {0};
@@ -110,7 +110,8 @@ static enum status copy_from(const struct copying *c, int from, struct error *er
     return st;
 }
 
-/* The open file may have been damaged or lost since the job began, so earlier checkpoints step in. */
+/* Copies the open file, or else an earlier checkpoint's copy of it, since it may have been damaged or lost since the
+ * job began. */
 static enum status copy(const struct copying *c, char earlier[2][CKPT_PATH], struct error *err)
 {
     enum status st = copy_from(c, c->file->fd, err);
@@ -162,7 +163,7 @@ static enum status find_earlier(const char *dir, uint64_t unfinished, const char
     return ST_OK;
 }
 
-/* A file that was modified after it had been put into a checkpoint is not trusted. */
+/* Whether a checkpoint's file is no newer than its manifest. One that was modified afterwards is not trusted. */
 static bool is_untouched(const char *path)
 {
     char manifest[CKPT_PATH];

@@ -5,7 +5,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_COPIES "/epoch_start" /* follows the table's name */
+#define CKPT_COPIES "/epoch_start" /* the suffix of the name of a table of copies */
 
 /* The index of the table whose copies this table holds. Any other table gives its own index. */
 size_t ckpt_original_table(const struct ckpt *c, size_t table);

@@ -1,4 +1,5 @@
-/* An array of another type or shape counts as absent, like any that a checkpoint lacks. */
+/* Reads and writes the arrays about erased ids. One of another type or shape counts as absent, like any that a
+ * checkpoint lacks. */
 #include "common/store/ckpt/ckpt_erasure.h"
 
 #include <math.h>

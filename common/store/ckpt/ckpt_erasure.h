@@ -9,16 +9,16 @@
 
 /* The newest erasure. It is stored as three numbers. */
 struct ckpt_erasure {
-    /* Names it; 0: there was none. In a followed job it is the number of its record. */
+    /* Identifies the erasure; 0: there was none. In a followed job it is the number of its record. */
     uint64_t mark;
-    uint64_t rows, groups; /* the embedding rows and the states of counters that it removed */
+    uint64_t rows, groups; /* the embedding rows and the states of counters that the erasure removed */
 };
 struct ckpt_erasure ckpt_last_erasure(struct ckpt *c);
-/* The array that stores it, which borrows `e`. */
+/* Returns the checkpoint array that stores an erasure. It borrows `e`. */
 struct named_array ckpt_erasure_array(struct ckpt_erasure *e);
 
-/* Files may still have the rows of erased ids, so checkpoints list the ids that must not be counted
- * again. The arrays are borrowed from the checkpoint. */
+/* The erased ids that must not be counted again, which checkpoints list because files may still have their rows. The
+ * arrays are borrowed from the checkpoint. */
 struct erased_ids {
     const uint64_t *fingerprints; /* [n] sorted */
     size_t n;
@@ -29,7 +29,8 @@ struct erased_ids {
     const uint64_t *rows;
     size_t n_rows;
 };
-/* The codes are short, so that whoever tries all items for an erased user finds mostly false rows. */
+/* The mask of an erased row's code. The codes are short, so that whoever tries all items for an erased user finds
+ * mostly false rows. */
 enum { ERASED_ROW_CODES = 0xffff };
 static inline uint64_t erased_listing(uint64_t fingerprint)
 {
@@ -38,12 +39,13 @@ static inline uint64_t erased_listing(uint64_t fingerprint)
 bool erased_is_listed(const struct erased_ids *ids, uint64_t kind, uint64_t fingerprint);
 
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
-/* Gives the arrays that store them, and returns their number. They have `until`. */
+/* ckpt_erased_arrays() gives the checkpoint arrays that store erased ids, and returns their number. The ids must
+ * have `until`. */
 enum { CKPT_ERASED_ARRAYS = 3 };
 size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[CKPT_ERASED_ARRAYS]);
-/* The `until` of an id, or NaN if it is not erased. */
+/* Returns the time after which the rows of an erased id count again, or NaN if it is not erased. */
 double erased_until(const struct erased_ids *ids, uint64_t fingerprint);
-/* id_hash is hash_id() of the id's text. */
+/* Returns the fingerprint of an erased id. id_hash is hash_id() of the id's text. */
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash);
 /* Whether a struct erased_ids lists this id, with any time. */
 bool erased_lists_id(const void *erased_ids, const char *column, uint64_t id_hash);

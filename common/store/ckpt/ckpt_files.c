@@ -12,7 +12,7 @@ enum { MAX_OPEN_FILES = 128 }; /* beyond this many open files, idle ones are clo
 struct shared_file {
     pthread_mutex_t lock;
     struct h5 *h5;
-    struct indexed_file *indexed; /* stays, since it knows which pieces are verified */
+    struct indexed_file *indexed; /* is kept, since it knows which pieces are verified */
     bool has_descriptor;          /* `indexed` is open and not suspended */
     size_t users;
 };
@@ -22,7 +22,7 @@ struct ckpt_files {
     struct shared_file v[];
 };
 
-static atomic_size_t n_open; /* over all checkpoints, as the limit is per process */
+static atomic_size_t n_open; /* open files of all checkpoints, as the limit is per process */
 
 struct ckpt_files *ckpt_files_new(size_t n)
 {

@@ -9,10 +9,11 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_IMPORTED "imported/" /* and a table's name: a state array of one byte */
-#define CKPT_IMPORT_UUID "import" /* of a checkpoint that has vectors and no model */
+#define CKPT_IMPORTED "imported/" /* with a table's name, it names a state array of one byte */
+#define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
 
-/* The state must have been read. Older imports have no such array. */
+/* Whether a table's vectors were imported without counts. The checkpoint's state must have been read. Older imports
+ * have no such array. */
 static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
 {
     char name[512];

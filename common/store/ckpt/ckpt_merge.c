@@ -11,7 +11,8 @@
 
 /* ---- the dense file ---- */
 
-/* Tensors may have different optimizers, so a slot may cover only some tensors. */
+/* Lists the optimiser slots of the tensors, and returns their number. Tensors may have different optimizers, so a
+ * slot may cover only some tensors. */
 static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size_t n, struct named_array *arrays,
                          struct ckpt_slot *slots)
 {
@@ -60,8 +61,8 @@ struct merged_file {
     struct range buckets;
     struct ckpt_walk *walk;
     size_t table;
-    struct ckpt_rows chunk; /* the walk's last, ... */
-    size_t taken;           /* ... and how many of its rows are behind */
+    struct ckpt_rows chunk; /* the walk's last chunk of rows */
+    size_t taken;           /* the rows of `chunk` that are done */
 };
 
 static bool is_dropped(const struct merged_file *g, size_t i)

@@ -12,17 +12,18 @@ enum status ckpt_copy_dense(struct ckpt *c, struct ckpt_save *save, struct ckpt_
  * caller frees *path with mem_free(). */
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path, struct error *err) MUST_USE;
 
-/* The same with another configuration and another state file, and without some rows. */
+/* The changes that ckpt_merge_with() makes while it merges: another configuration, another state file, and rows to
+ * leave out. */
 struct ckpt_rewrite {
     const char *config;
     const struct named_array *state;
     size_t n_state;
-    const struct ckpt_attachment *attached; /* [n_attached] NULL: those of the checkpoint */
+    const struct ckpt_attachment *attached; /* [n_attached] files of counters' states; NULL: those of the checkpoint */
     size_t n_attached;
     /* Whether a row is left out, or NULL. Several threads call it at the same time. */
     bool (*drops)(const void *arg, size_t table, uint64_t key);
     const void *arg;
-    bool replaces; /* the checkpoint of that step in `dir`, which may be c itself */
+    bool replaces; /* replace the checkpoint of that step in `dir`, which may be c itself */
 };
 enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_rewrite *changes, const char *dir, char **path,
                             struct error *err) MUST_USE;

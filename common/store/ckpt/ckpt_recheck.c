@@ -1,5 +1,5 @@
-/* These walk a chain by its manifests, because opening it would hash the dense and state files of
- * every link. Steps fall from base to base, so each walk ends. */
+/* Walks a chain of checkpoints by its manifests, because opening it would hash the dense and state files of every
+ * link. Steps fall from base to base, so each walk ends. */
 #include "common/store/ckpt/ckpt_recheck.h"
 
 #include <stdio.h>
@@ -25,7 +25,7 @@ static uint64_t stamp_of(const char *folder, const char *name)
     return manifest_path(folder, name, path, sizeof path, NULL) == ST_OK ? recheck_stamp(path) : 0;
 }
 
-/* Later checkpoints link these files, and each link changes the time of a file's last change of status. */
+/* Returns a file's stamp without its ctime, which changes whenever a later checkpoint links the file. */
 static uint64_t stamp_of_linked(const char *folder, const char *name)
 {
     char path[CKPT_PATH];

@@ -21,11 +21,11 @@ enum recheck_depth {
 struct ckpt_recheck {
     enum recheck_depth depth;
     bool with_bases;
-    bool skips_counters;     /* of their files, only the sizes are checked */
+    bool skips_counters;     /* check only the sizes of the counters' files */
     const atomic_bool *stop; /* ends the check after the current file, with ST_STOPPED; or NULL */
 };
 
-/* ST_NOINPUT or ST_IO names the damaged file. */
+/* Verifies a committed checkpoint again. ST_NOINPUT or ST_IO names the damaged file. */
 enum status ckpt_recheck(const char *path, struct ckpt_recheck how, struct error *err) MUST_USE;
 
 #endif

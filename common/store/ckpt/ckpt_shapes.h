@@ -8,13 +8,13 @@
 #include "common/base/step_shapes.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* NULL when memory is short. */
+/* Returns a run's list of batch settings as JSON, or NULL when memory is short. */
 json_t *ckpt_shapes_json(const struct step_shapes *shapes);
 /* Sets meta->shapes. It gives ST_NOINPUT, without a message, unless the list is sound and leads to the
  * step, the lanes and the batch size of `meta`. */
 enum status ckpt_shapes_read(json_t *list, struct arena *arena, struct ckpt_meta *meta, struct error *err) MUST_USE;
 
-/* A shape for people, without its first step. */
+/* A step's batch settings as text for people, without their first step. */
 struct step_shape_text {
     char text[160];
 };

@@ -11,16 +11,17 @@
 #define CKPT_NO_STEP UINT64_MAX
 
 struct ckpt_spares {
-    const char *dir;     /* of the run's checkpoints */
-    const char *folder;  /* of the spares, in `dir` */
+    const char *dir;     /* the folder of the run's checkpoints */
+    const char *folder;  /* the folder of the spare copies, in `dir` */
     uint64_t unfinished; /* the step of a checkpoint that may still be on its way, or CKPT_NO_STEP */
 };
 
 /* Whether these files are large enough to be linked. */
 bool ckpt_attachments_are_large(const struct ckpt_attachment *v, size_t n);
-/* Whether the next checkpoint could not link this file. The folder must exist. */
+/* Whether a file needs a spare copy, because the next checkpoint could not link it. The folder must exist. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a);
-/* The spare gets its name once it is verified and synced. Setting *stop ends the copying with ST_STOPPED. */
+/* Makes a spare copy of a file, which gets its name once it is verified and synced. Setting *stop ends the copying
+ * with ST_STOPPED. */
 enum status ckpt_spare_make(const struct ckpt_spares *s, const struct ckpt_attachment *a, const atomic_bool *stop,
                             struct error *err) MUST_USE;
 /* Moves the spares of these files into the save's folder, where ckpt_attach() finds them. */

@@ -5,8 +5,8 @@
 #include "common/base/threads.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* The caller gets the next chunk of rows while a second thread writes the last one, and a third
- * checks it. More would not help: writing takes longest, and file systems let one thread at a time
+/* The threads that write a sparse file. The caller gets the next chunk of rows while a second thread writes the last
+ * one, and a third checks it. More would not help: writing takes longest, and file systems let one thread at a time
  * write to a file. */
 enum { CKPT_SPARSE_THREADS = 3 };
 

@@ -9,18 +9,18 @@
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/verified_files.h"
 
-enum { LEAST_SHARED_BYTES = 8 << 20 }; /* fewer take the leader a few milliseconds */
+enum { LEAST_SHARED_BYTES = 8 << 20 }; /* fewer bytes take the leader a few milliseconds */
 #define NOBODY UINT32_MAX
 
 /* The leader's message. An empty one ends the work. */
 struct order {
     char folder[CKPT_PATH];
     char sha256[SHA256_HEX]; /* of the manifest */
-    uint32_t readers[];      /* [n_files] a member, or NOBODY */
+    uint32_t readers[];      /* [n_files] the member that reads each file, or NOBODY */
 };
 
-/* Checkpoints are opened at many depths below the work, which knows nothing of a team. Only the thread that owns the
- * transport may use one, so each thread has its own. */
+/* The team that this thread leads. Checkpoints are opened at many depths below the work, which knows nothing of a
+ * team. Only the thread that owns the transport may use one, so each thread has its own. */
 static _Thread_local struct leading {
     const struct team *team; /* NULL outside the work */
     enum status status;
@@ -87,8 +87,9 @@ static enum status tell(const struct team *team, struct text order, struct error
     return team->flush(team->link, err);
 }
 
-/* Returns the bytes that are to be read. The files of one role have about the same size. A file of counters goes to the
- * worker that will read its states, if the job has as many workers as the one that wrote it. */
+/* Assigns the files to members, and returns the bytes that are to be read. The files of one role have about the same
+ * size. A file of counters goes to the worker that will read its states, if the job has as many workers as the one
+ * that wrote it. */
 static uint64_t deal(const struct manifest *m, size_t first, struct order *order, struct stat *before)
 {
     size_t n_seen[ROLE_COUNT] = {0};

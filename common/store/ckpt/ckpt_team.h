@@ -9,12 +9,12 @@
 #include "common/store/ckpt/manifest.h"
 
 typedef enum status ckpt_team_work(void *arg, struct error *err);
-/* Collective. The leader calls `work`, which must not use the team, and returns its outcome. The other members help
- * until it ends, and fail only if a member is lost. */
+/* Runs `work` at the leader, and returns its outcome, while the other members verify files for it. Collective.
+ * `work` must not use the team. The other members fail only if a member is lost. */
 enum status ckpt_team_lead(const struct team *team, ckpt_team_work *work, void *arg, struct error *err) MUST_USE;
 
-/* Within such work, the team verifies the files from the index `first` on, and those that are sound become `hashed`.
- * Elsewhere, and for small files, this does nothing. */
+/* Has the team verify a checkpoint's files from the index `first` on; those that are sound become `hashed`. It does
+ * nothing outside the work of ckpt_team_lead(), and for small files. */
 void ckpt_team_verify(const char *folder, struct manifest *m, size_t first);
 
 /* Whether this process or its team has found this hash in the open file as it is now. */

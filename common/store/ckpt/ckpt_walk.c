@@ -14,7 +14,7 @@ struct key_stream {
     struct ckpt_reader *reader;
     struct ckpt_rows rows;
     size_t at;
-    size_t bucket; /* of the current key; N_BUCKETS at the end */
+    size_t bucket; /* the bucket of the current key; N_BUCKETS at the end */
     uint64_t key;
     bool removes;
 };
@@ -47,7 +47,7 @@ static enum status load_key(struct key_stream *s, struct error *err)
     return ST_OK;
 }
 
-/* A single stream needs no merging, so its rows are passed through. */
+/* Whether the walk has a single stream, whose rows are passed through without merging. */
 static bool is_single_stream(const struct ckpt_walk *w)
 {
     return w->n == 1 && !w->removed;
@@ -108,7 +108,7 @@ static enum status make_buffers(struct ckpt_walk *w, struct error *err)
     return arena_status(&w->arena, t->name, err);
 }
 
-/* Takes ownership of w, which is NULL if its allocation failed. */
+/* Opens a walk over a table. Takes ownership of w, which is NULL if its allocation failed. */
 static enum status open_walk(struct ckpt_walk *w, struct ckpt *c, size_t table, struct range buckets,
                              struct ckpt_walk **out, struct error *err)
 {

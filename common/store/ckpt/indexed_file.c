@@ -18,7 +18,7 @@ enum {
 };
 
 struct indexed_file {
-    int fd; /* -1 while it is suspended */
+    int fd; /* -1 while the file is suspended */
     uint64_t *words;
     struct sparse_index index;
     _Atomic uint8_t *verified; /* [index.n_pieces] a bit for each column */
@@ -249,7 +249,7 @@ enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX], 
 
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err)
 {
-    enum { END_ADDRESS = 28 }; /* its offset in HDF5's superblock of version 3 */
+    enum { END_ADDRESS = 28 }; /* the offset of the end address in HDF5's superblock of version 3 */
     uint64_t hdf5_end = 0, last_word = 0;
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return ST_OK;

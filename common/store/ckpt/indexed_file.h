@@ -24,7 +24,7 @@ const struct sparse_index *indexed_file_index(const struct indexed_file *f);
 /* Reads and verifies one column of these pieces. ST_NOINPUT if they are damaged. */
 enum status indexed_file_read(struct indexed_file *f, const struct row_list *l, size_t column, struct range pieces,
                               void *out, struct error *err) MUST_USE;
-/* Lets the system begin to fetch them from the disk, and does not wait. */
+/* Asks the system to prefetch one column of these pieces from the disk, and does not wait. */
 void indexed_file_prefetch(const struct indexed_file *f, const struct row_list *l, size_t column, struct range pieces);
 
 /* Verifies every byte that no read has verified so far. */
@@ -39,8 +39,8 @@ enum status indexed_file_hash_rest(int fd, const char *path, const struct sparse
 /* Verifies only the index and the bytes that belong to no list. */
 enum status indexed_file_check_between_rows(const char *path, const char sha256[SHA256_HEX],
                                             struct error *err) MUST_USE;
-/* For a file that is too short, with so many bytes. It fails with the cause if the file ends where
- * its HDF5 data does. A stored file may have its index outside of that data, where HDF5 cuts it off. */
+/* Explains why a file of so many bytes is too short: it fails with the cause if the file ends where its HDF5 data
+ * does. A stored file may have its index outside of that data, where HDF5 cuts it off. */
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err) MUST_USE;
 
 #endif

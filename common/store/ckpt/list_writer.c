@@ -14,12 +14,12 @@
 #include "common/store/ckpt/indexed_file.h"
 
 enum {
-    BUFFER_BYTES = 1 << 20, /* of the widest column */
+    BUFFER_BYTES = 1 << 20, /* the buffer of the widest column */
     MOST_BUFFER_ROWS = 8192,
     MOST_CHUNK_BYTES = 16 << 20,
     DIRECT_ROWS = 1024,        /* shorter runs are buffered, to save system calls */
-    WRITEBACK_BYTES = 8 << 20, /* are written between two requests to the disk */
-    CACHED_BYTES = 32 << 20    /* of a file stay in the page cache */
+    WRITEBACK_BYTES = 8 << 20, /* written between two requests to the disk */
+    CACHED_BYTES = 32 << 20    /* so much of a file stays in the page cache */
 };
 
 struct words {
@@ -31,7 +31,7 @@ struct open_list {
     const struct ckpt_column *columns;
     size_t n_columns;
     uint64_t widths[CKPT_COLUMNS];
-    size_t rows, chunk_rows;            /* written; 0 until the layout is chosen */
+    size_t rows, chunk_rows;            /* rows written; chunk_rows is 0 until the layout is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* of a list with chunks */
     struct words offsets, pieces;       /* as in struct row_list */
     char *buffers[CKPT_COLUMNS];
@@ -66,8 +66,8 @@ static enum status write_at(struct list_writer *w, uint64_t offset, const void *
     return ST_OK;
 }
 
-/* A large checkpoint is seldom read again soon. Giving its written pages back spares the cached
- * training data, and the next write reuses them, which is faster than taking untouched memory. */
+/* Drops the written pages from the page cache, since a large checkpoint is seldom read again soon. That spares the
+ * cached training data, and the next write reuses the pages, which is faster than taking untouched memory. */
 static void release_cache(const struct list_writer *w)
 {
     (void)posix_fadvise(w->fd, 0, 0, POSIX_FADV_DONTNEED);
@@ -106,7 +106,7 @@ void list_writer_destroy(struct list_writer *w)
     if (!w) return;
     close_list(&w->list);
     enum status closed = h5_close(w->h5, NULL);
-    (void)closed; /* it is still open only after another failure */
+    (void)closed; /* the file is still open only after another failure */
     if (w->fd >= 0) close(w->fd);
     mem_free(w->index.v);
     mem_free(w);
@@ -117,7 +117,8 @@ struct h5 *list_writer_h5(struct list_writer *w)
     return w->h5;
 }
 
-/* The check of the rest can be computed only now that HDF5 has written its last byte. */
+/* Ends the index with its tail. The checksum of the bytes outside the lists can be computed only now that HDF5 has
+ * written its last byte. */
 static enum status complete_index(struct list_writer *w, uint64_t offset, struct error *err)
 {
     const uint64_t tail[TAIL_WORDS] = {
@@ -152,7 +153,7 @@ enum status list_writer_finish(struct list_writer *w, struct ckpt_file_info *inf
 
 /* ---- a list ---- */
 
-/* Whole pieces whose widest column has at most so many bytes, but at least one piece. */
+/* Returns the rows of as many whole pieces as keep the widest column within so many bytes, but at least one piece. */
 static size_t rows_within(const struct ckpt_column *columns, size_t n, size_t bytes)
 {
     size_t widest = 1;
@@ -167,7 +168,7 @@ size_t list_writer_chunk_rows(const struct ckpt_column *columns, size_t n)
     return smaller(rows_within(columns, n, BUFFER_BYTES), MOST_BUFFER_ROWS);
 }
 
-/* Chunks of equal size, so that the last one is nearly full. */
+/* Returns the rows of a chunk. All chunks are of equal size, so that the last one is nearly full. */
 static size_t fitted_chunk_rows(const struct open_list *l, uint64_t rows)
 {
     size_t most = rows_within(l->columns, l->n_columns, MOST_CHUNK_BYTES);
@@ -228,7 +229,7 @@ static enum status add_checks(struct open_list *l, const void *const *values, st
     return ST_OK;
 }
 
-/* Without this request, the disk would be idle until the file is synced. */
+/* Asks the kernel to begin writing to the disk, which would otherwise be idle until the file is synced. */
 static void start_writeback(struct list_writer *w)
 {
     if (w->dirty_bytes < WRITEBACK_BYTES) return;

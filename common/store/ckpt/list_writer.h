@@ -10,16 +10,16 @@
 
 struct list_writer;
 
-/* The file must not exist, and the path is borrowed. */
+/* Creates a sparse file, which must not exist yet. The path is borrowed. */
 enum status list_writer_create(const char *path, struct list_writer **out, struct error *err) MUST_USE;
 void list_writer_destroy(struct list_writer *w); /* NULL is fine */
-/* For setting attributes, until list_writer_finish(). */
+/* Returns the HDF5 file, for setting attributes until list_writer_finish(). */
 struct h5 *list_writer_h5(struct list_writer *w);
 
-/* The columns are borrowed until the list ends. With most_rows, an upper bound of the
- * list's length, its chunks are large and yet waste little; 0 stands for unknown. */
+/* Begins a list of rows. The columns are borrowed until the list ends. With most_rows, an upper bound of the list's
+ * length, its chunks are large and yet waste little; 0 stands for unknown. */
 void list_writer_begin(struct list_writer *w, const struct ckpt_column *columns, size_t n, uint64_t most_rows);
-/* values[column] has so many rows. */
+/* Appends rows to the current list; values[column] has so many rows. */
 enum status list_writer_append(struct list_writer *w, const void *const *values, size_t rows,
                                struct error *err) MUST_USE;
 enum status list_writer_end(struct list_writer *w, struct error *err) MUST_USE;

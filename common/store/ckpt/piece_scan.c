@@ -7,8 +7,8 @@
 
 enum {
     MOST_GAP = 2,          /* pieces that are read along, since a second request would cost more */
-    PREFETCH_PIECES = 64,  /* in one request, at most */
-    WINDOW_BYTES = 8 << 20 /* of the list are requested in advance */
+    PREFETCH_PIECES = 64,  /* the most pieces in one request */
+    WINDOW_BYTES = 8 << 20 /* so much of the list is prefetched */
 };
 
 size_t piece_keys_before(const uint64_t *keys, size_t n, uint64_t key)

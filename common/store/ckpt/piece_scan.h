@@ -7,17 +7,17 @@
 #include "common/store/ckpt/indexed_file.h"
 
 struct piece_cursor {
-    struct range pieces;  /* that are still to come */
-    const uint64_t *keys; /* NULL: all pieces are needed; else those that may have these */
+    struct range pieces;  /* the pieces that are still to come */
+    const uint64_t *keys; /* the wanted keys, for which pieces are chosen; NULL: all pieces */
     size_t n_keys;
 };
 
-/* The caller sets all fields, and gives both cursors the same value. */
+/* A scan of one list of rows. The caller sets all fields, and gives both cursors the same value. */
 struct piece_scan {
     struct indexed_file *file;
     const struct row_list *list;
     unsigned columns;  /* a bit for each column to read; that of the keys must be set */
-    size_t run_pieces; /* that the buffers can take */
+    size_t run_pieces; /* the most pieces that the buffers can take */
     struct piece_cursor read, prefetched;
 };
 

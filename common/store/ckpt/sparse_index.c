@@ -68,7 +68,7 @@ struct unread_words {
     size_t n;
 };
 
-/* NULL if fewer than rows * columns words are left. */
+/* Takes rows * columns words, or returns NULL if fewer are left. */
 static const uint64_t *take(struct unread_words *w, size_t rows, size_t columns)
 {
     if (rows > w->n / columns) return NULL;

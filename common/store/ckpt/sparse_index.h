@@ -32,12 +32,12 @@ struct row_list {
 struct sparse_index {
     struct row_list *lists;
     size_t n_lists, n_pieces;
-    uint64_t offset;     /* of the index in the file */
-    uint64_t rest_check; /* of the bytes before it that belong to no list */
+    uint64_t offset;     /* where the index begins in the file */
+    uint64_t rest_check; /* the checksum of the bytes before the index that belong to no list */
 };
 
-/* The words are borrowed. ST_NOINPUT unless they are an index whose lists all lie before
- * `offset`. The path is for messages. */
+/* Parses an index, and borrows its words. ST_NOINPUT unless its lists all lie before `offset` and it is well-formed.
+ * The path is for messages. */
 enum status sparse_index_parse(const uint64_t *words, size_t n, uint64_t offset, const char *path,
                                struct sparse_index *out, struct error *err) MUST_USE;
 void sparse_index_close(struct sparse_index *index);

@@ -12,7 +12,7 @@
 /* Whether this exact file (same inode, size and times) was verified to have this
  * hash. */
 bool verified_files_has(const struct stat *file, const char sha256[SHA256_HEX]);
-/* `file` is the result of a stat() from before the file was read. */
+/* Remembers that a file has this hash. `file` is the result of a stat() from before the file was read. */
 void verified_files_add(const struct stat *file, const char sha256[SHA256_HEX]);
 
 #endif

@@ -27,7 +27,7 @@ static struct h5_data *data_new(struct h5 *f, const char *name)
     return d;
 }
 
-/* A cache of two chunks, whole ones evicted first: rows are streamed in order. */
+/* Returns an access list with a cache of two chunks. Whole ones are evicted first, since rows are streamed in order. */
 static hid_t data_access(size_t chunk_bytes)
 {
     hid_t p = H5Pcreate(H5P_DATASET_ACCESS);
@@ -38,7 +38,7 @@ static hid_t data_access(size_t chunk_bytes)
     return p;
 }
 
-/* Lists for a new dataset with these chunks, in f->made. */
+/* Makes the property lists for a new dataset with these chunks, in f->made. */
 static bool make_lists(struct h5 *f, int rank, const hsize_t chunk[2], size_t chunk_bytes)
 {
     if (f->made.rank == rank && f->made.chunk[0] == chunk[0] && f->made.chunk[1] == chunk[1]) return true;
@@ -57,7 +57,7 @@ static bool make_lists(struct h5 *f, int rank, const hsize_t chunk[2], size_t ch
     return false;
 }
 
-/* rows: those that it will have, which makes a smaller file; 0 = any number. */
+/* Creates a chunked dataset. `rows` are those that it will have, which makes a smaller file; 0 = any number. */
 static hid_t create_dataset(struct h5_data *d, hid_t group, const char *name, size_t rows, size_t chunk_rows)
 {
     size_t width = d->cols ? d->cols : 1;
@@ -153,7 +153,7 @@ enum status h5_write_contiguous(struct h5 *f, const char *name, enum dtype type,
     return h5_leave(st);
 }
 
-/* Its room in the file is given out at once, and is not filled. Without chunk_rows it is
+/* Creates a dataset whose room in the file is given out at once, and is not filled. Without chunk_rows it is
  * contiguous. */
 static hid_t create_unwritten(const struct h5_data *d, hid_t group, const char *name)
 {
@@ -269,10 +269,10 @@ static uint64_t contiguous_offset(const struct h5_data *d)
     return bytes <= end - offset && bytes == H5Dget_storage_size(d->id) ? offset : 0;
 }
 
-/* Extents against what is really stored, before anybody allocates for them. */
+/* Checks a dataset's extents against what is really stored, before anybody allocates for them. */
 static enum status check_storage(struct h5_data *d, const hsize_t *size, int rank, struct error *err)
 {
-    /* Such values are read without the library, so no filter or other file can come into play. */
+    /* Contiguous values are read without the library, so no filter or other file can come into play. */
     d->offset = contiguous_offset(d);
     if (d->offset) return ST_OK;
     hid_t creation = H5Dget_create_plist(d->id);
@@ -356,7 +356,7 @@ static enum status data_open(struct h5 *f, const char *name, struct h5_data **ou
 static void data_close(struct h5_data *d)
 {
     struct h5 *f = d->file;
-    /* Writes its chunks; one that cannot be written is reported by h5_close. H5Dflush would look
+    /* Closing writes the dataset's chunks; one that cannot be written is reported by h5_close. H5Dflush would look
      * through the metadata of all datasets of the file. */
     if (H5Dclose(d->id) < 0) h5_fail(f, ST_IO, NULL, "dataset %s: cannot write", d->name);
     mem_free(d);

@@ -18,7 +18,7 @@
 #include "common/store/h5/h5.h"
 #include "common/store/h5/h5_names.h"
 
-/* As in hdf5.h, so that this header compiles alone. The compiler checks that they agree. */
+/* HDF5's handle, as in hdf5.h, so that this header compiles alone. The compiler checks that they agree. */
 typedef int64_t hid_t;
 
 /* The library may crash, or blame the file, if it cannot get about this much memory. */
@@ -26,24 +26,24 @@ enum { H5_WORK_BYTES = 8 << 20 };
 
 struct h5 {
     hid_t id;
-    hid_t reading;    /* how datasets are opened; made with the first */
-    hid_t transfer;   /* how they are read */
-    hid_t contiguous; /* how h5_write_contiguous() creates them; made with the first */
-    hid_t group;      /* the one used last: long names are looked up once a group */
+    hid_t reading;    /* the property list for opening datasets; made with the first */
+    hid_t transfer;   /* the property list for reading datasets */
+    hid_t contiguous; /* the property list of h5_write_contiguous(); made on first use */
+    hid_t group;      /* the group used last: long names are looked up once a group */
     char group_name[H5_NAME_LIMIT];
-    struct h5_names names; /* of all datasets when it was opened, sorted */
+    struct h5_names names; /* the sorted names of all datasets when the file was opened */
     struct {               /* how the last dataset was made: the next one may be alike */
         hid_t creation, access;
         uint64_t chunk[2];
-        int rank; /* 0: none was */
+        int rank; /* 0: no dataset has been made */
     } made;
-    uint64_t bytes; /* of the file when it was opened */
+    uint64_t bytes; /* the size of the file when it was opened */
     int fd;         /* the library's descriptor of a file that was opened */
-    char *chunk;    /* [max_chunk] one with its checksum, as it is stored */
+    char *chunk;    /* [max_chunk] one chunk with its checksum, as it is stored */
     size_t max_chunk;
     bool writing;
     char why[1400]; /* the first write that failed; empty = none */
-    int why_system; /* its errno, or 0 */
+    int why_system; /* the errno of the first failed write, or 0 */
     char path[];
 };
 
@@ -53,7 +53,7 @@ struct h5_data {
     enum dtype type;
     size_t rows, cols; /* cols 0 = one-dimensional */
     size_t chunk_rows; /* 0 unless chunks hold whole rows and a checksum */
-    uint64_t offset;   /* of contiguous values in a file that was opened, or 0 */
+    uint64_t offset;   /* where contiguous values lie in a file that was opened, or 0 */
     bool fixed;        /* has its final size from the start */
     char name[];
 };
@@ -61,20 +61,20 @@ struct h5_data {
 /* ---- the library ---- */
 
 void h5_enter(void);
-/* Returns st. */
+/* Releases the lock that h5_enter() has taken, and returns st. */
 enum status h5_leave(enum status st);
-/* Text "PATH: fmt: cause"; a failed write is also kept in the file. ST_NOINPUT becomes ST_IO
- * where the file could not be read. */
+/* Sets the error "PATH: fmt: cause"; a failed write is also kept in the file. ST_NOINPUT becomes ST_IO where the
+ * file could not be read. */
 enum status h5_fail(struct h5 *f, enum status st, struct error *err, const char *fmt, ...) PRINTF_LIKE(4, 5);
 /* The status of a read that has failed with this errno. */
 enum status h5_read_status(int why);
-/* Closes an object and keeps the stack: any other call would clear it. */
+/* Closes an object, and keeps the library's stack of errors, which any other call would clear. */
 void h5_done_with(hid_t id);
 hid_t h5_file_type(enum dtype t);
 hid_t h5_memory_type(enum dtype t);
-/* DTYPE_COUNT when the stored type is none of ours. */
+/* Returns the dtype of a stored type, or DTYPE_COUNT if it is none of ours. */
 enum dtype h5_type_of(hid_t type);
-/* Times are not stored: equal contents give equal bytes. */
+/* Returns a creation list that stores no times, so that equal contents give equal bytes. */
 hid_t h5_plain_creation_list(hid_t class);
 
 /* ---- files and groups ---- */
@@ -88,7 +88,7 @@ void h5_forget_made(struct h5 *f);
 /* Is there a link of this name in a group? Keeps the library's errors. */
 bool h5_has_link(hid_t group, const char *name);
 bool h5_name_exists(const struct h5 *f, const char *name);
-/* Does nothing if an object of this name exists. A new group becomes f->group. */
+/* Creates a group, which becomes f->group. Does nothing if an object of this name exists. */
 enum status h5_make_group(struct h5 *f, const char *name, struct error *err);
 /* Makes the groups that lead to name. */
 enum status h5_make_parents(struct h5 *f, const char *name, struct error *err);

@@ -19,16 +19,16 @@
 static pthread_mutex_t library_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t library_once = PTHREAD_ONCE_INIT;
 
-/* Set once, because each use of the library's name for a type is a call that takes a lock. */
+/* The library's types. They are set once, because each use of its name for a type is a call that takes a lock. */
 static struct h5_types {
     hid_t file[DTYPE_COUNT], memory[DTYPE_COUNT];
 } types;
 
 static void library_setup(void)
 {
-    /* Its exit handler crashes after a failed write (disk full). */
+    /* The library's exit handler crashes after a failed write (disk full). */
     H5dont_atexit();
-    unsetenv("HDF5_USE_FILE_LOCKING"); /* it would overrule access_list() */
+    unsetenv("HDF5_USE_FILE_LOCKING"); /* the variable would overrule access_list() */
     H5open();
     H5PLset_loading_state(0);
     types =
@@ -61,7 +61,7 @@ static herr_t stack_entry(unsigned n, const H5E_error2_t *e, void *arg)
     return 0;
 }
 
-/* The storage failed, not what it holds. */
+/* Whether an errno means that the storage has failed, and not what it holds. */
 static bool is_storage(int why)
 {
     return why == EIO || why == ESTALE || why == ETIMEDOUT || why == EREMOTEIO || why == ENXIO;

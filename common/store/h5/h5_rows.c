@@ -15,7 +15,7 @@
 
 enum { DIRECT_BYTES = 16 << 10 }; /* chunks from this size on count as large */
 
-/* Rows [first, first + rows): into the file from `from`, or out of it to `to`. */
+/* Writes the rows [first, first + rows) from `from`, or reads them into `to`, through the library. */
 static herr_t transfer_rows(const struct h5_data *d, size_t first, size_t rows, const void *from, void *to)
 {
     if (to && rows == d->rows) return H5Dread(d->id, h5_memory_type(d->type), H5S_ALL, H5S_ALL, d->file->transfer, to);
@@ -40,7 +40,8 @@ static herr_t write_chunk(const struct h5_data *d, size_t first, const void *fro
     return H5Dwrite_chunk(d->id, H5P_DEFAULT, 0, start, bytes + sizeof sum, d->file->chunk);
 }
 
-/* A chunk that is not as expected is left to the library, which says what is wrong. */
+/* Reads a whole chunk, and verifies its checksum here. One that is not as expected is left to the library, which
+ * says what is wrong. */
 static herr_t read_chunk(const struct h5_data *d, size_t first, void *to)
 {
     const struct h5 *f = d->file;
@@ -62,7 +63,7 @@ static bool is_direct(const struct h5_data *d, size_t rows)
     return rows >= d->chunk_rows && d->chunk_rows * h5_row_bytes(d) >= DIRECT_BYTES;
 }
 
-/* Before transfer() of so many rows. */
+/* Allocates the buffer that transfer() needs for so many rows. */
 static enum status reserve_chunk(const struct h5_data *d, size_t rows, struct error *err)
 {
     struct h5 *f = d->file;
@@ -74,7 +75,7 @@ static enum status reserve_chunk(const struct h5_data *d, size_t rows, struct er
     return f->chunk ? ST_OK : mem_error(err, d->name, bytes);
 }
 
-/* As transfer_rows(). */
+/* Writes or reads rows like transfer_rows(), but large whole chunks bypass the library's filter. */
 static herr_t transfer(const struct h5_data *d, size_t first, size_t rows, const char *from, char *to)
 {
     if (!is_direct(d, rows)) return transfer_rows(d, first, rows, from, to);

@@ -17,7 +17,7 @@
 
 enum {
     SCAN_ATTEMPTS = 10,
-    INDEXES_PER_SWEEP = 32 /* each leaves an index and a piece of the journal behind */
+    INDEXES_PER_SWEEP = 32 /* each index leaves an old index and a piece of the journal behind */
 };
 
 static struct transfer transfer_of(const struct copier *c)
@@ -103,7 +103,7 @@ static void note_uploads(struct copier *c, const struct mirror_files *uploads)
     }
 }
 
-/* ST_NOINPUT if the job has changed a file meanwhile. */
+/* Uploads the small files. ST_NOINPUT if the job has changed one meanwhile. */
 static enum status store_small_files(struct copier *c, struct error *err)
 {
     const struct transfer transfer = transfer_of(c);
@@ -128,8 +128,9 @@ static enum status store_small_files(struct copier *c, struct error *err)
 
 /* ---- the index ---- */
 
-/* A disk that fails or is being erased must not take the copy along. A job loses all of its
- * checkpoints only by a rollback to the beginning of a whole journal. */
+/* Fails if the run directory has lost its lock, its checkpoints or its journal: a disk that fails or is being erased
+ * must not take the copy along. A job loses all of its checkpoints only by a rollback to the beginning of a whole
+ * journal. */
 static enum status check_directory(const struct copier *c, struct frontier at, struct error *err)
 {
     bool has_whole_journal = mirror_files_find(&c->known, RUN_JOURNAL "/000000000001.jsonl", 0) != NULL;
@@ -142,8 +143,8 @@ static enum status check_directory(const struct copier *c, struct frontier at, s
                      c->tenure->run_dir);
 }
 
-/* The marker comes first, so the directory never seems older than its own index. If it cannot be
- * written, as on a full disk, the next start only fetches the copy again. */
+/* Uploads an index, and checks the generation. The marker comes first, so the directory never seems older than its
+ * own index. If it cannot be written, as on a full disk, the next start only fetches the copy again. */
 static enum status put_index(struct copier *c, struct index_name name, const struct buffer *text, struct error *err)
 {
     char object[PATH_MAX];
@@ -193,7 +194,7 @@ static enum status commit(struct copier *c, struct frontier at, struct error *er
 
 /* ---- hauls ---- */
 
-/* A file without an object is uploaded again. */
+/* Forgets the objects that the address has lost, so that their files are uploaded again. */
 static void forget_lost_objects(struct copier *c)
 {
     size_t n_lost = 0;
@@ -206,7 +207,7 @@ static void forget_lost_objects(struct copier *c)
     }
 }
 
-/* A checkpoint that the job has deleted or replaced meanwhile is no failure. */
+/* Takes the results of a finished upload. A checkpoint that the job has deleted or replaced meanwhile is no failure. */
 static void end_haul(struct copier *c)
 {
     struct haul *h = &c->haul;
@@ -267,7 +268,8 @@ enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, 
 {
     const struct mirror_tenure *t = c->tenure;
     enum status st = ST_NOINPUT;
-    /* It is read before the scan, so that the scan has the last checkpoint of a training that has ended. */
+    /* The training's state is read before the scan, so that the scan has the last checkpoint of a training that has
+     * ended. */
     const enum mirror_training training = atomic_load(c->training);
     end_haul(c);
     for (int i = 0; st == ST_NOINPUT && i < SCAN_ATTEMPTS; i++) st = store_small_files(c, err);

@@ -5,30 +5,32 @@
 #include "common/store/mirror/haul.h"
 #include "common/store/mirror/start.h"
 
-/* Its owner sets the first group of members, and `known` to the inherited files. */
+/* The state of the copying to a mirror. Its owner sets the first group of members, and `known` to the inherited
+ * files. */
 struct copier {
     const struct mirror_tenure *tenure;
     const struct lock *lock;
     const atomic_bool *stop;
     const _Atomic enum mirror_training *training;
-    /* Both are called with `arg`: when a haul is over, and when the pins have changed. */
+    /* Callbacks, with `arg`: `wake` when an upload (haul.h) is over, and `pin` when the pinned checkpoints have
+     * changed. */
     void (*wake)(void *arg);
     void (*pin)(void *arg, struct mirror_pins pins);
     void *arg;
 
-    struct mirror_files known; /* as of the last scan, with the objects that are stored */
-    bool is_unfinished;        /* for the next index */
+    struct mirror_files known; /* the run's files at the last scan, with the objects that are stored */
+    bool is_unfinished;        /* what the next index will say of the run */
     uint64_t next_object, next_index;
     struct {
-        struct index_name name; /* of the last that was written and checked */
-        uint64_t hash;          /* of its text; 0 while a later one may have arrived */
-        uint64_t checkpoints;   /* a hash of their files */
+        struct index_name name; /* the last index that was written and checked */
+        uint64_t hash;          /* a hash of its text; 0 while a later index may have arrived */
+        uint64_t checkpoints;   /* a hash of the files of its checkpoints */
         struct checkpoint_name newest;
         char last_journal[64];
     } index;
     struct {
         struct index_name index;
-        uint64_t number, checkpoints; /* next_index and index.checkpoints at that time */
+        uint64_t number, checkpoints; /* next_index and index.checkpoints when the sweep began */
     } swept, sweeping;
     struct haul haul;
     enum status haul_status; /* of the last haul */
@@ -38,17 +40,17 @@ struct copier {
 /* What the address had at the end of a round, of what the directory had at its beginning. */
 enum copier_reach {
     COPIER_WAITS,       /* a checkpoint must arrive before an index can be written */
-    COPIER_HAS_JOURNAL, /* but not all checkpoints, or it has objects to delete */
+    COPIER_HAS_JOURNAL, /* the address has the journal, but lacks checkpoints or has objects to delete */
     COPIER_HAS_ALL
 };
 
-/* Call it once, before the first round. */
+/* Prepares a copier. Call it once, before the first round. */
 void copier_prepare(struct copier *c);
 /* Scans the directory, stores its small files and an index, checks the generation, and starts a
  * haul if there is work for one. With `tidies`, every unused object is such work. ST_BUSY and
  * ST_CANTCREATE come from the check, and are final. */
 enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, struct error *err) MUST_USE;
-/* Waits for the haul, which the stop flag ends. */
+/* Closes a copier. It waits for a running upload, which the stop flag ends. */
 void copier_close(struct copier *c);
 
 #endif

@@ -25,11 +25,11 @@ static const struct checkpoint_name UNNAMED = {"single"};
 
 struct fetch {
     const char *folder;
-    char root[PATH_MAX];          /* the address without the next two */
-    bool is_inner;                /* it went on with /checkpoints, ... */
-    struct checkpoint_name named; /* ... and with this */
-    struct index_name index;      /* of a mirror; "" if the files were uploaded as they are */
-    bool is_unfinished;           /* as that index says */
+    char root[PATH_MAX];          /* the address without /checkpoints and a checkpoint's name */
+    bool is_inner;                /* the address went on with /checkpoints */
+    struct checkpoint_name named; /* the checkpoint that the address names, if any */
+    struct index_name index;      /* the mirror's index; "" if the files were uploaded as they are */
+    bool is_unfinished;           /* the index says that the run is unfinished */
     struct mirror_files files;
 };
 
@@ -77,7 +77,7 @@ static enum status add_uploaded(struct fetch *f, const char *from, const char *t
     return st;
 }
 
-/* The root is a run directory, a checkpoint, or a folder of checkpoints. */
+/* Lists the files of an upload, whose root is a run directory, a checkpoint, or a folder of checkpoints. */
 static enum status list_uploaded(struct fetch *f, struct error *err)
 {
     char text[2 * PATH_MAX];
@@ -120,7 +120,7 @@ static enum status fetch_under(const struct fetch *f, const char *prefix, bool t
     return transfer_download(&transfer, &some, tolerant, err);
 }
 
-/* Bases are older, so the chain has an end. */
+/* Fetches a checkpoint and its bases. Bases are older, so the chain has an end. */
 static enum status fetch_chain(const struct fetch *f, struct checkpoint_name name, struct error *err)
 {
     char prefix[64], path[PATH_MAX];

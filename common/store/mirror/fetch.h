@@ -15,16 +15,16 @@ enum fetch_scope {
     FETCH_CHOSEN, /* the checkpoint that ckpt_resolve() would choose, with its bases */
     FETCH_ALL,
     FETCH_MANIFEST, /* only the manifest of the best checkpoint, or else of the newest */
-    FETCH_STATE     /* that manifest and its train_state.h5 */
+    FETCH_STATE     /* the manifest of FETCH_MANIFEST, and its train_state.h5 */
 };
 
-/* Makes `folder` a run directory with these checkpoints and the journal. `out` is the path that
- * stands for the address. */
+/* Fetches the checkpoints of `scope` and the journal from an address, and makes `folder` a run directory with them.
+ * `out` is the path that stands for the address. */
 enum status fetch_checkpoints(const char *address, const char *folder, enum fetch_scope scope, char out[PATH_MAX],
                               struct error *err) MUST_USE;
 
-/* The same into a temporary folder, which goes when the process exits. An address is fetched once
- * in a process. A path is given back as it is. Only the main thread may call this. */
+/* Fetches checkpoints into a temporary folder, which goes when the process exits. An address is fetched once in a
+ * process. A path is given back as it is. Only the main thread may call this. */
 enum status fetch_for_reading(const char *path, enum fetch_scope scope, char out[PATH_MAX], struct error *err) MUST_USE;
 /* Gives the path of something else in that temporary folder. */
 enum status fetch_scratch_path(const char *name, char out[PATH_MAX], struct error *err) MUST_USE;

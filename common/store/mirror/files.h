@@ -18,11 +18,11 @@ struct mirror_file {
     const char *path; /* within the run directory */
     uint64_t offset, bytes;
     const char *sha256; /* NULL for an object that no index lists */
-    const char *object; /* within the address; NULL until it is stored */
-    uint64_t stamp;     /* of the local file when it was hashed (mirror_stamp); 0: none */
+    const char *object; /* the object's name within the address; NULL until it is stored */
+    uint64_t stamp;     /* mirror_stamp() of the local file when it was hashed; 0: none */
 };
 
-/* A zeroed list is empty. */
+/* A list of a run's files. A zeroed list is empty. */
 struct mirror_files {
     struct mirror_file *v;
     size_t n, capacity;
@@ -35,14 +35,14 @@ enum status mirror_files_add(struct mirror_files *l, struct mirror_file file, st
 void mirror_files_sort(struct mirror_files *l);
 void mirror_files_close(struct mirror_files *l);
 
-/* The next two search a sorted list, and may give NULL. */
+/* Finds the entry with this path and offset in a sorted list, or gives NULL. */
 struct mirror_file *mirror_files_find(const struct mirror_files *l, const char *path, uint64_t offset);
-/* The first entry whose path begins with the prefix. */
+/* Finds the first entry of a sorted list whose path begins with the prefix, or gives NULL. */
 struct mirror_file *mirror_files_under(const struct mirror_files *l, const char *prefix);
 
 bool mirror_file_is_under(const struct mirror_file *f, const char *prefix);
 bool mirror_file_is_piece(const struct mirror_file *f);
-bool mirror_file_has_counters(const struct mirror_file *f); /* the states, in a checkpoint */
+bool mirror_file_has_counters(const struct mirror_file *f); /* whether it holds a checkpoint's states of counters */
 
 /* The folder of a checkpoint, such as "step-000000012000"; "" is none. */
 struct checkpoint_name {

@@ -22,17 +22,18 @@ struct generation {
 /* The generation with which the text begins, or none. */
 struct generation generation_of(const char *text);
 bool generation_is_older(struct generation a, struct generation b);
-/* A name above `last`. */
+/* Returns a new generation whose name is above `last`. */
 struct generation generation_after(struct generation last);
 
 /* The highest claim at the address. */
 enum status generation_newest(const char *address, struct generation *out, struct error *err) MUST_USE;
-/* Writes the claim, and checks it. `job` is as in struct mirror_spec. */
+/* Claims a generation at the address, and checks the claim. `job` is as in struct mirror_spec. */
 enum status generation_claim(const char *address, struct generation own, const char *job, struct error *err) MUST_USE;
 /* Whether this generation's claim exists and names the job. */
 enum status generation_is_of_job(const char *address, struct generation g, const char *job, bool *out,
                                  struct error *err) MUST_USE;
-/* ST_BUSY if there is a higher claim, and ST_CANTCREATE if this one has been deleted. */
+/* Checks that this generation still owns the mirror. ST_BUSY if there is a higher claim, and ST_CANTCREATE if this
+ * one has been deleted. */
 enum status generation_check(const char *address, struct generation own, struct error *err) MUST_USE;
 
 #endif

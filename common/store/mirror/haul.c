@@ -16,7 +16,8 @@
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 
-/* `object` is "FOLDER/NAME". Whatever does not begin with a generation is not ours. */
+/* Whether the sweep may delete an object, which is "FOLDER/NAME". Whatever does not begin with a generation is not
+ * ours. */
 static bool is_garbage(const struct sweep *s, const char *folder, const char *name, const char *object)
 {
     const struct generation own = generation_of(s->index.text), its = generation_of(name);
@@ -74,7 +75,8 @@ static enum status sweep(struct haul *h, struct error *err)
     return ST_OK;
 }
 
-/* A damaged checkpoint would displace a sound one. The check marks it, so later scans leave it out. */
+/* Verifies a checkpoint before its upload, since a damaged one would displace a sound one. The check marks it, so
+ * later scans leave it out. */
 static enum status verify_upload(struct haul *h, struct error *err)
 {
     char path[PATH_MAX];

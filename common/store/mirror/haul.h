@@ -9,17 +9,18 @@
 #include "common/store/mirror/index.h"
 #include "common/store/mirror/transfer.h"
 
-/* Its owner fills a zeroed one in, starts it, and reads it again once it is over. */
+/* The background job that deletes a mirror's unused objects and uploads one checkpoint. Its owner fills a zeroed one
+ * in, starts it, and reads it again once it is over. */
 struct haul {
     struct transfer transfer;
     struct mirror_files upload; /* as for transfer_upload() */
     struct sweep {
-        /* A check of the generation has followed this index. "": nothing is deleted. */
+        /* The index that decides what is deleted; a check of the generation has followed it. "": nothing is deleted. */
         struct index_name index;
-        struct text_set needed; /* objects, including all that the index lists */
+        struct text_set needed; /* the objects to keep, including all that the index lists */
         uint64_t next_object;   /* this generation's objects from here on stay too */
     } sweep;
-    void (*ended)(void *arg); /* called by its thread, once it is over */
+    void (*ended)(void *arg); /* called by the haul's thread, once it is over */
     void *arg;
 
     struct background thread;
@@ -33,7 +34,7 @@ struct haul {
 enum status haul_start(struct haul *h, struct error *err) MUST_USE;
 /* Whether the sweep has shown that the object of this file is missing or has another size. */
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f);
-/* Waits for it, frees it and zeroes it. */
+/* Waits for a haul to end, frees it and zeroes it. */
 void haul_close(struct haul *h);
 
 #endif

@@ -10,7 +10,7 @@
 #define INDEX_FOLDER "index"
 #define OBJECT_FOLDER "files"
 
-/* GENERATION-NUMBER.json. These names sort by age too, and "" is none. */
+/* The name of an index, GENERATION-NUMBER.json. Such names sort by age, and "" is none. */
 struct index_name {
     char text[GENERATION_LENGTH + 32];
 };
@@ -18,9 +18,9 @@ struct index_name index_name(struct generation g, uint64_t number);
 
 struct mirror_index {
     uint64_t version;
-    const char *checksum;      /* of the text; NULL in the indexes of older releases */
+    const char *checksum;      /* the checksum of the index's text; NULL in the indexes of older releases */
     const char *run;           /* a random id, which all generations of a run share */
-    const char *config;        /* of the start that wrote it */
+    const char *config;        /* the configuration of the start that wrote the index */
     struct mirror_files files; /* sorted, and all stored */
     bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
 };
@@ -33,7 +33,7 @@ static inline bool index_is_vacant(const struct mirror_index *index)
 
 /* The text of an index, whose version and checksum are filled in. */
 enum status index_print(struct mirror_index index, struct buffer *out, struct error *err) MUST_USE;
-/* *out is one block (mem_free). ST_DATA if the text is damaged, or a file lies outside the mirrored
+/* Parses an index into one block (mem_free). ST_DATA if the text is damaged, or a file lies outside the mirrored
  * folders. */
 enum status index_parse(struct text json, struct mirror_index **out, struct error *err) MUST_USE;
 /* Reads the newest index. *out is NULL if the address has none. */
@@ -42,12 +42,12 @@ enum status index_read(const char *address, struct index_name *name, struct mirr
 
 struct mirror_marker {
     const char *address, *run;
-    const char *generation; /* the last that this directory has claimed */
-    const char *index;      /* the directory has at least what this one lists */
-    bool restoring;         /* it has only a part of the copy so far */
+    const char *generation; /* the last generation that this directory has claimed */
+    const char *index;      /* the directory has at least what this index lists */
+    bool restoring;         /* the directory has only a part of the copy so far */
 };
 
-/* *out is one block (mem_free), or NULL if the directory has no marker. */
+/* Reads a run directory's marker into one block (mem_free). *out is NULL if it has none. */
 enum status marker_read(const char *run_dir, struct mirror_marker **out, struct error *err) MUST_USE;
 enum status marker_write(const char *run_dir, const struct mirror_marker *marker, struct error *err) MUST_USE;
 

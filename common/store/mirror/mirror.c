@@ -30,15 +30,15 @@ struct mirror {
     struct background thread;
     atomic_bool stop;
     _Atomic enum mirror_training training;
-    atomic_bool is_lost; /* for good, and `journal` says why */
+    atomic_bool is_lost; /* the mirror is lost for good, and `journal` says why */
 
     pthread_mutex_t mutex; /* guards the rest */
     pthread_cond_t changed;
     uint64_t drawn;                       /* the newest ticket; 0 until the job has something to copy */
-    uint64_t urgent;                      /* the newest of mirror_secure_all() */
-    uint64_t tried, has_journal, has_all; /* the newest that a round has served so far */
+    uint64_t urgent;                      /* the newest ticket of mirror_secure_all() */
+    uint64_t tried, has_journal, has_all; /* the newest ticket for which a round has got that far */
     bool haul_is_over;
-    struct outcome journal, all; /* whether the last round has failed in these */
+    struct outcome journal, all; /* the last round's outcome, for the journal and for everything */
     struct mirror_pins pins;
 };
 
@@ -69,7 +69,8 @@ struct round {
     struct outcome outcome;
 };
 
-/* After a failure only mirror_secure_all() cuts the pause short. False: the thread ends. */
+/* Waits until a round is due, or returns false if the thread ends. After a failure only mirror_secure_all() cuts the
+ * pause short. */
 static bool await_round(struct mirror *m, double pause_s, struct round *out)
 {
     double until = clock_seconds() + pause_s;
@@ -94,7 +95,8 @@ static void run_round(struct mirror *m, struct round *r)
                           : generation_check(m->tenure.address, m->tenure.generation, &o->err);
 }
 
-/* A failed haul holds the journal up only if no index can be written without it. */
+/* Tells the waiting threads the outcome of a round. A failed upload holds the journal up only if no index can be
+ * written without it. */
 static void publish_round(struct mirror *m, const struct round *r)
 {
     const struct copier *c = &m->copier;
@@ -110,7 +112,8 @@ static void publish_round(struct mirror *m, const struct round *r)
     pthread_mutex_unlock(&m->mutex);
 }
 
-/* Only this thread writes m->all, so it may read that without the mutex. */
+/* Begins or ends the notice that the mirror is behind. Only this thread writes m->all, so it may read that without
+ * the mutex. */
 static void report(const struct mirror *m, bool was_failing)
 {
     if (m->all.status != ST_OK) {
@@ -205,7 +208,7 @@ void mirror_set_training(struct mirror *m, enum mirror_training training)
     if (m) atomic_store(&m->training, training);
 }
 
-/* The caller holds the mutex. */
+/* Asks for a round, and returns the request's ticket. The caller holds the mutex. */
 static uint64_t draw_ticket(struct mirror *m)
 {
     pthread_cond_broadcast(&m->changed);

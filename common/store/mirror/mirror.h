@@ -13,11 +13,11 @@
 #include "common/store/lock.h"
 #include "common/store/mirror/transfer.h"
 
-/* The texts are copied. */
+/* What mirror_open() needs. The texts are copied. */
 struct mirror_spec {
     const char *address, *run_dir;
     const struct lock *lock; /* of the run directory */
-    const char *config;      /* of this start; NULL: the copy keeps its own */
+    const char *config;      /* the configuration of this start; NULL: the copy keeps its own */
     const char *job;         /* the id of the Slurm job that this start belongs to, or NULL */
     /* Refuses a copy that was made with this configuration, before the job that made it is
      * disturbed. It is not asked if the copy was made from this directory. May be NULL. */
@@ -33,7 +33,7 @@ struct mirror_spec {
  * mirror_update(), so a start that the job refuses leaves the copy as it was. */
 struct mirror;
 enum status mirror_open(const struct mirror_spec *spec, struct mirror **out, struct error *err) MUST_USE;
-/* Abandons what is being copied. */
+/* Closes the mirror, and abandons what is being copied. */
 void mirror_close(struct mirror *m);
 
 /* The address at which the run directory was last mirrored (mem_free), or NULL. */
@@ -59,8 +59,8 @@ enum status mirror_check(struct mirror *m, struct error *err) MUST_USE;
 /* Waits until the copy has the journal as it is now, with all that its passes need, and no later
  * start can have missed that. During an outage it fails at once. */
 enum status mirror_secure_journal(struct mirror *m, struct error *err) MUST_USE;
-/* The same with all checkpoints, and until the address has lost what the run directory has. It
- * makes a new attempt even during an outage. */
+/* Waits until the copy has the journal and all checkpoints, and has lost whatever the run directory has deleted.
+ * Unlike mirror_secure_journal(), it makes a new attempt even during an outage. */
 enum status mirror_secure_all(struct mirror *m, struct error *err) MUST_USE;
 
 /* The checkpoints that must not be deleted yet. They are being copied, or the copy of the journal

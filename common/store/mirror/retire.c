@@ -17,7 +17,7 @@
 struct retiring {
     const struct mirror_spec *spec;
     bool is_requeued;
-    struct mirror_marker *marker; /* or NULL */
+    struct mirror_marker *marker; /* the run directory's marker, or NULL */
     struct mirror_index *index;
     struct index_name name;
     char place[PATH_MAX]; /* the new address */
@@ -39,7 +39,7 @@ static enum status put_index(const char *address, struct index_name name, struct
     return st;
 }
 
-/* An object that is lost already stays lost, and must not prevent the new run. */
+/* Copies an object to the new address. One that is lost already stays lost, and must not prevent the new run. */
 static enum status copy_object(const struct retiring *r, const char *object, struct error *err)
 {
     char from[PATH_MAX], file[PATH_MAX], to[PATH_MAX];

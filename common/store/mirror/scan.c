@@ -33,7 +33,7 @@ static enum status join(const char *folder, const char *name, char out[PATH_MAX]
     return manifest_path(folder, name, out, PATH_MAX, err);
 }
 
-/* A missing folder is empty. */
+/* Lists a folder of the run directory. A missing folder is empty. */
 static enum status list(const struct scan *s, const char *folder, const char ***names, size_t *n, struct error *err)
 {
     char path[PATH_MAX];
@@ -70,7 +70,7 @@ static enum status add(struct scan *s, struct mirror_file f, struct error *err)
     return mirror_files_add(s->out, f, err);
 }
 
-/* `sha256` is NULL unless a manifest has it. */
+/* Adds a file to the list, with its hash. `sha256` is NULL unless a manifest has it. */
 static enum status add_file(struct scan *s, const char *name, const char *sha256, struct error *err)
 {
     char path[PATH_MAX], hash[SHA256_HEX];
@@ -86,7 +86,8 @@ static enum status add_file(struct scan *s, const char *name, const char *sha256
     return add(s, f, err);
 }
 
-/* A folder is renamed before it is deleted, so one that still has its name was whole. */
+/* Adds a file, or all files below a folder. A folder is renamed before it is deleted, so one that still has its name
+ * was whole. */
 static enum status add_tree(struct scan *s, const char *name, struct error *err)
 {
     char path[PATH_MAX], inner[PATH_MAX];
@@ -104,8 +105,8 @@ static enum status add_tree(struct scan *s, const char *name, struct error *err)
     return st == ST_OK && !file_is_dir(path) ? has_changed(s, name, err) : st;
 }
 
-/* Passes and copies are named by a number or a hash, and at most one ending. Other entries are
- * unfinished or being deleted. */
+/* Whether an entry is a finished pass or copy, which is named by a number or a hash, and at most one ending. Other
+ * entries are unfinished or being deleted. */
 static bool is_finished(const char *name)
 {
     const char *rest = name + strspn(name, "0123456789abcdef");
@@ -148,7 +149,7 @@ enum status mirror_read_piece(const char *run_dir, const struct mirror_file *pie
     return st;
 }
 
-/* A job only appends to its journal, so the length of a piece serves as its stamp. */
+/* Adds a piece of the journal. A job only appends to its journal, so the length of a piece serves as its stamp. */
 static enum status add_piece(struct scan *s, struct mirror_file piece, struct error *err)
 {
     char hash[SHA256_HEX];
@@ -164,7 +165,7 @@ static enum status add_piece(struct scan *s, struct mirror_file piece, struct er
     return st == ST_OK ? add(s, piece, err) : st;
 }
 
-/* The last piece may end within a record, as the journal of a killed job does. */
+/* Adds a file of the journal in pieces. The last may end within a record, as the journal of a killed job does. */
 static enum status add_pieces(struct scan *s, const char *name, struct error *err)
 {
     char path[PATH_MAX];
@@ -180,7 +181,7 @@ static enum status add_pieces(struct scan *s, const char *name, struct error *er
 
 /* ---- checkpoints ---- */
 
-/* A base comes before its increments, so it is in the list unless it is damaged. */
+/* Whether the list has a checkpoint's base. A base comes before its increments, so it is there unless it is damaged. */
 static bool has_base(const struct scan *s, const struct manifest *m)
 {
     if (!m->meta.base) return true;
@@ -200,7 +201,7 @@ static enum status add_listed(struct scan *s, const char *folder, const struct m
     return add_file(s, name, NULL, err);
 }
 
-/* A checkpoint that was damaged after its upload keeps its sound copy, until the job deletes it. */
+/* Keeps the sound copy of a checkpoint that was damaged after its upload, until the job deletes it. */
 static enum status keep_copy(struct scan *s, const char *step, struct error *err)
 {
     const struct mirror_files *known = s->known;
@@ -211,8 +212,8 @@ static enum status keep_copy(struct scan *s, const char *step, struct error *err
     return ST_OK;
 }
 
-/* `mtps forget` exchanges a checkpoint for another of its name, which the stamp of the manifest
- * shows. */
+/* Adds the files of a checkpoint. `mtps forget` exchanges a checkpoint for another of its name, which the stamp of
+ * the manifest shows. */
 static enum status add_checkpoint(struct scan *s, const char *step, struct error *err)
 {
     char name[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];

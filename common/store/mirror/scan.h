@@ -7,17 +7,16 @@
 /* The journal is stored in pieces of this size, so that a new record costs only the last one. */
 enum { MIRROR_PIECE_BYTES = 256 << 10 };
 
-/* Fills the empty list *out, sorted. A file that `known` has with the same contents gets its
- * object, and is not read again if its stamp is the same too.
+/* Lists the files that a resume needs in the empty list *out, sorted. A file that `known` has with the same contents
+ * gets its object, and is not read again if its stamp is the same too.
  *
- * The list is a state from which the job can resume, also without any number of its newest
- * checkpoints but the oldest. Checkpoints that are known to be damaged are left out. A scan fails
- * if the job deletes something under its hands, and is then worth another try. Close *out also
- * after a failure. */
+ * The list is a state from which the job can resume, also without any number of its newest checkpoints but the
+ * oldest. Checkpoints that are known to be damaged are left out. A scan fails if the job deletes something under its
+ * hands, and is then worth another try. Close *out also after a failure. */
 enum status mirror_scan(const char *run_dir, const struct mirror_files *known, struct mirror_files *out,
                         struct error *err) MUST_USE;
 
-/* Reads the bytes of a piece. */
+/* Reads the bytes of a piece of the journal. */
 enum status mirror_read_piece(const char *run_dir, const struct mirror_file *piece, void *into,
                               struct error *err) MUST_USE;
 

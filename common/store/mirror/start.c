@@ -21,9 +21,9 @@ struct start {
     const struct mirror_spec *spec;
     struct mirror_tenure *tenure;
     bool has_state;               /* the run directory has a checkpoint or a journal */
-    struct mirror_marker *marker; /* of that state, or NULL */
-    struct index_name marked;     /* as in the marker */
-    struct mirror_index *index;   /* the newest, or NULL */
+    struct mirror_marker *marker; /* the run directory's marker, or NULL */
+    struct index_name marked;     /* the index that the marker names */
+    struct mirror_index *index;   /* the newest index, or NULL */
     struct index_name newest;
 };
 
@@ -97,9 +97,9 @@ static enum status read_copy(struct start *s, struct error *err)
     return arena_status(&t->arena, "the mirror", err);
 }
 
-/* The generation is above all that the address and the directory know, so names of indexes stay
- * comparable when a run moves to another address. The marker has it before the address does, so
- * that a restart never takes its own claim for another's. */
+/* Claims a generation above all that the address and the directory know, so names of indexes stay comparable when a
+ * run moves to another address. The marker has it before the address does, so that a restart never takes its own
+ * claim for another's. */
 static enum status claim(struct start *s, struct error *err)
 {
     struct mirror_tenure *t = s->tenure;

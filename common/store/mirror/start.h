@@ -6,16 +6,16 @@
 #include "common/store/mirror/index.h"
 #include "common/store/mirror/mirror.h"
 
-/* What a start owns. Its texts are in the arena. */
+/* What one start of a job holds of its mirror. The texts are in the arena. */
 struct mirror_tenure {
     struct arena arena;
     const char *address, *run_dir, *run, *config;
     struct generation generation;
     struct mirror_files inherited; /* what the address has stored, sorted */
-    bool was_unfinished;           /* what its index says of the run */
+    bool was_unfinished;           /* the stored index says that the run is unfinished */
 };
 
-/* Close the tenure also after a failure. */
+/* Takes a mirror over for this start. Close the tenure also after a failure. */
 enum status mirror_start(const struct mirror_spec *spec, struct mirror_tenure *out, struct error *err) MUST_USE;
 /* Notes in the run directory that it has at least what this index lists. */
 enum status mirror_tenure_mark(const struct mirror_tenure *t, struct index_name index, bool restoring,

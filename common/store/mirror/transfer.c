@@ -34,7 +34,7 @@ struct pool {
     struct mirror_files *files;
     item_work *work;
     atomic_size_t next;
-    atomic_bool failed; /* whoever sets it also sets these: */
+    atomic_bool failed; /* whoever sets this also sets the members after it */
     enum status status;
     struct error err;
 };
@@ -70,7 +70,7 @@ static void *help(void *pool)
     return NULL;
 }
 
-/* After a failure no further file is begun. *n_begun may be NULL. */
+/* Calls `work` for each file, on several threads. After a failure no further file is begun. *n_begun may be NULL. */
 static enum status for_each(const struct transfer *t, struct mirror_files *files, item_work *work, size_t *n_begun,
                             struct error *err)
 {

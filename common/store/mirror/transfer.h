@@ -14,7 +14,7 @@ struct mirror_pulse {
 
 struct transfer {
     const char *run_dir, *address;
-    const atomic_bool *stop;   /* ends it soon with an error; may be NULL */
+    const atomic_bool *stop;   /* ends the transfer soon with an error; may be NULL */
     struct mirror_pulse pulse; /* beats in the calling thread, after each of its files */
 };
 
