@@ -66,7 +66,7 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
     return !o->are_new && known <= counter_state_folded(g->states[era]);
 }
 
-/* A late row meets its group's present state, as it does within a followed job. */
+/* Returns the era of a time. A late row meets its group's present state, as it does within a followed job. */
 static size_t era_of(const struct overlap *o, const struct overlap_group *g, double time)
 {
     return overlap_era_at(o, g, o->are_new ? (double)INFINITY : time);
@@ -137,7 +137,7 @@ static enum status list_pending(struct overlap *o, size_t era, uint64_t key, str
     return ST_OK;
 }
 
-/* Takes one such event off those that are unrepeated. False if there is none. */
+/* Counts a pending event with this mark as repeated. False if none is left. */
 static bool take_pending(struct overlap_pending *p, struct counter_mark mark)
 {
     uint32_t i = key_set_find(&p->identities, counter_mark_identity(mark));
@@ -154,8 +154,8 @@ static bool take_repeated(struct overlap *o, size_t era, const struct counter_ro
     return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
 }
 
-/* An absent label never replaces a known one. An unchanged row without an event has only lost its event log or side
- * row, so its event stays too. */
+/* Notes a row that changes a pending event, and returns whether it does. An absent label never replaces a known one.
+ * An unchanged row without an event has only lost its event log or side row, so its event stays too. */
 static bool note_changed(struct overlap *o, size_t era, const struct counter_row *row)
 {
     if (row->lacks_outcome) return false;
@@ -211,8 +211,8 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     g->has_last_folded = true;
 }
 
-/* A followed job forgets groups, so an old row may have counted although no state has it. Snapshots
- * that stem from such a job have no origin. A finished run forgets only groups from its folded time. */
+/* Whether an old row may have counted although no state has it. A followed job forgets groups, and the snapshots
+ * that stem from one have no origin. A finished run forgets only groups from its folded time. */
 static bool may_be_forgotten(const struct overlap *o, double time)
 {
     const struct snapshot_times *t = &overlap_newest(o)->times;
@@ -274,8 +274,8 @@ static bool are_few_old(const struct overlap_evidence *all, double share)
     return (double)all->n_old_rows <= share * (double)all->n_rows;
 }
 
-/* A log is often cut into files within one second or date, and then rows on both sides look alike.
- * Rows that begin at that time repeat either all of the snapshot's rows of that time, or none. */
+/* Whether rows that begin at the snapshot's latest time are new. A log is often cut into files within one second or
+ * date, and then rows on both sides look alike. They repeat either all of the snapshot's rows of that time, or none. */
 static bool continue_latest_time(const struct overlap *o, const struct overlap_evidence *all)
 {
     const struct counter_snapshot *s = overlap_newest(o);

@@ -21,8 +21,8 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 #define OVERLAP_NO_ERA SIZE_MAX
 
 struct overlap_group {
-    struct text states[OVERLAP_ERAS];      /* with which the eras begin; empty: it lacks that era */
-    const uint64_t *marks[OVERLAP_ERAS];   /* of their pending events, or NULL */
+    struct text states[OVERLAP_ERAS];      /* the state with which each era begins; empty: the group lacks that era */
+    const uint64_t *marks[OVERLAP_ERAS];   /* the marks of each state's pending events, or NULL */
     double last_events;                    /* counter_state_last_events() that no row has repeated yet */
     bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
 };
@@ -30,18 +30,18 @@ struct overlap_group {
 /* What the noted rows have in common with the newest snapshot. Those of different groups add up. */
 struct overlap_evidence {
     uint64_t n_rows;
-    uint64_t n_old_rows;      /* that are no later than its latest row */
-    uint64_t n_repeated;      /* of its pending events */
-    uint64_t n_folded_groups; /* that have an event no later than their last folded one */
-    uint64_t n_last_folded;   /* those of them that have one at just that time */
-    uint64_t n_last_at_cut;   /* those of these for which that is its latest time */
-    double seconds_ahead;     /* from its latest row to theirs */
+    uint64_t n_old_rows;      /* rows that are no later than the snapshot's latest */
+    uint64_t n_repeated;      /* the snapshot's pending events that rows repeat */
+    uint64_t n_folded_groups; /* groups that have an event no later than their last folded one */
+    uint64_t n_last_folded;   /* groups that have an event at just the time of their last folded one */
+    uint64_t n_last_at_cut;   /* the groups of n_last_folded for which that is the snapshot's latest time */
+    double seconds_ahead;     /* from the snapshot's latest row to the latest noted row */
 };
 
 /* The pending events of one era, in the groups that have been noted. */
 struct overlap_pending {
     struct key_set identities;
-    uint32_t *unrepeated; /* [identities.n] how many of these no row has repeated */
+    uint32_t *unrepeated; /* [identities.n] the events of each identity that no row has repeated */
     size_t capacity;
     /* If rows replace events: the marks' rows, by their group and fingerprint_identity(). */
     struct key_set rows;
@@ -59,14 +59,14 @@ struct redelivery {
     double from;
 };
 
-/* Set the first members, and zero the rest. */
+/* Compares one counter's rows with its snapshots. Set the first members, and zero the rest. */
 struct overlap {
     const struct counter_cfg *cfg;
     struct counter_snapshots snapshots; /* at least one */
     const struct group_table *tables;   /* [snapshots.n] with the groups of the rows, the newest first */
-    size_t counter;                     /* in those tables */
-    struct text columns;                /* of the rows' fingerprints */
-    bool are_new;                       /* the verdict; false while it is not known */
+    size_t counter;                     /* the counter's index in `tables` */
+    struct text columns;                /* the columns of the rows' fingerprints */
+    bool are_new;                       /* the verdict of overlap_are_new(); false while it is not known */
     struct redelivery again;
     struct buffer *replaced; /* gets the marks of the replaced events; or NULL */
 
@@ -93,15 +93,17 @@ size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g, do
 /* Whether the state with which an era begins has folded the event that is known at this time. */
 bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, size_t era, double known);
 
-/* An event that becomes known late may belong to a later era than its row. */
+/* The eras that give a row its value and take its event. An event that becomes known late may belong to a later era
+ * than its row. */
 struct overlap_eras {
-    size_t of_value, of_event; /* or OVERLAP_NO_ERA */
+    size_t of_value, of_event; /* each is an era, or OVERLAP_NO_ERA */
     bool is_surplus;           /* the event has the time of the last folded ones, but all those have come */
 };
-/* Call it once for each row of the group. */
+/* Finds the eras of a row's value and event. Call it once for each row of the group. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,
                                     uint64_t tag);
-/* Gives a row to those eras. Each gets only its own part: the tag, the event, or both. */
+/* The callback with which overlap_divide() gives a row to its eras. Each era gets only its own part: the tag, the
+ * event, or both. */
 typedef enum status overlap_taker(void *arg, size_t era, const struct counter_row *row, uint64_t tag,
                                   struct error *err);
 enum status overlap_divide(struct overlap_eras eras, const struct counter_row *row, uint64_t tag, overlap_taker *take,
@@ -110,22 +112,22 @@ enum status overlap_divide(struct overlap_eras eras, const struct counter_row *r
 /* ---- rows ---- */
 
 struct overlap_row {
-    size_t group;               /* in o->groups */
-    bool repeats[OVERLAP_ERAS]; /* a pending event of that era */
-    bool adds_to_prior;         /* the newest snapshot's prior lacks its event */
+    size_t group;               /* the index in o->groups */
+    bool repeats[OVERLAP_ERAS]; /* the row repeats a pending event of that era */
+    bool adds_to_prior;         /* the newest snapshot's prior lacks the row's event */
 };
 enum status overlap_note(struct overlap *o, const struct counter_row *row, struct overlap_row *out,
                          struct error *err) MUST_USE;
 
-/* Does the same for a row after counter_snapshot_end(), which needs no state and is new to the prior. */
+/* Adds a row after counter_snapshot_end() to the evidence. Such a row needs no state, and is new to the prior. */
 void overlap_note_later(struct overlap *o, double time);
-/* These go through the pending events of a noted group that no row has repeated or replaced. Each comes once. */
+/* Iterate over the pending events of a noted group that no row has repeated or replaced. Each comes once. */
 struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era, uint64_t key);
 bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept, struct counter_event *out);
 
 /* ---- the verdict ---- */
 
-/* Whether rows from this time on need one. */
+/* Whether rows from this time on need the verdict of overlap_are_new(). */
 bool overlap_needs_verdict(const struct counter_snapshot *newest, double first);
 void overlap_evidence_add(struct overlap_evidence *to, const struct overlap_evidence *from);
 /* Whether the rows that cannot be recognised are new ones that come late. Otherwise the earlier run

@@ -19,13 +19,14 @@
 #include "data/counters/arithmetic/past.h"
 #include "data/counters/arithmetic/state.h"
 
-/* Whether a row of the group with these parts[cfg->of.n] is skipped. The past may be NULL. */
+/* Whether a row of the group with these parts[cfg->of.n] does not count, because its id is erased. The past may be
+ * NULL. */
 bool counter_past_skips(const struct counter_past *past, const struct counter_cfg *cfg, const uint64_t *parts,
                         double time);
 
 /* ---- reading ---- */
 
-/* A time is NaN if it is not known. */
+/* The times of a snapshot's rows. Each is NaN if it is not known. */
 struct snapshot_times {
     double origin; /* of the earliest row that the snapshot holds */
     double first;  /* of the earliest row that the run which made it has read */
@@ -47,11 +48,11 @@ struct snapshot_period {
     uint64_t n_pending;
 };
 
-/* What is known of the states without reading them. Those of different groups add up. */
+/* What is known of a snapshot's states without reading them. The totals of different groups add up. */
 struct snapshot_totals {
     uint64_t n_groups, state_bytes, n_marks;
-    uint64_t n_pending; /* events that are no later than times.latest */
-    uint64_t n_latest;  /* those of them that have just that time */
+    uint64_t n_pending; /* pending events that are no later than times.latest */
+    uint64_t n_latest;  /* pending events at exactly times.latest */
     double unmarked;    /* the time of the latest pending event without a mark, or -INFINITY */
     double reach;       /* the latest time of a row or a folded event, even beyond times.latest */
 };
@@ -65,11 +66,11 @@ struct counter_snapshot {
     const struct snapshot_block *blocks; /* [n_blocks] ascending */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;
-    struct text prior;   /* its state, if the counter learns one */
-    struct text columns; /* of the marks' fingerprints, each name with its zero */
+    struct text prior;   /* the prior's state, if the counter learns one */
+    struct text columns; /* the columns of the marks' fingerprints, each name with its zero */
 };
 
-/* That of a run without rows. */
+/* Returns the snapshot of a run without rows. */
 struct counter_snapshot counter_snapshot_empty(void);
 
 enum { COUNTER_MOST_SNAPSHOTS = 2 };
@@ -90,10 +91,10 @@ void counter_past_hand_on(const struct counter_snapshot *s, const struct counter
 /* The columns of the marks in the last snapshot. */
 struct text counter_past_columns(struct text past);
 
-/* Whether its marks have fingerprints of these columns. */
+/* Whether a snapshot's marks have fingerprints of these columns. */
 bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns);
 
-/* A row after this time repeats none of the snapshot's, and may see all that it has folded. */
+/* Returns the time after which a row repeats none of the snapshot's, and may see all that it has folded. */
 double counter_snapshot_end(const struct counter_snapshot *s);
 /* Whether rows from this time on leave out some of the snapshot's folded events, while they are too
  * early to be served by it. */
@@ -109,9 +110,9 @@ bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text 
 
 /* ---- writing ---- */
 
-/* The buffer remembers a failure. */
+/* Appends a snapshot to `past`. The buffer remembers a failure. */
 void counter_past_add(const struct counter_snapshot *s, struct buffer *past);
-/* `parts` has snapshots of different groups. This appends those of one counter as a single one. */
+/* Joins one counter's snapshots in `parts`, which have different groups, and appends them to `past` as a single one. */
 enum status counter_past_unite(struct text parts, const struct counter_cfg *cfg, struct text prior, struct buffer *past,
                                struct error *err) MUST_USE;
 

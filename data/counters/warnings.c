@@ -129,7 +129,8 @@ void counter_warn_hidden(const struct schema *schema)
     }
 }
 
-/* Comparing the names also covers streams, which have no inode to compare. */
+/* Whether two sources begin with the same file. Comparing the names also covers streams, which have no inode to
+ * compare. */
 static bool same_first_file(const struct source_cfg *a, const struct source_cfg *b)
 {
     return a->files.n && b->files.n && !strcmp(a->files.v[0], b->files.v[0]);

@@ -44,7 +44,7 @@ enum copier_reach {
     COPIER_HAS_ALL
 };
 
-/* Prepares a copier. Call it once, before the first round. */
+/* Notes which files the address has already. Call it once, before the first round. */
 void copier_prepare(struct copier *c);
 /* Scans the directory, stores its small files and an index, checks the generation, and starts a
  * haul if there is work for one. With `tidies`, every unused object is such work. ST_BUSY and

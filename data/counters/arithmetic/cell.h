@@ -22,7 +22,7 @@ void counter_cell_close(struct counter_cell *cell);
  * again, and points into the value. */
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value, enum column_use use,
                              struct raw_field *out, struct error *err) MUST_USE;
-/* The same for a list of COLUMN_KEYS, which has the hashes of its n ids, at least one. */
+/* Makes the field of a list of COLUMN_KEYS from the hashes of its n ids, at least one. */
 void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n, struct raw_field *out);
 
 /* Whether the field is a counter's list. */
@@ -35,8 +35,9 @@ static inline bool counter_field_is_list(const struct raw_field *field)
  * as that number: with a decimal comma, 54.781 is written as 54.7810. The text may be in
  * digits[COUNTER_DIGITS], and its s is NULL if the field is missing. */
 struct text counter_field_digits(const struct raw_field *field, const struct values_cfg *values, char *digits);
-/* The same for any field that is written out or filtered by. A counter's list becomes a JSON array.
- * The text may be in `room`, which remembers a failure. */
+/* Returns the text of any field, for writing it out or filtering by it. A number is spelt as by
+ * counter_field_digits(), and a counter's list becomes a JSON array. The text may be in `room`, which remembers a
+ * failure. */
 struct text counter_field_text(const struct raw_field *field, const struct values_cfg *values, struct buffer *room);
 
 #endif

@@ -22,14 +22,15 @@ static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
     return a->n == b->n;
 }
 
-/* A list's latest items are also those of a longer list. Aligned lists must keep their lengths. */
+/* Whether a list has only become longer, so that its latest items still serve. Aligned lists must keep their
+ * lengths. */
 static bool has_grown(const struct counter_cfg *now, const struct counter_cfg *then)
 {
     return then->last && now->last > then->last && !counter_is_untimed(now) && !now->beside.n;
 }
 
-/* A key that shapes the states, so that no declaration can save them. `smooth` and `prior` apply only
- * when a value is taken, but a prior that is learnt has a state of its own. */
+/* Returns a changed key that shapes the states, so that no declaration can save them, or NULL. `smooth` and `prior`
+ * apply only when a value is taken, but a prior that is learnt has a state of its own. */
 static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!same_expressions(&a->of, &b->of)) return "of";
@@ -44,7 +45,7 @@ static const char *other_shape(const struct counter_cfg *a, const struct counter
     if (a->delay != b->delay) return "delay";
     if (counter_learns_prior(a) != counter_learns_prior(b))
         return a->prior_from_log == b->prior_from_log ? "smooth" : "prior";
-    /* They would no longer be aligned if only some of them went on. */
+    /* The lists of a sequence would no longer be aligned if only some of them went on. */
     return same_expressions(&a->beside, &b->beside) ? NULL : "the lists of its sequence";
 }
 
@@ -85,8 +86,8 @@ struct comparison {
     const struct raw_columns *columns; /* of `then` */
 };
 
-/* If a side table is gone and none has taken its place, the column has moved into the main files, and
- * keeps its meaning as it does for a feature. */
+/* Whether a column now comes from another side table. If its table is gone and none has taken its place, the column
+ * has moved into the main files, and keeps its meaning as it does for a feature. */
 static bool is_joined_differently(const struct comparison *c, size_t column)
 {
     const char *name = c->columns->names[column];
@@ -106,7 +107,8 @@ static const char *other_column(const struct comparison *c, const char *name)
     return NULL;
 }
 
-/* An expression cannot be parsed if the files had the counter as a column, and lacked its inputs. */
+/* Returns the key that has changed a column of the expression, or NULL. The expression cannot be parsed if the files
+ * had the counter as a column, and lacked its inputs. */
 static const char *other_inputs(const struct comparison *c, struct text_cfg text)
 {
     struct expr *e;

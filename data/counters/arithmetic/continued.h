@@ -9,13 +9,13 @@
 #include "data/feature/schema.h"
 
 struct counter_fate {
-    const struct counter_cfg *earlier; /* whose states it takes over; NULL: it starts empty */
-    const char *changed_key;           /* which is the cause; NULL if the counter is new */
-    bool may_be_declared;              /* hot_start.rename could excuse that (common/config/same_meaning.h) */
+    const struct counter_cfg *earlier; /* the counter whose states are taken over; NULL: it starts empty */
+    const char *changed_key;           /* the key that makes it start empty; NULL if the counter is new */
+    bool may_be_declared;              /* hot_start.rename could excuse the change (common/config/same_meaning.h) */
 };
 
-/* `cfg` is a counter of `now`. `columns` are those of the earlier run; if it has none, the sources of
- * columns are not compared. */
+/* Decides whether `cfg`, a counter of `now`, continues one of `then`. `columns` are those of the earlier run; if it
+ * has none, the sources of columns are not compared. */
 struct counter_fate counter_fate_of(const struct settings *now, const struct counter_cfg *cfg,
                                     const struct settings *then, const struct raw_columns *columns);
 

@@ -28,14 +28,15 @@ ALWAYS_INLINE double counter_mean(double smooth, double prior, double n, double 
     return (is_smoothed | (n > 0)) ? mean : (double)NAN;
 }
 
-/* round() to a microsecond, which is no call and so becomes vector code. */
+/* Returns the seconds from `then` to `now`, at least 0, rounded to a microsecond. It rounds without a call, and so
+ * becomes vector code. */
 ALWAYS_INLINE double counter_seconds_since(double then, double now)
 {
     const double micros = (now - then) * 1e6, whole = floor(micros);
     return now > then ? (micros - whole >= 0.5 ? whole + 1 : whole) / 1e6 : 0;
 }
 
-/* The value of a counter that counter_remembers_value(). */
+/* Returns the value of a count without a window or a half-life (counter_remembers_value()). */
 ALWAYS_INLINE double counter_count(enum counter_gives gives, double gap, struct counter_totals t, double time)
 {
     const bool is_new = counter_starts_anew(gap, t.last, time);

@@ -120,7 +120,7 @@ static struct text skipped(struct text bytes, size_t n)
     return (struct text){bytes.s + n, bytes.n - n};
 }
 
-/* Every number counts things that follow it, so it is no larger than the bytes that are left. */
+/* Reads a count. Every count is of things that follow it, so it is no larger than the bytes that are left. */
 static inline bool take_number(struct text *bytes, uint64_t *out)
 {
     *out = 0;

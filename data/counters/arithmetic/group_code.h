@@ -13,18 +13,19 @@ struct marked_state {
     size_t n_marks;        /* 0 if no event has a mark */
 };
 
-/* The key of a group if `seed` is counter_key_begin() of its counter, and its hash if that is 0. */
+/* Hashes a group's name. That gives its key if `seed` is counter_key_begin() of its counter, and its hash if `seed`
+ * is 0. */
 static inline uint64_t group_hash(uint64_t seed, const uint64_t *name, size_t n)
 {
     for (size_t k = 0; k < n; k++) seed = counter_key_add_part(seed, name[k]);
     return seed;
 }
 
-/* A group needs no other to be decoded, so its bytes may be copied into any block. */
+/* The encoded bytes of one group. It needs no other group to be decoded, so they may be copied into any block. */
 struct coded_group {
     uint64_t hash;
-    struct text bytes;  /* all of them, which begin with its name */
-    struct text states; /* their end */
+    struct text bytes;  /* all of the group's bytes, which begin with its name */
+    struct text states; /* the end of `bytes`, which holds the states */
 };
 
 /* Appends a group with name[n_name] and states[n]. The buffer remembers a failure. */
@@ -33,14 +34,14 @@ void group_code_add(const uint64_t *name, size_t n_name, const struct marked_sta
 /* Appends a group with the name of `g`, and no states. */
 void group_code_add_empty(const struct coded_group *g, size_t n_name, struct buffer *block);
 
-/* The rest reads untrusted bytes, and returns false if they are malformed. */
+/* The decoding functions read untrusted bytes, and return false if they are malformed. */
 
 /* Takes the first group off a block. */
 bool group_code_next(struct text *block, size_t n_name, struct coded_group *out) MUST_USE;
 
 struct group_decoder {
     struct text group;   /* the states that are left of the current group */
-    uint64_t words[256]; /* for which the codes stand */
+    uint64_t words[256]; /* the word for which each code stands */
 };
 void group_decoder_begin(struct group_decoder *d);
 void group_decoder_enter(struct group_decoder *d, const struct coded_group *g, size_t n_name);

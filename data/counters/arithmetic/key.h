@@ -11,18 +11,18 @@ uint64_t counter_definition(const struct counter_cfg *cfg);
 
 /* The hash of one value of `of`, which is not missing. It is a *part* of the group's key. */
 uint64_t counter_part(const struct values_cfg *values, const struct value *v);
-/* The same for an id in its canonical spelling. */
+/* Returns counter_part() of an id in its canonical spelling. */
 uint64_t counter_part_of_id(struct text id);
 
-/* The key of a group begins as the hash of the counter's name, and then takes each part in the
- * order of `of`. A key is never 0. */
+/* Begins the key of a group, as the hash of the counter's name. The key then takes each part in the order of `of`,
+ * and is never 0. */
 uint64_t counter_key_begin(const char *name);
 static inline uint64_t counter_key_add_part(uint64_t key, uint64_t part)
 {
     key = hash_pair(key, part);
     return key ? key : 1;
 }
-/* counter_key_add_part() of counter_part(). */
+/* Adds one value of `of` to a group's key. */
 uint64_t counter_key_add(uint64_t key, const struct values_cfg *values, const struct value *v);
 
 /* Converts the value of a time expression to seconds, or to NaN if it is missing. ST_DATA

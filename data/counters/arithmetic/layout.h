@@ -21,7 +21,7 @@
 
 enum {
     LONG_ID = 255,
-    HALF_LIVES_KEPT = 64 /* after so many without an event, a group's weights are exactly 0 */
+    HALF_LIVES_KEPT = 64 /* after so many half-lives without an event, a group's weights are exactly 0 */
 };
 
 struct counter_head {
@@ -29,7 +29,7 @@ struct counter_head {
     uint32_t n_pending;
     double latest; /* the time of the latest row that gave an event */
     double last;   /* when the latest folded event became known; -INFINITY: none is folded */
-    double n, sum; /* of the folded events since the last gap; with a half-life, as of `last` */
+    double n, sum; /* the weight and sum of the folded events since the last gap; with a half-life, as of `last` */
 };
 
 struct counter_pending {
@@ -50,9 +50,9 @@ struct counter_layout {
     const struct counter_bucket *buckets;
     const struct counter_recent *recent;
     const struct counter_pending *pending;
-    struct text ids; /* with the zeros after them */
+    struct text ids; /* the ids of a list, with the zeros after them */
 };
-/* The state is not a prior's. An empty one has an empty head, and no parts. */
+/* Finds the sections of a state that is not a prior's. An empty one has an empty head, and no parts. */
 struct counter_layout counter_layout_of(const struct counter_cfg *cfg, struct text state);
 
 static inline size_t counter_n_parts(const struct counter_cfg *cfg)
@@ -65,9 +65,9 @@ static inline double counter_step_length(const struct counter_cfg *cfg)
     return cfg->window / COUNTER_WINDOW_STEPS;
 }
 
-/* A count without weights keeps in `sum` the value that the rows at the time `last` got. Its events
- * of that time need not stay pending, so its state is small even if many rows have one time.
- * An age keeps there the time of the first event since the last gap. */
+/* Whether a counter is a count without weights, which keeps in `sum` the value that the rows at the time `last` got.
+ * Its events of that time need not stay pending, so its state is small even if many rows have one time. An age keeps
+ * there the time of the first event since the last gap. */
 static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 {
     return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;
@@ -79,7 +79,7 @@ double counter_decay(const struct counter_cfg *cfg, double seconds);
 void counter_walk_fold(struct counter_walk *w, double before);
 /* walk.c: takes the next event that is not folded. False if none is known before the time. */
 bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out);
-/* prior.c: the state begins with the head of a prior. */
+/* prior.c: whether a state that begins with the head of a prior is well-formed. */
 bool counter_prior_is_valid(struct text state);
 
 #endif

@@ -1,4 +1,4 @@
-/* Keeps the earliest moments of a log with exact sums. */
+/* Keeps the first events of a log for a mean's prior, with exact sums for each time. */
 #include "data/counters/arithmetic/prior.h"
 
 #include <stdlib.h>

@@ -33,7 +33,7 @@ double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 struct counter_first_events {
     struct counter_moment *moments; /* each with its own rows alone */
     size_t n, capacity;
-    bool is_full; /* rows after `until` are not needed */
+    bool is_full; /* there are enough events, so rows after `until` are not needed */
     double until;
     bool failed;
 };
@@ -42,7 +42,7 @@ void counter_first_events_close(struct counter_first_events *f);
 void counter_first_events_add(struct counter_first_events *f, double time, double number);
 /* Adds the events that the state of a prior holds. */
 void counter_first_events_merge(struct counter_first_events *f, struct text state);
-/* The same for events that may have been added already. Of two sets of rows with one time, it keeps
+/* Adds the events of a prior's state, which may have been added already. Of two sets of rows with one time, it keeps
  * the larger. */
 void counter_first_events_unite(struct counter_first_events *f, struct text state);
 /* Drops the events of the rows from this time on. */

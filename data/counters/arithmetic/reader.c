@@ -24,7 +24,7 @@ struct term {
     const char *text;
     struct expr *expr;
     bool is_column;
-    size_t *columns, n_columns; /* of its inputs, among those of the reader */
+    size_t *columns, n_columns; /* the term's inputs, as indices among the reader's columns */
 };
 
 /* One counter. Its expressions are indices of terms, or NO_TERM. */
@@ -33,7 +33,7 @@ struct read_counter {
     uint64_t seed;
     size_t time, *of, where, value;
     size_t *beside;    /* [cfg->beside.n] NO_TERM where the rows lack a column */
-    size_t first_part; /* among those of all counters */
+    size_t first_part; /* the index of its first key part among those of all counters */
     bool lacks_events;
     size_t *logs, n_logs; /* the joins whose events it reads */
 };
@@ -47,7 +47,7 @@ struct counter_reader {
     size_t n_terms, max_terms;
     const char **columns;
     size_t n_columns, max_columns;
-    size_t *fingerprinted, n_fingerprinted; /* among the columns */
+    size_t *fingerprinted, n_fingerprinted; /* the indices of the columns that a fingerprint covers */
     bool *is_outcome;                       /* [n_fingerprinted] */
 };
 
@@ -132,7 +132,8 @@ static const struct text_cfg *value_text(const struct counter_cfg *cfg)
     return cfg->kind == COUNTER_SUM ? &cfg->sum : cfg->kind == COUNTER_MEAN ? &cfg->mean : &cfg->value;
 }
 
-/* The expression has been parsed for training, so only a column can be at fault. */
+/* Whether the rows lack a column of an expression. It has been parsed for training, so only a column can be at
+ * fault. */
 static bool lacks_columns(const struct text_cfg *text, const struct raw_columns *known)
 {
     struct expr *e = NULL;
@@ -185,8 +186,8 @@ static int owner_of(const struct raw_columns *known, const char *name)
     return -1;
 }
 
-/* A column of an event log is an outcome. It may shape the event of a row, which only later rows
- * see, but not what the row itself asks about. */
+/* Notes that a counter reads a column of an event log, which is an outcome. That may shape the event of a row, which
+ * only later rows see, but not what the row itself asks about. */
 static enum status add_log(struct counter_reader *r, size_t i, size_t column, size_t join, struct error *err)
 {
     struct read_counter *c = &r->counters[i];
@@ -245,7 +246,7 @@ static bool is_of_files(const struct raw_columns *known, const char *name)
     return false;
 }
 
-/* Whoever evaluates an expression reports its faults. */
+/* Marks the fingerprinted columns that an expression reads as outcomes. Whoever evaluates it reports its faults. */
 static enum status note_outcomes(struct counter_reader *r, const struct raw_columns *known, const struct text_cfg *text,
                                  struct error *err)
 {
@@ -259,7 +260,7 @@ static enum status note_outcomes(struct counter_reader *r, const struct raw_colu
     return st == ST_NOMEM ? mem_error(err, "counters", strlen(text->text)) : ST_OK;
 }
 
-/* Labels, sums and means may be filled in or repaired later. */
+/* Finds the columns of labels, sums and means, which may be filled in or repaired later. */
 static enum status find_outcomes(struct counter_reader *r, const struct raw_columns *known, struct error *err)
 {
     const struct settings *s = r->data->train.settings;
@@ -316,13 +317,13 @@ enum status counter_reader_create(const struct counter_reader_spec *spec, struct
 enum { KEPT_INPUT_BYTES = 40 };
 
 struct term_result {
-    uint64_t row;    /* for which it was evaluated */
-    bool is_present; /* it is not missing; of a condition: it is true */
-    bool is_missing; /* which tells a missing condition from a false one */
-    double number;   /* or time */
+    uint64_t row;    /* the row for which the term was evaluated */
+    bool is_present; /* the result is not missing; a condition is true */
+    bool is_missing; /* tells a missing condition from a false one */
+    double number;   /* a number or a time */
     uint64_t part;
     struct buffer id;
-    /* The text of its only column, or empty. Neighbouring rows often share their time, user or kind. */
+    /* The text of the term's only column, or empty. Neighbouring rows often share their time, user or kind. */
     char input[KEPT_INPUT_BYTES];
     size_t n_input;
 };
@@ -400,7 +401,7 @@ static enum status to_number(const struct values_cfg *values, struct value v, st
     return ST_OK;
 }
 
-/* The id is spelt as a feature would hash it. An empty one is missing. */
+/* Converts a value to an id, which is spelt as a feature would hash it. An empty one is missing. */
 static enum status to_id(const struct values_cfg *values, const struct value *v, struct term_result *out,
                          struct error *err)
 {
@@ -439,8 +440,8 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
     return to_id(values, v, out, err);
 }
 
-/* Most terms are a column with a whole number in its shortest spelling, which means the same under
- * any configuration. Returns false for any other. */
+/* Converts a term that is a column with a whole number in its shortest spelling, and returns false for any other.
+ * Most terms are such, and mean the same under any configuration. */
 static bool convert_digits(const struct term *t, const struct raw_field *fields, struct term_result *out)
 {
     int64_t number;
@@ -558,8 +559,8 @@ enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id
     return ST_OK;
 }
 
-/* A late event is known when it happens, and its absence when `wait` has passed. Returns NaN if a
- * log does not cover the row. */
+/* Returns when a row's outcome becomes known, or NaN if a log does not cover the row. A late event is known when it
+ * happens, and its absence when `wait` has passed. */
 static double known_at(const struct counter_reading *x, const struct read_counter *c, double time)
 {
     double known = time;
@@ -573,8 +574,8 @@ static double known_at(const struct counter_reading *x, const struct read_counte
     return known + c->cfg->delay;
 }
 
-/* A row is in all of the lists that stand side by side if it has the value of any. Its rank comes
- * from all these values, so it does not depend on the order in which rows are read. */
+/* Reads the event of a list that stands beside others. A row is in all of these lists if it has the value of any.
+ * Its rank comes from all these values, so it does not depend on the order in which rows are read. */
 static enum status read_aligned(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                                 struct error *err)
 {
@@ -595,8 +596,8 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
-/* All missing values have one code. A state would remember the code of an erased id, so its old rows
- * give no event. */
+/* Reads the event of a counter with `once_per`. All missing values have one code. A state would remember the code of
+ * an erased id, so its old rows give no event. */
 static enum status read_once(struct counter_reading *x, const struct read_counter *c, struct counter_event *event,
                              struct error *err)
 {
@@ -610,7 +611,8 @@ static enum status read_once(struct counter_reading *x, const struct read_counte
     return ST_OK;
 }
 
-/* Values are spelt as ids, so that a copy of the row in another format has the same fingerprint. */
+/* Hashes the current row. Values are spelt as ids, so that a copy of the row in another format has the same
+ * fingerprint. */
 static uint64_t fingerprint_of_row(struct counter_reading *x)
 {
     const struct counter_reader *r = x->reader;

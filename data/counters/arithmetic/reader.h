@@ -19,7 +19,7 @@ struct counter_reader_spec {
     const struct raw_columns *known;
     /* Rows may lack the columns that only events read. Such a counter then has no events. */
     bool events_optional;
-    /* All rows then have the time COUNTER_UNTIMED, as they do for a list without times. */
+    /* Gives all rows the time COUNTER_UNTIMED, as they have for a list without times. */
     bool ignores_time;
     /* The columns whose values make the *fingerprint* of a row, each name with its zero. Rows have
      * none if this is empty, or if they lack one of them. NULL: those of data->counter_past, for
@@ -28,7 +28,7 @@ struct counter_reader_spec {
 };
 
 struct counter_reader;
-/* Parses the expressions; ST_USAGE names the counter. `data` is borrowed. */
+/* Creates a reader, and parses the counters' expressions; ST_USAGE names the counter. `data` is borrowed. */
 enum status counter_reader_create(const struct counter_reader_spec *spec, struct counter_reader **out,
                                   struct error *err) MUST_USE;
 void counter_reader_destroy(struct counter_reader *r);
@@ -38,18 +38,18 @@ const char *const *counter_reader_columns(const struct counter_reader *r, size_t
 
 bool counter_reader_has_fingerprints(const struct counter_reader *r);
 
-/* Counter i is the i-th of the spec. These tell whether it reads one of the reader's columns: in
- * `of`, in `time`, or for its event. */
+/* Where a counter reads a column: in `of`, in `time`, or for its event. counter_reader_roles() gives these bits for
+ * the i-th counter of the spec, and one of the reader's columns. */
 enum counter_role { COUNTER_READS_OF = 1, COUNTER_READS_TIME = 2, COUNTER_READS_EVENT = 4 };
 unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column);
-/* Whether its event reads a column of the event log data->joins[join]. */
+/* Whether the event of counter i reads a column of the event log data->joins[join]. */
 bool counter_reader_reads_log(const struct counter_reader *r, size_t i, size_t join);
 
 struct counter_reading;
 enum status counter_reading_create(const struct counter_reader *r, struct counter_reading **out,
                                    struct error *err) MUST_USE;
 void counter_reading_destroy(struct counter_reading *x);
-/* The scratch of its expressions, for expr_watch.h. */
+/* Returns the scratch memory of a reading's expressions, for expr_watch.h. */
 struct expr_scratch *counter_reading_scratch(struct counter_reading *x);
 
 /* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has
@@ -69,16 +69,16 @@ static inline uint64_t fingerprint_version(uint64_t fingerprint)
     return fingerprint & UINT32_MAX;
 }
 
-/* What it points to is valid until the next row begins. */
+/* What one counter has read of a row. What it points to is valid until the next row begins. */
 struct counter_row {
-    uint64_t key;               /* 0: the row lacks its time or a value of `of`, and has no value */
-    const uint64_t *parts;      /* [of.n] of the key */
+    uint64_t key;               /* the group's key; 0: the row lacks its time or a value of `of`, and has no value */
+    const uint64_t *parts;      /* [of.n] the parts of the key */
     struct counter_event event; /* `time` is the row's; `known` is NaN if it gives no event */
-    uint64_t fingerprint;       /* comes with the event; 0: it has none */
-    bool lacks_outcome;         /* it gives no event because `where` or the value is missing */
+    uint64_t fingerprint;       /* the row's fingerprint, which is read with the event; 0: it has none */
+    bool lacks_outcome;         /* the row gives no event because `where` or the value is missing */
 };
-/* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
- * The second adds the event to such a row. */
+/* counter_read_query() reads a row's key and time for counter i, and leaves no event. counter_read_event() then adds
+ * the event. Both return ST_DATA for a bad row. */
 enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
                                struct error *err) MUST_USE;
 enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
@@ -93,7 +93,7 @@ struct counter_part_place {
     size_t counter, index;
 };
 bool counter_reader_part_reads(const struct counter_reader *r, struct counter_part_place place, size_t column);
-/* Reads that part of the key alone. It is 0 if the value is missing. */
+/* Reads one part of a group's key alone. It is 0 if the value is missing. */
 enum status counter_read_part(struct counter_reading *x, struct counter_part_place place, uint64_t *part,
                               struct error *err) MUST_USE;
 

@@ -19,14 +19,14 @@
 enum {
     RECORD_ALIGNMENT = 8,
     KEYS_AT_ONCE = 256,
-    LEAST_TIMES = 4,    /* of a group, for which vector code pays */
-    ROWS_AHEAD = 12,    /* whose records are fetched into the cache */
+    LEAST_TIMES = 4,    /* the fewest times of a group for which vector code pays */
+    ROWS_AHEAD = 12,    /* rows whose records are prefetched */
     SHORT_RUN = 16,     /* rows that are sorted by insertion */
     MOVES_PER_EVENT = 8 /* before sorting by insertion gives up */
 };
 
 struct stored_event {
-    double known; /* NaN: there is none, and `number` or `rank` is the row's lacks_outcome */
+    double known; /* NaN: there is no event, and `number` or `rank` is the row's lacks_outcome */
     union {
         double number;
         struct {
@@ -187,13 +187,13 @@ struct timed_row {
 /* One counter in the current group. */
 struct counter_lane {
     bool is_list, has_totals, learns_prior;
-    double prior; /* unless it is learnt */
+    double prior; /* a mean's prior, unless it is learnt */
     uint64_t seed;
     struct counter_group group;
     struct counter_event *events;
     size_t n_events, capacity;
     struct counter_walk walk;
-    double numbers[TOTALS_ROWS]; /* at the times of the current stretch of rows */
+    double numbers[TOTALS_ROWS]; /* the counter's values at the times of the current stretch of rows */
 };
 
 struct rows_run {
@@ -202,7 +202,7 @@ struct rows_run {
     struct key_set groups;
     struct timed_row *rows; /* [n_rows] by group */
     size_t n_rows;
-    size_t *ends;            /* [groups.n] of each group's rows */
+    size_t *ends;            /* [groups.n] where each group's rows end */
     struct timed_row *spare; /* for sorting a group */
     size_t max_spare;
     struct counter_lane *lanes;   /* [family.n] */
@@ -286,7 +286,8 @@ static void sort_by_time(struct timed_row *v, size_t n, struct timed_row *spare)
         v[to] = right < n && v[right].time < spare[left].time ? v[right++] : spare[left++];
 }
 
-/* In the order of their rows, events are out of place only by ties and late events. */
+/* Sorts events by insertion while that is cheap. In the order of their rows, they are out of place only by ties and
+ * late events. */
 static void sort_events(struct counter_event *v, size_t n)
 {
     size_t i = 1;
@@ -319,7 +320,7 @@ static void add_events(struct rows_run *run, const struct counter_record *r)
     }
 }
 
-/* The rows of a group lie anywhere in the set, so later ones are fetched meanwhile. */
+/* Prefetches the record of a later row, since the rows of a group lie anywhere in the set. */
 ALWAYS_INLINE void fetch_ahead(const struct rows_run *run, const struct timed_row *row)
 {
     if ((size_t)(row - run->rows) + ROWS_AHEAD >= run->n_rows) return;
@@ -368,7 +369,7 @@ struct stretch {
     size_t n_times;
 };
 
-/* Makes s the stretch after itself. */
+/* Advances s to the group's next rows, which have at most TOTALS_ROWS distinct times. */
 static void take_stretch(struct stretch *s, const struct timed_row *group_end)
 {
     s->n_times = 0;

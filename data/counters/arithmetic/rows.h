@@ -27,7 +27,7 @@ struct counter_record {
     uint64_t tag; /* the caller's name for the row */
 };
 
-/* The parts of its key follow it. */
+/* Returns the parts of a record's key, which follow its head. */
 static inline const uint64_t *counter_record_parts(const struct counter_record *r)
 {
     return (const void *)(r + 1);
@@ -44,16 +44,16 @@ void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fing
 
 /* The row of a record for counter i, but with the record's key. It points into the record. */
 struct counter_row counter_record_row_of(struct counter_family family, size_t i, const struct counter_record *r);
-/* Just event.known of that row. */
+/* Returns just event.known of counter_record_row_of(). */
 double counter_record_known(struct counter_family family, size_t i, const struct counter_record *r);
 /* The row of a record, for a family of one counter. It points into the record. */
 struct counter_row counter_record_row(const struct counter_cfg *cfg, const struct counter_record *r);
 
 /* One group of one counter. */
 struct counter_group {
-    size_t counter; /* in the family */
+    size_t counter; /* the counter's index in the family */
     uint64_t key;
-    const uint64_t *parts; /* [of.n] of the key */
+    const uint64_t *parts; /* [of.n] the parts of the key */
 };
 
 struct counter_rows_spec {
@@ -72,12 +72,12 @@ struct counter_rows_spec {
      * after the group's values, and find_state() is asked again before it. NULL: no states are
      * worked out. */
     enum status (*take_state)(void *arg, const struct counter_group *group, struct text state, struct error *err);
-    double horizon; /* of struct counter_addition */
+    double horizon; /* events known after this time stay pending (struct counter_addition) */
     void *arg;
 };
 
-/* Besides the set, this takes at most COUNTER_ROW_BYTES for each row, and COUNTER_EVENT_BYTES for
- * each event of the largest group. */
+/* counter_rows_run() works out the values and new states of a set of rows. Besides the set, it takes at most
+ * COUNTER_ROW_BYTES for each row, and COUNTER_EVENT_BYTES for each event of the largest group. */
 enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
 enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set, struct error *err) MUST_USE;
 

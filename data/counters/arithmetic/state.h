@@ -28,16 +28,16 @@
 #include "common/base/text/text.h"
 #include "common/config/settings.h"
 
-/* Times are in seconds. */
+/* What one row adds to its group's counter. Times are in seconds. */
 struct counter_event {
-    double time;  /* of its row */
-    double known; /* at least `time` */
-    /* Finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's *rank*, which is
-     * below 2^32 and orders events that are known at the same time. Lists that stand side by side
-     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. With `once_per`,
-     * it is the counter_code() of that value. */
+    double time;  /* the time of the event's row */
+    double known; /* when the event became known; at least `time` */
+    /* The event's value, which is finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's
+     * *rank*, which is below 2^32 and orders events that are known at the same time. Lists that stand side by side
+     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. With `once_per`, it is the
+     * counter_code() of that value. */
     double number;
-    struct text id; /* of a list, and not empty; borrowed */
+    struct text id; /* the id that a list gets, which is not empty; borrowed */
 };
 
 /* The *code* of a value of `once_per` is as much of its counter_part() as a double holds. */
@@ -50,17 +50,18 @@ static inline double counter_code(uint64_t part)
  * is taken after it. */
 #define COUNTER_UNTIMED 0.0
 
-/* The order of folding, as for qsort(). The functions below take events in this order. */
+/* Compares two events in the order of folding, as for qsort(). The functions of this header take events in this
+ * order. */
 int counter_events_compare(const void *a, const void *b);
 
 /* ---- values ---- */
 
 struct counter_value {
-    double number;     /* NaN: missing, or a list */
-    struct text items; /* of a list, the oldest first; read them with counter_items_next() */
+    double number;     /* the counter's value; NaN if it is missing, or a list */
+    struct text items; /* a list's ids, the oldest first; read them with counter_items_next() */
     size_t n_items;
-    /* The lists of one walk are stretches of one series of ids. These tell the byte at which this
-     * list ends in that series, and whether the walk has given a list before. */
+    /* The lists of one walk are stretches of one series of ids. items_end is the byte at which this list ends in
+     * that series, and is_continued tells whether the walk has given a list before. */
     uint64_t items_end;
     bool is_continued;
 };
@@ -80,7 +81,7 @@ struct counter_bucket {
  * others come between, so it can add no more than an eighth to what they count. */
 enum { COUNTER_RECENT_VALUES = 8 };
 
-/* The latest folded event with one such value. */
+/* The latest folded event with one value of `once_per`. */
 struct counter_recent {
     double known, code;
 };
@@ -94,9 +95,9 @@ struct counter_walk {
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
     struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the oldest first */
     size_t n_folded;                                     /* buckets, recent values, or items */
-    struct buffer ids;                                   /* the items are those from first_id on */
+    struct buffer ids;                                   /* a list's items are these ids from first_id on */
     size_t first_id;
-    uint64_t n_dropped; /* bytes that were before `ids` */
+    uint64_t n_dropped; /* bytes that have been dropped from the front of `ids` */
     bool has_given_list;
     /* The events that are not folded yet: those of the state, and the others. */
     const struct counter_pending *pending, *pending_end;
@@ -119,7 +120,7 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
 struct counter_addition {
     const struct counter_event *events; /* [n], at least one */
     size_t n;
-    /* [cfg->of.n] of the group's key (key.h). It may be NULL if the state has them already. */
+    /* [cfg->of.n] The parts of the group's key (key.h). It may be NULL if the state has them already. */
     const uint64_t *parts;
     /* Events that are known after this time stay pending, so that a wrong time in the future
      * freezes nothing. INFINITY if all times are believed. */
@@ -136,11 +137,11 @@ void counter_state_folded_part(const struct counter_cfg *cfg, struct text state,
 
 struct counter_cut {
     double before;  /* the pending events of rows from this time on are left out */
-    double horizon; /* the others are folded as in counter_state_add() */
+    double horizon; /* the other events are folded up to this time, as in counter_state_add() */
 };
 /* Whether a cut leaves the state as it is. */
 bool counter_state_is_settled(const struct counter_cfg *cfg, struct text state, struct counter_cut cut);
-/* Appends the state that is left, which may be empty. `w` is only used for its memory. */
+/* Appends the state that is left after a cut, which may be empty. `w` is only used for its memory. */
 enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg, struct text state,
                               struct counter_cut cut, struct buffer *out, struct error *err) MUST_USE;
 
@@ -150,13 +151,13 @@ struct erased_parts {
     const uint64_t *sorted;
     size_t n;
 };
-/* If `once_per` is just this column and the state has events with these values, this appends it without
- * them, and returns true. What is left may be empty. */
+/* Appends a state without the events of erased values, and returns true, if `once_per` is just their column and the
+ * state has such events. What is left may be empty. */
 bool counter_state_erase(const struct counter_cfg *cfg, struct text state, struct erased_parts erased,
                          struct buffer *out);
 
-/* Appends the state of a list without times: this, counter_items_add() for each of its n ids, and
- * counter_list_end(). `out` is empty at first. */
+/* Begins the state of a list without times in `out`, which is empty at first. Call counter_items_add() for each of
+ * its n ids next, and then counter_list_end(). */
 void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n, struct buffer *out);
 /* Appends an id with its length. */
 void counter_items_add(struct buffer *items, struct text id);
@@ -178,18 +179,19 @@ struct counter_unfolded {
     double latest;
 };
 struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg, struct text state);
-/* A state does not keep the times of rows, so an event gets the latest that its row can have had. */
+/* Gives the next pending event, or returns false. A state does not keep the times of rows, so the event gets the
+ * latest that its row can have had. */
 bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out);
 
 /* The time of the latest row that gave an event, and the time at which the latest folded event
  * became known. They are -INFINITY if there is none. */
 double counter_state_latest(struct text state);
 double counter_state_folded(struct text state);
-/* At most so many of its events became known at that second time. Only a count of rows without
- * weights knows that; for other counters it is INFINITY. */
+/* Returns an upper bound of the state's events that became known at the time counter_state_folded(). Only a count of
+ * rows without weights knows that; for other counters it is INFINITY. */
 double counter_state_last_events(const struct counter_cfg *cfg, struct text state);
-/* Rows after this time get the values of an empty state, so the group may then be forgotten.
- * It is INFINITY without a gap, window or half-life, and for the state of a prior. */
+/* Returns the time after which rows get the values of an empty state, so that the group may be forgotten. It is
+ * INFINITY without a gap, window or half-life, and for the state of a prior. */
 double counter_state_expiry(const struct counter_cfg *cfg, struct text state);
 /* The parts of the group's key (key.h). Only a group with several `of` has them; otherwise NULL. */
 const uint64_t *counter_state_parts(const struct counter_cfg *cfg, struct text state);

@@ -16,7 +16,7 @@ struct counter_totals counter_totals_of(struct counter_walk *w, const struct cou
     return (struct counter_totals){w->last, w->n, w->sum};
 }
 
-/* With a constant `gives`, the loop has no branches. */
+/* Computes a count's value for each row. With a constant `gives`, the loop has no branches. */
 ALWAYS_INLINE void count_each(enum counter_gives gives, double gap, const struct totals_rows *r,
                               double *restrict values)
 {

@@ -10,7 +10,7 @@ static inline bool counter_has_totals(const struct counter_cfg *cfg)
     return cfg->kind != COUNTER_LIST && cfg->window == 0;
 }
 
-/* As in struct counter_head. */
+/* The time of a group's latest folded event, and the weight and sum of those events, as in struct counter_head. */
 struct counter_totals {
     double last, n, sum;
 };

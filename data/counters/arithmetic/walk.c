@@ -121,7 +121,8 @@ double counter_decay(const struct counter_cfg *cfg, double seconds)
     return seconds <= 0 ? 1 : fmath_exp(counter_log_decay(cfg->half_life, seconds));
 }
 
-/* A row's value and then its event usually need the same factor. */
+/* Returns the half-life's factor for so many seconds, and caches it: a row's value and then its event usually need
+ * the same one. */
 static double decay(struct counter_walk *w, double seconds)
 {
     if (seconds <= 0) return 1;
@@ -151,8 +152,8 @@ static void drop_recent(struct counter_walk *w, size_t i)
     memmove(w->recent + i, w->recent + i + 1, (w->n_folded - i) * sizeof *w->recent);
 }
 
-/* A repeat takes the place of its value's earlier event. If it were ignored instead, an item that the
- * same few users buy every week would fade to nothing. */
+/* Folds an event of a counter with `once_per`. A repeat takes the place of its value's earlier event. If it were
+ * ignored instead, an item that the same few users buy every week would fade to nothing. */
 static void fold_once(struct counter_walk *w, const struct counter_event *e)
 {
     double kept = kept_at(w, e->known), now = e->known > w->last ? e->known : w->last;
@@ -178,7 +179,8 @@ static double count_at(const struct counter_walk *w, double time)
     return counter_count(w->cfg->gives, w->cfg->gap, totals, time);
 }
 
-/* An event that arrives late can be the group's first, unless a gap lies after it. */
+/* Returns the time of the group's first event since the last gap. An event that arrives late can be the first,
+ * unless a gap lies after it. */
 static double first_known(const struct counter_walk *w, double known)
 {
     if (starts_anew(w, known)) return known;
@@ -279,7 +281,8 @@ NEVER_INLINE void fold_pending(struct counter_walk *w, double before)
         fold_by(rule_of(w->cfg), w, &e);
 }
 
-/* decay() takes a factor from `ahead` only if its seconds are right. `ahead` may be NULL. */
+/* Folds the events that are known before a time. decay() takes a factor from `ahead`, which may be NULL, only if its
+ * seconds are right. */
 ALWAYS_INLINE void fold_before(enum fold_rule rule, struct counter_walk *w, double before, struct decays_ahead *ahead)
 {
     if (w->pending != w->pending_end) fold_pending(w, before);
@@ -392,7 +395,7 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
     return ST_OK;
 }
 
-/* With a constant rule, the loop has only the arithmetic of that rule. */
+/* Finds the group's totals at each row's time. With a constant rule, the loop has only the arithmetic of that rule. */
 ALWAYS_INLINE void find_totals(enum fold_rule rule, struct counter_walk *w, struct totals_rows *rows,
                                struct decays_ahead *ahead)
 {

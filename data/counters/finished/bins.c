@@ -9,7 +9,8 @@
 #include "data/counters/finished/pieces.h"
 
 enum {
-    /* Of a range's records and stored states. Larger ones are slower, since they leave the cache. */
+    /* Limits on the bytes of a range's records and stored states. Larger ranges are slower, since they leave the
+     * cache. */
     LEAST_RANGE_BYTES = 16 << 10,
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
@@ -141,8 +142,8 @@ static enum status note_record(struct bin_worker *w, const struct counter_record
     return note_if_old(w, r, arg, err);
 }
 
-/* Most stored groups get no row in a day. They need no table if each lies in one piece, with its states in the
- * family's order, and no older snapshot can be needed. */
+/* Whether the stored groups without rows can bypass the tables. Most groups get no row in a day. They need no table
+ * if each lies in one piece, with its states in the family's order, and no older snapshot can be needed. */
 static bool streams_idle_groups(const struct bin_worker *w)
 {
     const struct counter_snapshot *s = counter_plan_newest(w->job->plan, w->f->first);
@@ -171,7 +172,7 @@ static enum status load_states(struct bin_worker *w, struct positions range, boo
 
 /* ---- the rows ---- */
 
-/* The counters of a group ask in turn. */
+/* Returns a group's index in the newest table. It remembers the last one, since the counters of a group ask in turn. */
 static size_t index_of(struct bin_worker *w, const struct counter_group *group)
 {
     const struct group_table *t = w->stored;
@@ -202,7 +203,7 @@ static enum status take_state(void *worker, const struct counter_group *group, s
     return group_table_put(&w->made, index_of(w, group), counter, (struct marked_state){.state = state}, err);
 }
 
-/* No row is old, so each group simply goes on from its newest states. */
+/* Counts the groups without old rows, each of which simply goes on from its newest states. */
 static enum status run_later(struct bin_worker *w, struct spool *spool, size_t bin, struct error *err)
 {
     const struct counter_rows_spec rows = {.family = w->f->family,
@@ -284,7 +285,7 @@ static enum status settle(struct bin_worker *w, size_t counter, struct marked_st
     return ST_OK;
 }
 
-/* Otherwise a chain of runs would keep every group that it has ever had. */
+/* Whether a group can be forgotten. Otherwise a chain of runs would keep every group that it has ever had. */
 static bool has_expired(const struct bin_worker *w, const struct counter_cfg *cfg, struct text state)
 {
     const double horizon = w->job->cut.horizon;

@@ -27,7 +27,7 @@ enum status counter_copies_expect(struct counter_copies *c, struct counter_pause
     return ST_OK;
 }
 
-/* Returns 0 if the row has no group in the period of the evaluated rows. */
+/* Hashes a row's groups and times. Returns 0 if it has no group in the period of the evaluated rows. */
 static uint64_t hash_row(const struct counter_copies *c, const struct counter_plan *plan,
                          const struct counter_row *rows)
 {

@@ -10,7 +10,7 @@
 #include "common/base/containers/sets.h"
 #include "data/counters/finished/pause.h"
 
-/* Begin with a zeroed struct. */
+/* The hashes of earlier rows, by which their copies are found. Begin with a zeroed struct. */
 struct counter_copies {
     bool are_possible;
     double first, last;   /* the times of the evaluated rows */
@@ -19,7 +19,8 @@ struct counter_copies {
 };
 void counter_copies_close(struct counter_copies *c);
 
-/* Collective, after a first scan, whose pauses[n] have this member's rows. Sets the first three members. */
+/* Finds whether copies are possible, and the period of the evaluated rows. Collective, after a first scan, whose
+ * pauses[n] have this member's rows. */
 enum status counter_copies_expect(struct counter_copies *c, struct counter_pause *pauses, size_t n,
                                   const struct team *team, struct error *err) MUST_USE;
 
@@ -27,11 +28,11 @@ enum status counter_copies_expect(struct counter_copies *c, struct counter_pause
  * have read. */
 void counter_copies_list(const struct counter_copies *c, const struct counter_plan *plan,
                          const struct counter_row *rows, struct buffer *list);
-/* Takes in a thread's list. */
+/* Adds the hashes that one thread has listed. */
 void counter_copies_add(struct counter_copies *c, const struct buffer *list);
-/* Collective, after the earlier rows. Gives every member the hashes of all. */
+/* Gives every member the hashes of all. Collective, after the earlier rows are scanned. */
 enum status counter_copies_share(struct counter_copies *c, const struct team *team, struct error *err) MUST_USE;
-/* Whether an evaluated row is a copy. Any thread may ask. */
+/* Whether an evaluated row is a copy of an earlier one. Any thread may ask. */
 bool counter_copies_has(const struct counter_copies *c, const struct counter_plan *plan,
                         const struct counter_row *rows);
 

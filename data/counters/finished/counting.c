@@ -10,7 +10,7 @@
 #include "common/base/read_warnings.h"
 #include "common/base/smaller.h"
 
-/* A wave has at least a bin for each thread, and more while they have less than this for each. */
+/* A wave has at least a bin for each thread, and more while the bins have fewer bytes than this for each. */
 enum { WAVE_BYTES = 4 << 20 };
 
 void counter_keeper_clear(struct counter_keeper *k)
@@ -113,7 +113,7 @@ static enum status run_waves(struct file_counting *g, bin_work *work, struct err
     return ST_OK;
 }
 
-/* Collective. */
+/* Runs bin_survey() on all bins, if any counter needs it. Collective. */
 static enum status survey(struct file_counting *g, struct error *err)
 {
     if (!memchr(g->job.is_surveyed, true, g->job.plan->n)) return ST_OK;
@@ -226,7 +226,7 @@ static enum status find_priors(struct file_counting *g, struct error *err)
 
 /* ---- the bins ---- */
 
-/* Collective. `st` is this member's outcome so far. */
+/* Counts all bins, and exchanges their values. Collective. `st` is this member's outcome so far. */
 static enum status count_bins(struct file_counting *g, enum status st, struct error *err)
 {
     const struct bins_job *job = &g->job;
@@ -299,7 +299,7 @@ static enum status write_own_file(struct file_counting *g, struct buffer *own, s
     return team_agree(g->job.team, state_writer_close(&writer, st, own, &k->files, err), err);
 }
 
-/* A member's blocks fill its file, so they tell its name. */
+/* Takes one member's snapshots, and adds its file. The member's blocks fill that file, so they tell its name. */
 static enum status take_part(void *keeper, UNUSED size_t from, struct text part, struct error *err)
 {
     struct counter_keeper *k = keeper;
@@ -324,7 +324,8 @@ static void add_repeats(void *own, void *all)
     ((struct repeats *)all)->n_old += ((const struct repeats *)own)->n_old;
 }
 
-/* Rows are read again in bulk. A few repeats among many late rows may be rows that look alike. */
+/* Warns if only a few old rows repeat counted ones. Rows are read again in bulk, so a few repeats among many late
+ * rows may be rows that look alike. */
 static enum status warn_of_few_repeats(const struct file_counting *g, size_t i, struct error *err)
 {
     const struct counter_plan *plan = g->job.plan;

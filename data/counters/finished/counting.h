@@ -9,12 +9,12 @@
 struct counter_keeper {
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    struct text columns;           /* of the marks' fingerprints */
+    struct text columns;           /* the columns that the marks' fingerprints cover */
     uint64_t most_pending;         /* the latest events stay pending, up to about so many; 0: only those that must */
-    const char *folder;            /* which all members share */
-    bool is_named;                 /* only one process alone can do without names for its files */
+    const char *folder;            /* a folder for the files, which all members share */
+    bool is_named;                 /* the files get names; only a single process can do without */
     bool is_for_bundle;            /* the states get no marks, and `columns` is not read */
-    struct state_watcher *watcher; /* of this member's file, or NULL */
+    struct state_watcher *watcher; /* sees this member's file as it is written; or NULL */
 
     /* The result, at the leader. The snapshots are empty until there is one. */
     struct buffer snapshots;
@@ -23,10 +23,11 @@ struct counter_keeper {
 /* Drops the result. */
 void counter_keeper_clear(struct counter_keeper *k);
 
-/* Set the first members, and job.plan, job.cut and where the results go. Zero the rest. */
+/* The counting of a finished log's files. Set the first members, and job.plan, job.cut and where the results go.
+ * Zero the rest. */
 struct file_counting {
     const struct raw_assignment *assignment;
-    struct counter_keeper *keeper; /* or NULL */
+    struct counter_keeper *keeper; /* asks for the states as snapshots; or NULL */
     bool holds_back;               /* a `where` selects the rows that count */
     struct bins_job job;
 
@@ -38,15 +39,16 @@ struct file_counting {
     size_t n_workers;
     struct record_exchange exchange;
 };
-/* Makes the records ready for the scans. Close it even if this fails. */
+/* Makes the records ready for the scans. Close the counting even if this fails. */
 enum status file_counting_open(struct file_counting *g, struct error *err) MUST_USE;
 void file_counting_close(struct file_counting *g);
 
-/* The rest follows counter_records_finish(). */
+/* Whether some rows are no later than the snapshots. Call this and the later functions after
+ * counter_records_finish(). */
 bool file_counting_has_old_rows(const struct file_counting *g);
-/* Those of the plan's counter i, which is of this family, but for `folded`. */
+/* Returns the new snapshot's times, except `folded`, for the plan's counter i, which is of this family. */
 struct snapshot_times file_counting_times(const struct file_counting *g, size_t family, size_t i);
-/* Collective. Gives all results. */
+/* Computes all values and states that were asked for. Collective. */
 enum status file_counting_run(struct file_counting *g, struct error *err) MUST_USE;
 
 #endif

@@ -40,12 +40,12 @@ struct earlier_rows {
     const struct source_cfg *sources[MOST_SOURCES];
     size_t n;
     bool has_stand_in;
-    bool must_be_later;            /* the rows, than the stand-in; otherwise the training files are counted after all */
+    bool must_be_later; /* the rows must be later than the stored states, or the training files are counted */
     struct counter_copies *copies; /* NULL: all rows count, also copies of the earlier ones */
 };
 
-/* Collective, because only the leader need see the training files. Replaces these by their stand-in, if it has
- * the counters which[n]. */
+/* Replaces the training files by the states stored after them, if those have the counters which[n]. Collective,
+ * because only the leader need see the files. */
 static enum status use_stand_in(const struct data_cfg *data, const size_t *which, size_t n, const struct team *team,
                                 struct earlier_rows *e, struct error *err)
 {
@@ -72,7 +72,7 @@ static enum status use_stand_in(const struct data_cfg *data, const size_t *which
     return ST_OK;
 }
 
-/* Collective. `st` is the outcome of opening the plan. */
+/* Opens the counting of a plan. Collective. `st` is the outcome of opening the plan. */
 static enum status open_counting(struct file_counting *g, struct counter_plan *plan, const struct earlier_rows *earlier,
                                  enum status st, struct error *err)
 {
@@ -84,7 +84,7 @@ static enum status open_counting(struct file_counting *g, struct counter_plan *p
     return team_agree(g->assignment->team, st == ST_OK ? file_counting_open(g, err) : st, err);
 }
 
-/* Collective. If a file is cut, the files are read again, each as one range. */
+/* Scans the earlier files. Collective. If a file is cut, the files are read again, each as one range. */
 static enum status scan_history(struct file_counting *g, struct counter_history *history, struct error *err)
 {
     struct counter_timeline *timeline = g->records.timeline;
@@ -122,8 +122,8 @@ static void add_objection(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Collective. The keeper's states must be those of a pass of their own. That counts a file with two names once,
- * and a row is bad in it only for the keeper's counters. */
+/* Lets this counting also give the keeper's states, if they would equal those of a pass of their own. Such a pass
+ * counts a file with two names once, and a row is bad in it only for the keeper's counters. Collective. */
 static enum status find_keeper(const struct finished_counts_spec *spec, struct file_counting *g, struct error *err)
 {
     struct counter_keeper *k = spec->data->counter_past ? spec->data->counter_past->keeper : NULL;
@@ -207,7 +207,8 @@ static enum status compute_values(struct file_counting *g, const struct finished
     return give_values(g, spec->uses, c, err);
 }
 
-/* Leaves *out as it is if the stand-in would not be exact, or if copies turn out to be possible. */
+/* Makes one attempt of create_after(). It leaves *out as it is if the stored states would not be exact, or if copies
+ * turn out to be possible. */
 static enum status try_after(const struct earlier_rows *earlier, const struct finished_counts_spec *spec,
                              const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                              struct error *err)
@@ -224,7 +225,8 @@ static enum status try_after(const struct earlier_rows *earlier, const struct fi
     return st;
 }
 
-/* Leaves *out as it is if the stand-in would not be exact. */
+/* Computes the counters of rows that follow earlier ones. Leaves *out as it is if the states stored for the training
+ * files would not be exact. */
 static enum status create_after(struct earlier_rows earlier, const struct finished_counts_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut, struct finished_counts **out,
                                 struct error *err)
@@ -294,8 +296,9 @@ enum status finished_counts_get(const struct finished_counts *c, struct finished
 
 /* ---- final states ---- */
 
-/* An earlier run may have counted a row far ahead, whose file is gone. But the snapshots of other runs must not
- * outvote this one's rows, which may be few and follow a pause. */
+/* Returns the log's end if a few events lie far ahead of it, or NaN. An earlier run may have counted such a row,
+ * whose file is gone. But the snapshots of other runs must not outvote this one's rows, which may be few and follow
+ * a pause. */
 static double find_usual_end(struct file_counting *g, bool is_past_own)
 {
     struct counter_timeline all = {0};

@@ -28,7 +28,7 @@ struct finished_counts_spec {
  * raw_count(). A keeper in data.counter_past gets its result too, if it asks for the same counters. */
 enum status finished_counts_create(const struct finished_counts_spec *spec, const struct raw_assignment *assignment,
                                    bool *cut, struct finished_counts **out, struct error *err) MUST_USE;
-/* The same in one process, for readers of whole files. */
+/* Computes the counters of all rows in one process, for readers of whole files. */
 enum status finished_counts_of_files(const struct finished_counts_spec *spec, struct finished_counts **out,
                                      struct error *err) MUST_USE;
 void finished_counts_destroy(struct finished_counts *c);
@@ -41,7 +41,7 @@ struct finished_counts_cursor {
 void finished_counts_cursor_close(struct finished_counts_cursor *cursor);
 
 struct finished_counts_row {
-    struct counter_cell *cells; /* [n] the caller allocates these two, and closes the cells */
+    struct counter_cell *cells; /* [n] the caller allocates `cells` and `fields`, and closes the cells */
     struct raw_field *fields;
     const char *fault; /* why the row is bad, or NULL */
 };
@@ -60,13 +60,14 @@ struct finished_counts_states {
     const struct team *team;      /* NULL: one process */
     size_t threads;               /* as in struct raw_assignment */
     double *usual_end;            /* gets counter_timeline_usual_end(); or NULL at all members */
-    bool past_is_own;             /* the snapshots stand in for files, and count for usual_end */
+    bool past_is_own;             /* the snapshots replace this run's own files, and count for usual_end */
     const double *before;         /* only rows before this time count; or NULL */
     const struct text_cfg *where; /* selects the rows of the first source that count; or NULL */
-    /* One of these gets the states. The first takes each group that has events, and each prior, at one member. */
+    /* Either `take` or `keeper` gets the states. `take` is called for each group that has events, and each prior, at
+     * one member. */
     counter_state_taker *take;
     struct counter_keeper *keeper;
-    /* As in struct raw_assignment, but it is told of no bytes; or NULL. */
+    /* A callback for progress, as in struct raw_assignment, but it is told of no bytes; or NULL. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };

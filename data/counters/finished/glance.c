@@ -117,7 +117,7 @@ static enum status add_rest(const struct glancing *g, struct raw *raw, struct co
 struct sharing {
     const struct glancing *glancing;
     struct raw_ranges ranges;
-    pthread_mutex_t lock; /* of the next two */
+    pthread_mutex_t lock; /* guards the next two members */
     struct glance_rows rows;
     bool is_cut;
 };
@@ -159,7 +159,8 @@ static enum status read_range(void *sharing, UNUSED size_t thread, size_t i, str
     return st;
 }
 
-/* `out` has the head. The reader of the head goes on alone if the file cannot be split. */
+/* Reads the whole file, on several threads if it can be split; otherwise the reader of the head goes on alone. `out`
+ * has the head's figures. */
 static enum status read_all(const struct glancing *g, struct glance_rows *out, struct error *err)
 {
     struct sharing s = {.glancing = g, .lock = PTHREAD_MUTEX_INITIALIZER};
@@ -227,7 +228,7 @@ void glancer_close(struct glancer *glancer)
     glancer->open = NULL;
 }
 
-/* A file's own columns decide what is read from the joins. Their order does not matter. */
+/* Hashes a file's own columns, in any order. They decide what is read from the joins. */
 static enum status hash_columns(const struct data_cfg *data, const char *path, uint64_t *out, struct error *err)
 {
     struct data_cfg alone = *data;

@@ -6,12 +6,12 @@
 
 enum { GLANCE_HEAD_ROWS = 256 };
 
-/* The *head* is a file's first rows. A time is NaN without rows. */
+/* The times and numbers of one file's rows. The *head* is its first rows. A time is NaN without rows. */
 struct glance_rows {
     double head_middle; /* the median time of the head */
     double first, last;
-    uint64_t n, n_earlier, n_later; /* all, and those outside the times of the spec */
-    uint64_t n_opening;             /* up to the spec's `opening` */
+    uint64_t n, n_earlier, n_later; /* all rows, and those before and after the times of the spec */
+    uint64_t n_opening;             /* the rows up to the spec's `opening` */
     uint32_t outcomes;              /* glance_bit() of each counter whose `where` and value some row has */
 };
 
@@ -30,7 +30,7 @@ struct glance {
 
 struct glance_spec {
     const char *path; /* the pattern of one file of data.train */
-    bool reads_all;   /* and not only the head */
+    bool reads_all;   /* read the whole file, and not only its head */
     double from, until, opening;
 };
 
@@ -42,7 +42,8 @@ struct glancer {
 };
 void glancer_close(struct glancer *glancer);
 
-/* Only the counters with times take part. Bad rows are passed over. Other files may follow a failure. */
+/* Reads the groups and times of one file's rows. Only the counters with times take part. Bad rows are passed over.
+ * Other files may follow a failure. */
 enum status glance_at(struct glancer *glancer, struct glance_spec spec, struct glance *out, struct error *err) MUST_USE;
 
 #endif

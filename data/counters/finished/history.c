@@ -77,8 +77,8 @@ bool counter_files_are_distinct(const struct raw_ranges *all)
     return is_new;
 }
 
-/* The list has the numbers of files and of ranges, the ranges of the new files, and the path of
- * every file with its zero. */
+/* Packs a list of ranges for the other members: the numbers of files and of ranges, the ranges of the new files, and
+ * the path of every file with its zero. */
 static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen, struct buffer *out, struct error *err)
 {
     uint64_t counts[] = {r->n_files, 0}, file = UINT64_MAX;
@@ -110,7 +110,7 @@ static enum status make_list(const struct counter_history *h, const struct sourc
 struct source_scan {
     struct buffer list;
     struct arena arena;
-    struct raw_ranges ranges; /* which point into the list */
+    struct raw_ranges ranges; /* they point into the packed list */
     struct raw_assignment assignment;
     bool *cut;
 };

@@ -7,7 +7,7 @@
 
 /* Whether two sources have the same names of files, which need not exist. */
 bool counter_lists_same_files(const struct source_cfg *a, const struct source_cfg *b);
-/* The same for a given source and a stored one, whose paths may be spelt differently. */
+/* Whether a given source and a stored one have the same files, whose paths may be spelt differently. */
 bool counter_lists_stored_files(const struct source_cfg *given, const struct source_cfg *stored);
 
 enum { COUNTER_MOST_EARLIER = 2 };
@@ -27,9 +27,9 @@ struct counter_history {
     size_t n;
     /* The team, and the files that are counted anyway. Its progress is told of no bytes. */
     const struct raw_assignment *counted;
-    bool whole_files;              /* are read, and no ranges, so that none can be cut */
-    const double *before;          /* as in struct counter_scan_spec */
-    const struct text_cfg *where;  /* the same, for the first source alone */
+    bool whole_files;              /* read whole files and no ranges, so that none can be cut */
+    const double *before;          /* only rows before this time count; or NULL */
+    const struct text_cfg *where;  /* selects the rows of the first source that count; or NULL */
     struct counter_copies *copies; /* lists the rows, or is NULL */
 };
 /* Scans each file of the sources that is not counted already, under whatever name. Collective.

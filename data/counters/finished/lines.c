@@ -8,7 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
 
-/* One less than a power of two, since a buffer ends with a zero. */
+/* The rows of a page are one less than a power of two, since a buffer ends with a zero. */
 enum { PAGE_ROWS = 4095, OTHER_FAULT = BAD_ROWS_SHOWN + 1 };
 
 struct stored_line {

@@ -6,7 +6,7 @@
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_range.h"
 
-/* The threads of a member take turns with blocks of so many numbers. */
+/* The threads of a member take turns with blocks of so many row numbers. */
 enum { COUNTER_BLOCK_ROWS = 2048 };
 
 /* The rows of one thread. Set the first three members, and zero the rest. */
@@ -32,14 +32,14 @@ enum status counter_lines_begin_range(struct counter_lines *l, const char *file,
 /* Adds row number l->n_rows. `fault` says why it is bad, or is NULL. */
 enum status counter_lines_add(struct counter_lines *l, uint64_t line, const struct error *fault,
                               struct error *err) MUST_USE;
-/* Follows the last row. */
+/* Sorts the ranges for lookups. Call it after the last row. */
 void counter_lines_finish(struct counter_lines *l);
 
 /* One reader's position, zeroed at first. Looking rows up in file order is fastest. */
 struct counter_lines_cursor {
-    size_t thread; /* that has read the range */
+    size_t thread; /* the thread that has read the range */
     const char *file;
-    uint64_t begin; /* of the range */
+    uint64_t begin; /* where the range begins */
     uint64_t at, from, to;
     const struct stored_line *page; /* cached rows, or NULL */
     size_t page_index;
@@ -48,7 +48,7 @@ struct counter_lines_cursor {
 
 struct counted_line {
     uint64_t row;      /* UINT64_MAX: the row was not read for counting */
-    const char *fault; /* why it is bad, or NULL */
+    const char *fault; /* why the row is bad, or NULL */
 };
 /* Finds the row at row->file, row->range and row->line in l[l->n_threads]. Thread-safe. */
 enum status counter_lines_find(const struct counter_lines *l, struct counter_lines_cursor *cursor,

@@ -27,8 +27,8 @@ struct counter_merge {
     size_t max_groups;
     struct buffer parts;                 /* [overlap.keys.n][of.n] */
     struct counter_first_events *unseen; /* gets the events that are new; or NULL */
-    struct spool eras;                   /* a bin for each */
-    size_t era;                          /* that is being run */
+    struct spool eras;                   /* a bin for each era */
+    size_t era;                          /* the era that is being run */
 
     struct buffer room, record, state;
 };

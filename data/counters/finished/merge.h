@@ -8,22 +8,23 @@
 
 struct counter_merge_spec {
     const struct counter_records *records;
-    size_t family, counter;           /* in the plan, and in that family */
+    size_t family, counter;           /* the family's index in the plan, and the counter's in that family */
     const struct group_table *tables; /* as in struct overlap */
-    const struct spool *spool;        /* whose bin has the records */
+    const struct spool *spool;        /* the spool whose `bin` has the records */
     size_t bin;
-    bool are_new; /* the verdict */
+    bool are_new; /* the verdict of overlap_are_new() */
     struct redelivery again;
     struct buffer *replaced;
     double before; /* the states get no event of a row from this time on */
     uint64_t memory;
 };
 
-/* Adds to the evidence, and to `unseen` the events that the newest snapshot has not counted, unless that is
- * NULL. Here the records may also be of groups without old rows. */
+/* Compares a bin's rows with the snapshots. It adds to the evidence, and to `unseen`, unless that is NULL, the
+ * events that the newest snapshot has not counted. Here the records may also be of groups without old rows. */
 enum status counter_merge_survey(const struct counter_merge_spec *spec, struct overlap_evidence *evidence,
                                  struct counter_first_events *unseen, struct error *err) MUST_USE;
-/* `rows` is for that counter alone, and takes either values or states. A state may be empty. */
+/* Counts a bin's groups era by era, for one counter. `rows` is for that counter alone, and takes either values or
+ * states. A state may be empty. */
 enum status counter_merge_run(const struct counter_merge_spec *spec, const struct counter_rows_spec *rows,
                               struct error *err) MUST_USE;
 

@@ -9,9 +9,9 @@
 /* The bytes of the first records that together reach `least`, or of all. */
 size_t records_reaching(struct text records, size_t least);
 
-/* Appends a multiple of 8 bytes. The records are aligned to 8. */
+/* Packs records, which are aligned to 8, and appends a multiple of 8 bytes. */
 void records_pack(struct text records, struct buffer *out);
-/* `packed` is what that has appended for records of n bytes, and is trusted. `out` is aligned to 8. */
+/* Unpacks n bytes of records from the trusted output of records_pack(). `out` is aligned to 8. */
 void records_unpack(const void *packed, void *out, size_t n);
 
 #endif

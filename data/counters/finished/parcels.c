@@ -8,8 +8,8 @@
 #include "data/counters/finished/packing.h"
 
 enum {
-    SENT_BYTES = 4096,    /* that are given to the exchange at once */
-    STRETCH_BYTES = 16384 /* that a thread opens at once */
+    SENT_BYTES = 4096,    /* the bytes that are given to the exchange at once */
+    STRETCH_BYTES = 16384 /* the bytes that a thread opens at once */
 };
 
 struct parcel {

@@ -7,7 +7,7 @@
 
 struct parcel_label {
     uint32_t from;       /* the sender */
-    uint32_t bin : 31;   /* or whatever the receiver needs to know */
+    uint32_t bin : 31;   /* the records' bin, or whatever else the receiver needs to know */
     bool is_ordered : 1; /* such parcels of one sender are opened by one thread, in their order */
 };
 
@@ -15,11 +15,11 @@ struct parcel_label {
 enum status parcel_pack(struct parcel_label label, struct text records, struct buffer *out, struct error *err) MUST_USE;
 enum status parcels_send(struct record_exchange *x, size_t member, struct text parcels, struct error *err) MUST_USE;
 
-/* Is given the records of one parcel, by any of the inbox's threads. They are valid during the call. */
+/* A callback that gets the records of one parcel, on any of the inbox's threads. They are valid during the call. */
 typedef enum status parcel_taker(void *arg, size_t thread, struct parcel_label label, struct text records,
                                  struct error *err);
 
-/* Set the first four members, and zero the rest. */
+/* Collects received parcels, and opens them on several threads. Set the first four members, and zero the rest. */
 struct parcel_inbox {
     size_t n_threads;
     uint64_t memory; /* the parcels are opened when they take so much */
@@ -27,9 +27,9 @@ struct parcel_inbox {
     void *arg;
     struct buffer parcels;
 };
-/* For the exchange, with the inbox as its argument. */
+/* Adds received parcels to an inbox. It is the `take` of a record exchange, with the inbox as its argument. */
 team_take parcel_inbox_add;
-/* Collective, after the exchange has ended with the status `st`. Opens the last parcels, and frees the inbox. */
+/* Opens the last parcels, and frees the inbox. Collective, after the exchange has ended with the status `st`. */
 enum status parcel_inbox_finish(struct parcel_inbox *box, const struct team *team, enum status st,
                                 struct error *err) MUST_USE;
 

@@ -54,7 +54,7 @@ enum status counter_pause_unite(struct counter_pause *own, const struct team *te
     return team_fold(team, out, sizeof *out, add_member, own, err);
 }
 
-/* A single time that lies beyond the other side's is left out. */
+/* Returns the seconds of a pause, or 0. A single time that lies beyond the other side's is left out. */
 static double length_of(const struct counter_pause *p)
 {
     double end = p->ends[0] > -p->starts[1] ? p->ends[1] : p->ends[0];

@@ -7,12 +7,13 @@
 #include "common/base/team.h"
 #include "data/counters/finished/plan.h"
 
-/* Each side keeps two distinct times, because the outermost one may be wrong. */
+/* The times around the pause between the earlier rows and the evaluated ones. Each side keeps two distinct times,
+ * because the outermost one may be wrong. */
 struct counter_pause {
     double ends[2];   /* of the earlier rows, the latest first */
     double starts[2]; /* of the evaluated rows, the earliest first; negated */
     double lasts[2];  /* of the evaluated rows, the latest first */
-    uint64_t renewed; /* bit i % 64: such a row has an event for the family's counter i */
+    uint64_t renewed; /* bit i % 64: an evaluated row has an event for the family's counter i */
 };
 
 struct counter_pause counter_pause_empty(void);
@@ -24,8 +25,8 @@ void counter_pause_merge(struct counter_pause *to, const struct counter_pause *f
 /* Collective. Merges the rows of all members. */
 enum status counter_pause_unite(struct counter_pause *own, const struct team *team, struct counter_pause *out,
                                 struct error *err) MUST_USE;
-/* Collective. pauses[plan->n_families] have this member's rows. The leader logs at most one line,
- * which begins with `what`. */
+/* Warns if the counters are stale for the evaluated rows. Collective. pauses[plan->n_families] have this member's
+ * rows. The leader logs at most one line, which begins with `what`. */
 enum status counter_pause_warn(struct counter_pause *pauses, const struct counter_plan *plan, const struct team *team,
                                const char *what, struct error *err) MUST_USE;
 

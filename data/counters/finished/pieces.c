@@ -119,7 +119,7 @@ static enum status run_piece(struct pieces *p, struct text set, struct error *er
     return settle(p, err);
 }
 
-/* The rows have one key and one time. */
+/* Runs a bin whose rows have one key and one time, and so may be cut anywhere. */
 static enum status run_equal_rows(struct pieces *p, const struct spool *spool, size_t bin, struct error *err)
 {
     for (size_t chunk = 0; chunk < spool_n_chunks(spool, bin); chunk++) {
@@ -177,7 +177,7 @@ static enum status choose_pivots(struct pieces *p, const struct spool *spool, si
     return ST_OK;
 }
 
-/* Bin 2i has the rows just below pivot i, and bin 2i + 1 those that equal it. */
+/* Returns a record's bin. Bin 2i has the rows just below pivot i, and bin 2i + 1 those that equal it. */
 static size_t bin_of(const struct pivots *pivots, const struct counter_record *r)
 {
     const struct pivot row = {r->key, r->time};
@@ -207,7 +207,8 @@ static enum status divide(struct pieces *p, const struct spool *spool, size_t bi
     return ST_OK;
 }
 
-/* Each level of division has half the memory of the one above it. */
+/* Runs a bin, and first divides it if it is too large. Each level of division has half the memory of the one above
+ * it. */
 static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin, uint64_t memory, struct error *err)
 {
     struct text set;

@@ -9,33 +9,33 @@
 
 struct planned_family {
     struct counter_family family;
-    size_t first; /* its counters are the plan's from this one on */
+    size_t first; /* the plan's index of the family's first counter */
     size_t n_lists;
-    /* Either all its counters go on from snapshots, or none does. */
+    /* has_snapshots: all of the family's counters go on from snapshots; otherwise none does. */
     bool has_snapshots, is_by_key;
-    double end;   /* the latest counter_snapshot_end() of those; an *old* row is no later */
+    double end;   /* the latest counter_snapshot_end() of its snapshots; an *old* row is no later */
     size_t alone; /* the index of the family that has just its first counter; the others follow */
 };
 
-/* The plan's counters are those that were asked for, in the order of their families. */
+/* The counters that were asked for, in the order of their families. */
 struct counter_plan {
     const struct data_cfg *data;
     struct arena arena;
     size_t n;
     const struct counter_cfg **counters; /* [n] */
     size_t *which;                       /* [n] the index of each in data->counters */
-    size_t *asked;                       /* [n] and among those that were asked for */
+    size_t *asked;                       /* [n] the index of each among those that were asked for */
     struct counter_snapshots *snapshots; /* [n] */
-    /* [n] The same by age, the newest first. One that a counter lacks is empty. */
+    /* [n] The counters' snapshots by age, the newest first. One that a counter lacks is empty. */
     struct counter_snapshot *by_age[COUNTER_MOST_SNAPSHOTS];
     /* Groups with old rows are worked on counter by counter, so families of one counter follow the real ones. */
     struct planned_family *families; /* [n_with_alone] */
     size_t n_families, n_with_alone;
-    const char *dir;     /* for the temporary files that this host's disk cannot take */
-    struct text columns; /* of the rows' fingerprints; at first those of the past */
+    const char *dir;     /* the folder for temporary files that this host's disk cannot take */
+    struct text columns; /* the columns of the rows' fingerprints; at first those of the past */
 };
-/* which[n] are indices into data->counters, which go on from the snapshots in `past`. Close the
- * plan even if this fails. */
+/* Plans the counting of which[n], which are indices into data->counters, and go on from the snapshots in `past`.
+ * Close the plan even if this fails. */
 enum status counter_plan_open(const struct data_cfg *data, const size_t *which, size_t n, struct text past,
                               struct counter_plan *out, struct error *err) MUST_USE;
 void counter_plan_close(struct counter_plan *plan);
@@ -47,11 +47,11 @@ static inline const struct counter_snapshot *counter_plan_newest(const struct co
 
 /* The shares of data.join_memory, in 16ths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4, /* of the rows whose groups this member has */
+    MEMORY_OF_RECORDS = 4, /* the records of the rows whose groups this member has */
     MEMORY_OF_PIECES = 4,  /* the records and states that are being worked on */
-    MEMORY_OF_VALUES = 4,  /* of the rows that this member has read */
-    MEMORY_OF_ITEMS = 2,   /* the ids that their lists share */
-    MEMORY_OF_LINES = 1,   /* the numbers of their lines */
+    MEMORY_OF_VALUES = 4,  /* the values of the rows that this member has read */
+    MEMORY_OF_ITEMS = 2,   /* the ids that the rows' lists share */
+    MEMORY_OF_LINES = 1,   /* the line numbers of the rows */
     MEMORY_OF_MESSAGES = 1
 };
 static inline uint64_t counter_memory(const struct counter_plan *plan, enum counter_memory share)
@@ -65,7 +65,8 @@ static inline struct spool counter_spool(const struct counter_plan *plan, uint64
     return (struct spool){.memory = memory, .dir = plan->dir, .has_records = true};
 }
 
-/* A message exists in the buffers of its sender, of the transport and of its receiver, and in the inbox. */
+/* Returns the bytes of one round of messages. A message exists four times: in the buffers of its sender, of the
+ * transport and of its receiver, and in the inbox. */
 static inline uint64_t counter_round_bytes(const struct counter_plan *plan)
 {
     return counter_memory(plan, MEMORY_OF_MESSAGES) / 4;

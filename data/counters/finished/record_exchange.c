@@ -5,7 +5,7 @@
 
 #include "common/base/mem.h"
 
-/* A member alone waits for nobody, so its rounds stay within the processor's cache. */
+/* The most bytes of a round. A member alone waits for nobody, so its rounds stay within the processor's cache. */
 enum { MOST_ROUND_BYTES = 1 << 20, MOST_ROUND_BYTES_ALONE = 1 << 16 };
 
 static void empty_buffers(struct record_exchange *x)
@@ -46,7 +46,8 @@ static enum status take_message(void *arg, size_t from, struct text bytes, struc
     return x->take(x->arg, from, (struct text){bytes.s + sizeof done, bytes.n - sizeof done}, err);
 }
 
-/* A round fails at all members or at none, so no further round follows a failure. */
+/* Swaps the buffers of all members once. A round fails at all members or at none, so no further round follows a
+ * failure. */
 static enum status run_round(struct record_exchange *x, enum status mine, uint64_t done, struct error *err)
 {
     enum status st = team_agree(x->team, mine, err);

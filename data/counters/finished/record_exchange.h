@@ -17,14 +17,14 @@
 
 #include "common/base/team.h"
 
-/* Set the first four members, and zero the rest. */
+/* An exchange of records among a team. Set the first four members, and zero the rest. */
 struct record_exchange {
     const struct team *team;
     uint64_t memory; /* bytes that a member may receive in one round */
     team_take *take; /* is given whole records, whose sizes are multiples of 8 */
     void *arg;
     struct buffer *out;    /* [members] */
-    struct buffer *filled; /* that was last given out, when it had `filled_from` bytes */
+    struct buffer *filled; /* the buffer that was last given out, when it had `filled_from` bytes */
     size_t filled_from;
     uint64_t round_bytes, most_round_bytes;
     bool all_done, has_failed;

@@ -30,35 +30,35 @@ struct scan {
     struct expr *where;      /* or NULL */
     bool *repeated, *cut;    /* [n_files] */
     bool *learns_prior;      /* [plan->n] */
-    struct bad_rows ignored; /* the main pass reports them */
+    struct bad_rows ignored; /* bad rows, which the main pass reports */
     struct raw *raw;
     struct record_exchange exchange;
     struct parcel_inbox inbox;
     struct scanner *scanners;
     size_t n_scanners, turn_bytes;
-    size_t n_bins;          /* of one family at all members */
-    _Atomic size_t n_taken; /* of the member's ranges */
+    size_t n_bins;          /* the bins of one family at all members */
+    _Atomic size_t n_taken; /* the member's ranges that threads have taken */
     pthread_mutex_t lock;   /* for `cut`, and for looking at the columns of a file */
 };
 
 /* One thread. */
 struct scanner {
     struct scan *scan;
-    struct counter_lines *lines; /* or NULL */
+    struct counter_lines *lines; /* numbers the rows; or NULL */
     struct counter_reading *reading;
     struct counter_row *rows; /* [plan->n] of the current row */
     struct text *where_inputs;
     struct expr_scratch *scratch;
     struct bad_rows ignored;
     struct raw *range_reader;
-    const struct raw_range *range; /* that is being read, or NULL */
+    const struct raw_range *range; /* the range that is being read, or NULL */
     uint64_t checked_file;
     double range_done;
-    struct counter_records seen; /* what it knows of its rows; the spool stays empty */
+    struct counter_records seen; /* what the thread knows of its rows; the spool stays empty */
     struct counter_timeline timeline;
     struct buffer listed; /* for spec->copies */
 
-    /* Of the current turn. */
+    /* The buffers of the current turn. */
     struct buffer *bins;    /* [n_families][n_bins] */
     struct buffer *parcels; /* [members] */
     size_t n_bytes, n_rows;
@@ -137,7 +137,7 @@ void counter_records_close(struct counter_records *r)
 
 /* ---- one row ---- */
 
-/* ST_DATA means a bad row. */
+/* Reads every counter's group and event from a row. ST_DATA means a bad row. */
 static enum status read_row(struct scanner *t, const struct raw_row *row, struct error *err)
 {
     const struct scan *s = t->scan;
@@ -222,7 +222,7 @@ static enum status add_records(struct scanner *t, uint64_t tag, bool is_repeated
     return ST_OK;
 }
 
-/* A row on which the condition fails is a bad row of the source, and so is not selected. */
+/* Whether `where` selects a row. One on which it fails is a bad row of the source, and so is not selected. */
 static bool is_selected(struct scanner *t, const struct raw_row *row)
 {
     const struct scan *s = t->scan;
@@ -261,8 +261,8 @@ static enum status take_records(void *records, UNUSED size_t thread, struct parc
 
 /* ---- one range ---- */
 
-/* The first file decides which counters are computed. A later file with a column of
- * such a name is an error, because its values would be silently replaced. */
+/* Refuses a later file that has a column with a counter's name, because its values would be silently replaced. The
+ * first file decides which counters are computed. */
 static enum status check_later_file(const struct scan *s, const char *file, struct error *err)
 {
     struct source_cfg one = *s->spec->source;
@@ -289,7 +289,7 @@ static void note_progress(struct scanner *t, double done)
     t->range_done = done;
 }
 
-/* Leaves t->range NULL if all are taken. */
+/* Takes the member's next range, or leaves t->range NULL if all are taken. */
 static enum status begin_range(struct scanner *t, struct error *err)
 {
     const struct raw_assignment *a = t->scan->spec->assignment;
@@ -344,7 +344,7 @@ static enum status pass_bin(struct scanner *t, size_t i, struct error *err)
     return parcel_pack(label, records, &t->parcels[member], err);
 }
 
-/* The threads begin at different bins, so that they do not queue for each. */
+/* Passes on the records of a thread's bins. The threads begin at different bins, so that they do not queue for each. */
 static enum status pass_bins(struct scanner *t, struct error *err)
 {
     const struct scan *s = t->scan;

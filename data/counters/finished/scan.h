@@ -15,7 +15,8 @@
 /* A family's groups are divided among so many bins of each member. */
 enum { COUNTER_BINS = 64 };
 
-/* The bins of all members, in their order, divide the positions of groups evenly. */
+/* Returns the positions of the groups in one of this member's bins. The bins of all members, in their order, divide
+ * the positions evenly. */
 static inline struct positions counter_bin_range(const struct team *team, size_t bin)
 {
     return positions_part(ALL_POSITIONS, team_self(team) * COUNTER_BINS + bin, team_size(team) * COUNTER_BINS);
@@ -30,36 +31,38 @@ struct counter_records {
     const struct counter_plan *plan;
     size_t n_threads;
     struct spool spool;                 /* family f has the bins from f * COUNTER_BINS on */
-    struct counter_first_events *first; /* [plan->n] of the rows that this member has read */
-    /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
+    struct counter_first_events *first; /* [plan->n] the first events among the rows that this member has read */
+    /* [plan->n_families] The times of the rows that this member has read, and after counter_records_finish() of all
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
     struct counter_pause *pauses;      /* [plan->n_families] of this member's rows */
     uint64_t *first_rows;              /* [plan->n_families] as in struct snapshot_times */
-    struct counter_timeline *timeline; /* gets the events of those rows, unless it is NULL */
+    struct counter_timeline *timeline; /* gets the events of this member's rows, unless it is NULL */
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
     struct text columns;
 };
-/* Up to n_threads threads will add records at once. */
+/* Makes empty records, to which up to n_threads threads may add at once. */
 enum status counter_records_open(const struct counter_plan *plan, size_t n_threads, struct counter_records *out,
                                  struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
-/* Collective, after the last scan. */
+/* Gives every member the times of all members' rows. Collective, after the last scan. */
 enum status counter_records_finish(struct counter_records *r, const struct team *team, struct error *err) MUST_USE;
 
 struct counter_scan_spec {
     const struct source_cfg *source;
     const struct raw_assignment *assignment;
-    /* [counter_scan_threads()] Number the rows, which then get values. NULL: they only give events. */
+    /* [counter_scan_threads()] The lists that number the rows, which then get values. NULL: the rows only give
+     * events. */
     struct counter_lines *lines;
     bool events_optional;         /* as in struct counter_reader_spec */
     const double *before;         /* without `lines`: only rows before this time count; or NULL */
-    const struct text_cfg *where; /* the same for the rows that it selects */
+    const struct text_cfg *where; /* without `lines`: only the rows that it selects count; or NULL */
     /* NULL, or lists the rows that only give events. A row with `lines` that it has listed gives none. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);
-/* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
+/* Reads a source's rows, and sends their records to the owners of their groups. Collective; `cut` is as in
+ * raw_count(). A file that is listed twice gives its events once. */
 enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records, bool *cut,
                          struct error *err) MUST_USE;
 

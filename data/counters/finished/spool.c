@@ -18,7 +18,7 @@ enum {
     BYTES_AHEAD = 64,
     LEAST_FILLED = 24 << 10,
     PACKED_AT_ONCE = 256 << 10,
-    /* The kernel lets one thread at a time write to a file. So many keep a disk busy. */
+    /* The kernel lets one thread at a time write to a file. So many files keep a disk busy. */
     MOST_FILES = 8
 };
 
@@ -68,7 +68,7 @@ void spool_drop(struct spool *s, size_t bin)
     b->n_extents = b->max_extents = b->extent_bytes = 0;
 }
 
-/* The kernel takes a while to free the pages of a large file. */
+/* Closes one file, as a step of a parallel loop: the kernel takes a while to free the pages of a large file. */
 static enum status close_file(void *spool, UNUSED size_t thread, size_t i, UNUSED struct error *err)
 {
     spill_file_close(&((struct spool *)spool)->files[i]);
@@ -163,7 +163,8 @@ static bool is_full(const struct spool *s)
     return used > s->memory && used > LEAST_MEMORY;
 }
 
-/* The bin whose turn it is has grown for the longest time, so the chunks are large. */
+/* Writes bins to disk in turn until memory is free. The bin whose turn it is has grown for the longest time, so the
+ * chunks are large. */
 static enum status make_room(struct spool *s, struct error *err)
 {
     enum status st = s->files ? ST_OK : make_files(s, 1, err);
@@ -243,7 +244,7 @@ uint64_t spool_chunk_bytes(const struct spool *s, size_t bin, size_t chunk)
     return chunk < b->n_extents ? b->extents[chunk].n : buffer_at(b, chunk - b->n_extents).n;
 }
 
-/* Appends its bytes to `room`. Packed ones lie behind them meanwhile. */
+/* Appends the bytes of a bin's extent i to `room`. Packed ones lie behind them meanwhile. */
 static enum status read_extent(const struct spool *s, const struct spool_bin *b, size_t i, struct buffer *room,
                                struct error *err)
 {

@@ -11,26 +11,26 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
-/* Set the first three members, and zero the rest. */
+/* Bins of bytes that spill to disk when their memory is used up. Set the first three members, and zero the rest. */
 struct spool {
     uint64_t memory;  /* bytes that the bins may take */
-    const char *dir;  /* the fallback of the temporary files; borrowed */
-    bool has_records; /* as in packing.h; the files then have them packed */
+    const char *dir;  /* the fallback folder of the temporary files; borrowed */
+    bool has_records; /* the bins hold records (packing.h), which the files have packed */
     bool is_shared;
     struct spool_bin *bins;
     size_t n_bins, max_bins;
-    size_t turn; /* counts the bins that have had theirs */
+    size_t turn; /* counts the bins that have been written out in turn */
     uint64_t used;
     struct spill_file *files;
     size_t n_files;
 };
-/* Leaves it empty, and not shared. */
+/* Frees a spool, and leaves it empty and not shared. */
 void spool_close(struct spool *s);
 
 /* Lets so many threads add to an empty spool at once, to the first n_bins bins. */
 enum status spool_share(struct spool *s, size_t n_bins, size_t n_threads, struct error *err) MUST_USE;
 
-/* Unless the spool is shared, bins come into being as they are needed. */
+/* Appends bytes to a bin. Unless the spool is shared, bins come into being as they are needed. */
 enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n, struct error *err) MUST_USE;
 /* Empties a bin. Its part of the file is not used again. */
 void spool_drop(struct spool *s, size_t bin);
@@ -39,8 +39,7 @@ uint64_t spool_bytes(const struct spool *s, size_t bin);
 size_t spool_n_chunks(const struct spool *s, size_t bin);
 uint64_t spool_chunk_bytes(const struct spool *s, size_t bin, size_t chunk);
 
-/* These give one chunk, or the whole bin. The bytes lie in the spool or in `room`, and are aligned
- * to 8. */
+/* Read one chunk of a bin, or the whole bin. The bytes lie in the spool or in `room`, and are aligned to 8. */
 enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk, struct buffer *room, struct text *out,
                              struct error *err) MUST_USE;
 enum status spool_read(const struct spool *s, size_t bin, struct buffer *room, struct text *out,

@@ -13,10 +13,10 @@ enum {
     FAR_AHEAD_S = 86400,
     LEAST_PENDING = 1 << 16, /* so many events cost a run no time worth saving */
     REPEATED_ONE_IN = 8,
-    FEW_ONE_IN = 100 /* events; more than that are a log that goes on after a pause */
+    FEW_ONE_IN = 100 /* "few" is one in so many events; more are a log that goes on after a pause */
 };
 
-/* The rows may repeat the events of the snapshots, so a period counts as the larger number. */
+/* The events of one period. The rows may repeat the events of the snapshots, so it counts as the larger number. */
 struct timeline_period {
     double begin;
     uint64_t n_read, n_earlier, n_unknown;
@@ -81,8 +81,9 @@ static uint64_t events_in(const struct timeline_period *p)
     return p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
 }
 
-/* The next run probably reaches back about as far as this one. Every pending event costs it time, so a
- * chain of runs must not pile them up. This leaves the periods in another order than their keys. */
+/* Returns the time from which events may stay pending. The next run probably reaches back about as far as this one.
+ * Every pending event costs it time, so a chain of runs must not pile them up. This leaves the periods in another
+ * order than their keys. */
 static double find_horizon(struct counter_timeline *t, uint64_t most)
 {
     uint64_t n = 0, n_read = 0;
@@ -141,7 +142,7 @@ enum status counter_timeline_unite(struct counter_timeline *t, const struct team
     return st;
 }
 
-/* Collective. The same with the pending ones. */
+/* Fills an empty timeline with the events of all members and the snapshots' pending ones. Collective. */
 static enum status gather(const struct counter_timeline *t, const struct counter_plan *plan, const struct team *team,
                           struct counter_timeline *all, struct error *err)
 {
@@ -176,8 +177,9 @@ static double first_full_stretch(struct counter_timeline *t, double least)
     return -(double)INFINITY;
 }
 
-/* Late conversions are a small part of their periods. Two days that overlap by some hours fill whole periods,
- * but these are a small part of the rows. Rows from before the first pending event tell nothing. */
+/* Finds whether the rows deliver a period again. Late conversions are a small part of their periods. Two days that
+ * overlap by some hours fill whole periods, but these are a small part of the rows. Rows from before the first
+ * pending event tell nothing. */
 static struct redelivery find_redelivery(struct counter_timeline *t)
 {
     double first = INFINITY;

@@ -8,14 +8,15 @@
 #include "data/counters/finished/plan.h"
 #include "data/counters/overlap.h"
 
-/* A zeroed struct is empty. Like a buffer, it remembers that an allocation has failed. */
+/* The events of a log, counted by period. A zeroed struct is empty. Like a buffer, it remembers that an allocation
+ * has failed. */
 struct counter_timeline {
     struct key_set keys;
     struct timeline_period *periods; /* [keys.n] */
     size_t capacity;
     bool failed;
 };
-/* Leaves it empty. */
+/* Frees a timeline, and leaves it empty. */
 void counter_timeline_close(struct counter_timeline *t);
 
 void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);

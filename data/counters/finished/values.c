@@ -16,8 +16,8 @@
 #include "data/counters/finished/spool.h"
 
 enum {
-    MOST_BINS = 1024,     /* that are filled at the same time */
-    PARCEL_BYTES = 16384, /* of records */
+    MOST_BINS = 1024,     /* the most bins that are filled at the same time */
+    PARCEL_BYTES = 16384, /* the bytes of records in a parcel */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
@@ -34,8 +34,8 @@ struct value_record {
     uint64_t family : 64 - COUNTER_TAG_ROW_BITS;
 };
 
-/* A list takes two cells after this one: its bytes, and its `place`. In a message the place is the
- * number of new bytes. In the store it is the offset among its sender's ids, or IN_RECORD. */
+/* One counter's value in a record. A list takes two cells after this one: its bytes, and its `place`. In a message
+ * the place is the number of new bytes. In the store it is the offset among its sender's ids, or IN_RECORD. */
 union value_cell {
     double number;
     struct {
@@ -74,7 +74,8 @@ static size_t fixed_bytes(const struct planned_family *f)
     return sizeof(struct value_record) + n_cells * sizeof(union value_cell);
 }
 
-/* Most families have no list, and the loops over their rows then read no configuration. */
+/* Whether a family's counter i is a list. Most families have none, and the loops over their rows then read no
+ * configuration. */
 static bool is_list(const struct planned_family *f, size_t i)
 {
     return f->n_lists && f->family.counters[i]->kind == COUNTER_LIST;
@@ -209,7 +210,7 @@ static enum status keep_lists(struct counter_values *v, size_t from, const struc
     return ST_OK;
 }
 
-/* Any threads may keep records at once, but only one those with lists from a given sender. */
+/* Stores a record of values. Any threads may do so at once, but only one for those with lists from a given sender. */
 static enum status keep_record(struct counter_values *v, size_t from, const struct value_record *r, struct buffer *room,
                                struct error *err)
 {
@@ -412,7 +413,7 @@ static enum status read_block(const struct counter_values *v, size_t index, stru
     return ST_OK;
 }
 
-/* *in_record is where the next list that is stored in full begins. */
+/* Returns the list that a record's cells describe. *in_record is where the next list that is stored in full begins. */
 static struct counter_value stored_list(const struct counter_values *v, size_t counter, const union value_cell *cell,
                                         const char **in_record)
 {
@@ -454,8 +455,7 @@ ALWAYS_INLINE void fetch(struct text bytes)
     if (bytes.n) __builtin_prefetch(bytes.s + bytes.n - 1);
 }
 
-/* The records of a block and the ids of their lists lie anywhere in memory. So the records of a
- * later row are fetched into the cache, and the lists of a nearer one. */
+/* Prefetches the records of a later row, and the lists of a nearer one, since both lie anywhere in memory. */
 ALWAYS_INLINE void fetch_ahead(const struct counter_values *v, const struct counter_block *b, size_t row)
 {
     const struct counter_plan *plan = v->spec.plan;

@@ -16,13 +16,14 @@ struct counter_values_spec {
     const struct team *team;
     size_t n_threads;
     uint64_t n_rows;   /* above the numbers of the rows that this member has read */
-    size_t n_families; /* of the plan, that may have values */
-    /* [plan->n] in the order of asking, or NULL for texts. A list of COLUMN_KEYS is only hashes. */
+    size_t n_families; /* the plan's families that may have values */
+    /* [plan->n] How each counter is used, in the order of asking, or NULL for texts. A list of COLUMN_KEYS is only
+     * hashes. */
     const enum column_use *uses;
 };
 
 struct counter_values;
-/* All is borrowed, and the team only until counter_values_finish(). */
+/* Creates an empty store of values. All of the spec is borrowed, and the team only until counter_values_finish(). */
 enum status counter_values_create(const struct counter_values_spec *spec, struct counter_values **out,
                                   struct error *err) MUST_USE;
 void counter_values_destroy(struct counter_values *v);
@@ -31,9 +32,9 @@ void counter_values_destroy(struct counter_values *v);
 struct counter_outbox {
     size_t thread;
     struct spool spool;      /* a bin of parcels for each member */
-    struct buffer *unpacked; /* [members] the records of their next parcels */
+    struct buffer *unpacked; /* [members] the records of each member's next parcel */
     size_t n_members;
-    bool has_lists; /* those records */
+    bool has_lists; /* the unpacked records have lists */
     uint64_t *sent; /* [plan->n][members] items_end of the last list for that member */
     struct buffer room;
 };
@@ -41,10 +42,10 @@ void counter_outbox_close(struct counter_outbox *box);
 /* Adds the values of one family, for the member in the row's tag. Threads may share `v`. */
 enum status counter_values_post(struct counter_values *v, struct counter_outbox *box, size_t family, uint64_t tag,
                                 const struct counter_value *values, struct error *err) MUST_USE;
-/* Follows the values of whole groups, in the thread that has posted them. */
+/* Packs the posted values into parcels. Call it after whole groups, in the thread that has posted them. */
 enum status counter_values_pack(const struct counter_values *v, struct counter_outbox *box, struct error *err) MUST_USE;
-/* Empties a packed box. The receiver's inbox gives the parcels to counter_values_take(), with `v` as its
- * argument, while no thread posts. */
+/* Sends the parcels of a packed outbox, and empties it. The receiver's inbox gives them to counter_values_take(),
+ * with `v` as its argument, while no thread posts. */
 enum status counter_values_send(struct counter_outbox *box, struct record_exchange *x, struct error *err) MUST_USE;
 parcel_taker counter_values_take;
 /* Makes the values readable once the exchange has ended. */

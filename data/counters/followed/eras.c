@@ -10,7 +10,7 @@
 #include "common/base/containers/key_sort.h"
 #include "data/counters/followed/parts.h"
 
-/* So many older rows are usual in any delivery. */
+/* So large a fraction of older rows is usual in any delivery. */
 static const double LATE_SHARE = 0.01;
 
 static const struct counter_record *record_at(struct text set, size_t at)
@@ -41,7 +41,7 @@ static double earliest_time(struct text set)
     return time;
 }
 
-/* As snapshot_times.first_row. */
+/* Returns the smallest fingerprint of the set's rows at this time, as snapshot_times.first_row has it. */
 static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
 {
     uint64_t row = UINT64_MAX;
@@ -58,7 +58,8 @@ void loaded_past_close(struct loaded_past *p)
     p->cfg = NULL;
 }
 
-/* The snapshots may be fewer than at the first call, and are then the oldest ones. */
+/* Loads the groups of a counter's snapshots, unless they are loaded. The snapshots may be fewer than at the first
+ * call, and are then the oldest ones. */
 static enum status load_past(struct loaded_past *p, const struct state_files *files, struct overlap *o,
                              struct error *err)
 {
@@ -83,8 +84,8 @@ static uint64_t key_of(const struct sorted_group *group)
 
 KEY_SORT_DEFINE(sort_by_key, struct sorted_group, key_of)
 
-/* The order of the groups decides which are forgotten first, so a replay needs that of their keys. The prior
- * has the index SIZE_MAX. */
+/* Lists the newest snapshot's groups by key. Their order decides which are forgotten first, so a replay needs that
+ * one. The prior has the index SIZE_MAX. */
 static struct sorted_group *list_by_key(const struct overlap *o, size_t *n)
 {
     const struct group_table *t = o->tables;
@@ -141,8 +142,8 @@ static void warn_if_inexact(const struct overlap *o, struct text set)
         log_line(LOG_WARN, "hot", "hot start: counter/%s keeps its states, but %s", o->cfg->name, why);
 }
 
-/* A counter that goes on with other expressions usually reads another log. The rows in which the two
- * overlap cannot be recognised. */
+/* Warns of rows that a changed counter may count twice. A counter that goes on with other expressions usually reads
+ * another log, and the rows in which the two overlap cannot be recognised. */
 static void warn_of_overlap(struct followed_counts *c, struct counting x, struct text set)
 {
     size_t n_rows = 0, n_older = 0;
@@ -196,7 +197,7 @@ static enum status find_verdict(struct dividing *d, struct text set, struct erro
     return ST_OK;
 }
 
-/* The state of an earlier era is made when the group's first row of that era comes. */
+/* Adds a row to the set of an era. The state of an earlier era is made when the group's first row of that era comes. */
 static enum status add_to_era(void *dividing, size_t era, const struct counter_row *row, uint64_t tag,
                               struct error *err)
 {
@@ -212,7 +213,7 @@ static enum status add_to_era(void *dividing, size_t era, const struct counter_r
     return counting_put(d->x, row->key, role, d->group->states[era], err);
 }
 
-/* The states keep their pending events, so a row that repeats one adds nothing. */
+/* Gives a row to its eras. The states keep their pending events, so a row that repeats one adds nothing. */
 static enum status divide_row(struct dividing *d, const struct counter_record *r, struct error *err)
 {
     const struct counter_row row = row_of(d, r);
@@ -226,7 +227,8 @@ static enum status divide_row(struct dividing *d, const struct counter_record *r
     return overlap_divide(eras, &row, r->tag, add_to_era, d, err);
 }
 
-/* A counter without a snapshot gets an empty one, because it must still skip erased ids. */
+/* Divides a set of rows among the eras. A counter without a snapshot gets an empty one, because it must still skip
+ * erased ids. */
 static enum status divide_set(const struct followed_counts *c, struct dividing *d, struct text set, struct error *err)
 {
     struct counter_times *times = &d->x.layer->times[d->x.counter];
@@ -246,7 +248,7 @@ static enum status divide_set(const struct followed_counts *c, struct dividing *
     return ST_OK;
 }
 
-/* An erased id's old rows may come however late. */
+/* Keeps the old rows of erased ids from counting, however late they come. */
 static enum status skip_erased(const struct followed_counts *c, struct counting x, struct divided_set *out,
                                struct error *err)
 {

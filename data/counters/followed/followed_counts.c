@@ -107,7 +107,8 @@ static uint64_t hash_moment(uint64_t key, double time)
     return hash_pair(key, bits);
 }
 
-/* Successive rows of a group often have the same list, which is then stored once. */
+/* Stores a list, and returns its offset. Successive rows of a group often have the same list, which is then stored
+ * once. */
 static size_t keep_items(struct buffer *kept, struct text items)
 {
     bool is_repeated = kept->n >= items.n && !memcmp(kept->text + kept->n - items.n, items.s, items.n);
@@ -199,8 +200,8 @@ static enum status learn_prior(struct counting x, struct counter_first_events *f
     return is_same ? ST_OK : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
-/* The top layer gives the rows their values, and the others take their events. Parked states take
- * them too, so that a group loses nothing if it returns to one. */
+/* Counts a set of rows in one layer. The top layer gives the rows their values, and the others take their events.
+ * Parked states take them too, so that a group loses nothing if it returns to one. */
 static enum status run_set(struct followed_counts *c, struct counting x, const struct divided_set *d, struct text prior,
                            double horizon, struct error *err)
 {
@@ -219,7 +220,8 @@ static enum status run_set(struct followed_counts *c, struct counting x, const s
     return counter_rows_run(&spec, d->sets[ROLE_OWN], err);
 }
 
-/* An older delivery that is accepted later does not show that the log has gone back. */
+/* Advances the counter's clock, and gives the time up to which events may be folded. An older delivery that is
+ * accepted later does not show that the log has gone back. */
 static enum status find_horizon(const struct followed_counts *c, struct counting x, struct text set, double *horizon,
                                 struct error *err)
 {

@@ -23,7 +23,7 @@
 #include "data/counters/arithmetic/rows.h"
 
 struct followed_counts;
-/* The configuration is borrowed. */
+/* Creates empty counts. The configuration is borrowed. */
 enum status followed_counts_create(const struct data_cfg *data, struct followed_counts **out,
                                    struct error *err) MUST_USE;
 void followed_counts_destroy(struct followed_counts *c);
@@ -38,8 +38,8 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
  * `changes` are those of the deliveries since the last commit. */
 enum status followed_counts_begin(struct followed_counts *c, const struct buffer *rows, struct text changes,
                                   struct error *err) MUST_USE;
-/* The value for a row of that delivery, whose key tells the counter. It is missing for any other
- * row, and valid until the next delivery begins. */
+/* Returns a counter's value for a row of the current delivery; the key tells the counter. It is missing for any
+ * other row, and valid until the next delivery begins. */
 struct counter_value followed_counts_find(const struct followed_counts *c, uint64_t key, double time);
 
 /* Appends the sets of a delivery that has been read to the changes of its pass. */
@@ -49,7 +49,7 @@ enum status followed_counts_end(const struct data_cfg *data, const struct buffer
 /* Adds the changes of a pass, or none if it is set aside.
  * Changes to counters with another definition are ignored. ST_DATA if they are damaged. */
 enum status followed_counts_commit(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
-/* The same for passes that were set aside, and are accepted later. */
+/* Commits the changes of passes that were set aside, and are accepted later. */
 enum status followed_counts_commit_accepted(struct followed_counts *c, struct text changes, struct error *err) MUST_USE;
 
 /* ---- the committed groups ---- */
@@ -62,14 +62,15 @@ double followed_counts_until(const struct followed_counts *c, size_t counter);
  * are the same without it. */
 bool followed_counts_need_past(const struct followed_counts *c);
 
-/* The state is valid during the call. It is empty if the group has been forgotten. */
+/* A callback that gets a group's state, which is valid during the call. It is empty if the group has been forgotten. */
 typedef enum status followed_counts_visitor(void *arg, uint64_t key, struct text state, struct error *err);
 /* Visits each group of a counter once, in no useful order. With `only_changed` these are the groups
  * that have changed or been forgotten since followed_counts_restart_changes(), which must have been called. */
 enum status followed_counts_visit(const struct followed_counts *c, size_t counter, bool only_changed,
                                   followed_counts_visitor *visit, void *arg, struct error *err) MUST_USE;
 void followed_counts_restart_changes(struct followed_counts *c);
-/* Whether that has been called. Counts that were just loaded may differ from any version. */
+/* Whether followed_counts_restart_changes() has been called. Counts that were just loaded may differ from any
+ * version. */
 bool followed_counts_know_changes(const struct followed_counts *c);
 
 /* Removes the groups in which an `of` that is just this column has one of n values, given by their
@@ -80,15 +81,15 @@ enum status followed_counts_erase(struct followed_counts *c, const char *column,
 
 /* ---- saving and loading ---- */
 
-/* Appends a few bytes to `head`, and gives the groups. These stay as they are until the next call,
- * whatever is committed meanwhile. */
+/* Saves the counts: appends a few bytes to `head`, and gives the bytes of the groups. These stay as they are until
+ * the next call, whatever is committed meanwhile. */
 enum status followed_counts_save(struct followed_counts *c, struct buffer *head, struct text *groups,
                                  struct error *err) MUST_USE;
 /* Makes followed_counts_load() give a counter the groups of one that it continues
  * (data/counters/arithmetic/continued.h). With NULL it gets none. */
 void followed_counts_continue(struct followed_counts *c, size_t counter, const struct counter_cfg *earlier);
-/* Loads these into a new object. A counter whose definition
- * has changed starts from zero. ST_DATA if they are damaged. */
+/* Loads what followed_counts_save() has given into a new object. A counter whose definition has changed starts from
+ * zero. ST_DATA if the bytes are damaged. */
 enum status followed_counts_load(struct followed_counts *c, struct text head, struct text groups,
                                  struct error *err) MUST_USE;
 

@@ -108,7 +108,7 @@ static enum status index_from(struct group_log *l, size_t at, struct error *err)
 
 /* ---- writing ---- */
 
-/* The caller has made room. */
+/* Appends a record, for which the caller has made room. */
 static void append(struct group_log *l, uint64_t key, size_t owner, struct text bytes)
 {
     size_t at = l->size, length = length_of(bytes.n);

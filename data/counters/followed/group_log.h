@@ -13,12 +13,13 @@
 #include "common/base/containers/sets.h"
 #include "common/base/status.h"
 
-/* Its bytes follow it, padded to a multiple of 8. A record without bytes removes its key. */
+/* The head of a group's record. Its bytes follow it, padded to a multiple of 8. A record without bytes removes its
+ * key. */
 struct group_record {
     uint64_t key;
     uint32_t size;
     uint16_t owner;       /* a number of the caller's */
-    uint16_t is_replaced; /* by a later record */
+    uint16_t is_replaced; /* a later record has replaced this one */
 };
 
 static inline struct text group_record_bytes(const struct group_record *r)
@@ -28,13 +29,13 @@ static inline struct text group_record_bytes(const struct group_record *r)
 
 /* Offsets of records, which the owner moves and compaction adjusts. */
 enum group_place {
-    PLACE_OLDEST,  /* no live record lies before it */
+    PLACE_OLDEST,  /* no live record lies before this offset */
     PLACE_SWEEP,   /* where the search for expired groups goes on */
     PLACE_CHANGES, /* compaction keeps the removals from here on, if the log `keeps_removals` */
     GROUP_PLACES
 };
 
-/* A zeroed struct is an empty log. */
+/* A map from the keys of groups to their bytes, as a log of changes. A zeroed struct is empty. */
 struct group_log {
     char *bytes;
     size_t size, capacity;
@@ -61,13 +62,13 @@ const struct group_record *group_log_find(const struct group_log *l, uint64_t ke
  * a removal. NULL at the end of the log. */
 const struct group_record *group_log_next(const struct group_log *l, uint64_t *at);
 
-/* Replaces a group, or removes it if `bytes` is empty. They must lie outside the log. */
+/* Replaces a group, or removes it if `bytes` is empty. The bytes must lie outside the log. */
 enum status group_log_put(struct group_log *l, uint64_t key, size_t owner, struct text bytes,
                           struct error *err) MUST_USE;
 
 /* Drops the records that have been replaced. */
 enum status group_log_compact(struct group_log *l, struct error *err) MUST_USE;
-/* The same, once they take a third of the log. The cost for each change is then constant. */
+/* Compacts the log once replaced records take a third of it. The cost for each change is then constant. */
 enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 
 /* Brings a copy of the log up to date. It must be the same buffer in all calls. Unless the log has
@@ -75,7 +76,7 @@ enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
 void group_log_mirror(struct group_log *l, struct buffer *copy);
 
 enum { GROUP_DROPPED = UINT16_MAX };
-/* Fills an empty log from such a copy, with the places that it had. A record of owner i goes to
+/* Fills an empty log from a copy of group_log_mirror(), with the places that it had. A record of owner i goes to
  * owners[i] of n, which may be GROUP_DROPPED. ST_DATA if the copy is damaged. */
 enum status group_log_load(struct group_log *l, struct text copy, const uint16_t *owners, size_t n,
                            const uint64_t places[GROUP_PLACES], struct error *err) MUST_USE;

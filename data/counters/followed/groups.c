@@ -13,7 +13,8 @@
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
 
-/* A row adds at most one group, so the search for expired ones outruns their growth. */
+/* The groups that are examined for each row. A row adds at most one group, so the search for expired ones outruns
+ * their growth. */
 enum { SWEPT_PER_ROW = 2 };
 enum { NOTICES_APART_S = 3600 };
 
@@ -48,7 +49,8 @@ static enum status put_copy(struct followed_counts *c, const struct group_record
 
 /* ---- forgetting ---- */
 
-/* A group stays for one more gap or window, so that rows which are late by less find it. */
+/* Whether a group can be forgotten. It stays for one more gap or window, so that rows which are late by less find
+ * it. */
 static bool has_expired(const struct followed_counts *c, const struct group_record *r)
 {
     const struct counter_cfg *cfg = cfg_of(c, r);
@@ -58,8 +60,8 @@ static bool has_expired(const struct followed_counts *c, const struct group_reco
     return expiry + fmax(cfg->gap, cfg->window) < times->present;
 }
 
-/* A group would return to its parked state with its next row (wrong_times.c). One that gets no row
- * returns here, so that published versions have the state that training would use. */
+/* Returns a group to its parked state (wrong_times.c) once the log has reached that state's time. Its next row would
+ * do so too, but published versions must have the state that training would use. */
 static enum status unpark_if_due(struct followed_counts *c, const struct group_record *r, struct error *err)
 {
     const struct group_record parked = *r;

@@ -23,10 +23,10 @@
 struct counter_times {
     struct log_clock clock;
     double folded;  /* no group has folded an event after this time; NaN at first */
-    double present; /* both the clock and the last delivery have reached it; or NaN */
-    double until;   /* of followed_counts_until() */
+    double present; /* a time that both the clock and the last delivery have reached; or NaN */
+    double until;   /* the result of followed_counts_until() */
     uint32_t has_parked;
-    uint32_t era; /* the number of snapshots that it goes on from */
+    uint32_t era; /* the number of snapshots that the counter goes on from */
 };
 
 struct followed_layer {
@@ -39,14 +39,14 @@ struct followed_layer {
 struct counted_value {
     union {
         double number;
-        size_t first; /* of a list's items, in counts.items */
+        size_t first; /* the offset of a list's items in counts.items */
     };
     uint32_t n_items, item_bytes;
 };
 
 /* The groups of a counter's snapshots, while it has not passed their rows. */
 struct loaded_past {
-    const struct counter_cfg *cfg;                     /* NULL: they are not loaded */
+    const struct counter_cfg *cfg;                     /* NULL: the groups are not loaded */
     struct group_table tables[COUNTER_MOST_SNAPSHOTS]; /* the oldest last */
 };
 void loaded_past_close(struct loaded_past *p);
@@ -55,17 +55,17 @@ struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] */
-    /* [data->n_counters] Those under which the groups are loaded. One that differs is reset after
-     * the counter's first delivery. */
+    /* [data->n_counters] The definitions under which the groups are loaded. One that differs is reset after the
+     * counter's first delivery. */
     uint64_t *loaded_definitions;
     struct loaded_past *pasts; /* [data->n_counters] */
     struct followed_layer committed, ended, current;
-    size_t ended_bytes;  /* of the changes that `ended` has */
+    size_t ended_bytes;  /* the bytes of changes that `ended` has */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */
-    double said_full;    /* by clock_seconds() */
+    double said_full;    /* clock_seconds() at the last notice that memory is full */
     struct buffer saved; /* a copy of the committed groups */
 
-    /* Of the delivery that is being read. */
+    /* The distinct keys and times of the delivery that is being read, and their values. */
     struct key_set moments;
     struct counted_value *values; /* [moments.n] */
     size_t max_values;
@@ -112,7 +112,7 @@ struct counting {
 
 /* A group's state, which is valid until the layer changes. It is empty if there is none. */
 struct text counting_find(struct counting x, uint64_t key, enum state_role role);
-/* An empty state removes it. */
+/* Sets a group's state in the layer. An empty state removes it. */
 enum status counting_put(struct counting x, uint64_t key, enum state_role role, struct text state,
                          struct error *err) MUST_USE;
 
@@ -135,11 +135,11 @@ bool followed_is_beyond_past(const struct followed_counts *c, const struct count
 struct divided_set {
     struct text sets[OWNERS_PER_COUNTER];
     struct buffer room[OWNERS_PER_COUNTER];
-    struct counter_first_events first; /* of the prior, with those that the set adds */
+    struct counter_first_events first; /* the prior's events, with those that the set adds */
 };
 void divided_set_close(struct divided_set *d);
-/* Comes before a set is counted. A counter's first set gives it the states of data.counter_past. The
- * result lacks the events that those have already, and may point into the set. */
+/* Divides a set of rows among the states that take them, before it is counted. A counter's first set gives it the
+ * states of data.counter_past. The result lacks the events that those have already, and may point into the set. */
 enum status followed_divide(struct followed_counts *c, struct counting x, struct text set, struct divided_set *out,
                             struct error *err) MUST_USE;
 
@@ -150,7 +150,7 @@ enum status followed_forget(struct followed_counts *c, uint64_t n_rows, struct e
 
 /* ---- the blocks of changes ---- */
 
-/* Changes are a series of blocks, one for each delivery and counter. */
+/* The head of a block of changes. Changes have one block for each delivery and counter. */
 struct followed_block {
     uint64_t definition;
     uint64_t n_released; /* items for common/upgrade; if it is 0, `bytes` of a set follow */

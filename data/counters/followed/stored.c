@@ -7,7 +7,7 @@
 #include "data/counters/followed/parts.h"
 
 static const uint64_t HEAD_MARK = 0x3373746e756f63; /* "counts3" */
-/* Such a head has only the roles before ROLE_FIRST_ERA. */
+/* Marks a head that has only the roles before ROLE_FIRST_ERA. */
 static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* "counts2" */
 
 struct stored_head {

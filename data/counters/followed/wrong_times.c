@@ -15,7 +15,7 @@
 
 enum {
     PERIOD_SAMPLE = 1024,
-    STRAY_S = 2 * 3600 /* from the other rows of its delivery */
+    STRAY_S = 2 * 3600 /* how far a stray time lies from the other rows of its delivery */
 };
 
 static const struct counter_record *record_at(struct text set, size_t at)
@@ -74,7 +74,7 @@ struct jumping {
     struct buffer copy;
 };
 
-/* The layer's own bytes cannot be put into it. */
+/* Copies a state, since the layer's own bytes cannot be put into it. */
 static enum status copy_state(struct jumping *j, struct text state, struct text *out, struct error *err)
 {
     buffer_clear(&j->copy);
@@ -113,7 +113,8 @@ static enum status move_back(struct jumping *j, uint64_t key, struct error *err)
     return counting_put(j->x, key, ROLE_OWN, state, err);
 }
 
-/* A delivery that is itself late says nothing about the present. */
+/* Returns the time after which a state counts as in the future. A delivery that is itself late says nothing about
+ * the present, and gives INFINITY. */
 static double begin_of_future(const struct log_clock *clock, struct time_span period)
 {
     bool is_late = log_clock_is_confirmed(clock) && log_clock_judge(clock, period.last) == TIME_BEHIND;

@@ -7,9 +7,9 @@
 
 /* The events of a state that have not been matched or passed. */
 struct unmatched {
-    double n_folded; /* of the last moment */
+    double n_folded; /* the folded events of the last moment */
     struct counter_walk *walk;
-    struct counter_event next; /* of the pending ones */
+    struct counter_event next; /* the next pending event */
     bool has_next;
 };
 
@@ -67,7 +67,8 @@ static bool lists(const struct counter_holding *h, struct text id)
     return false;
 }
 
-/* A list without times has each id once. Equal events are neighbours in the order of folding. */
+/* Removes the events whose ids a list without times has already, since it has each id once. Equal events are
+ * neighbours in the order of folding. */
 static size_t drop_listed(const struct counter_holding *h, struct counter_event *events, size_t n)
 {
     size_t kept = 0;

@@ -15,13 +15,14 @@ struct counter_holding {
     /* The latest time of the log that is believed. A row with a wrong time in the future does not
      * make the state hold the rows between the two. */
     double until;
-    /* The state then does not tell the row of an event, and holds all rows of its last moment. */
+    /* The counter reads an event log. Its state then does not tell the row of an event, and holds all rows of its
+     * last moment. */
     bool reads_event_log;
-    double wait; /* the shortest of those logs */
+    double wait; /* the shortest `wait` of the event logs that the counter reads */
 };
 
-/* Removes the held ones from events[n], which stay in the order of folding, and returns how many
- * are left. `w` is only used for its memory. */
+/* Removes from events[n] those that the state has already, and returns how many are left. They stay in the order of
+ * folding. `w` is only used for its memory. */
 size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h, struct counter_event *events,
                          size_t n);
 

@@ -14,9 +14,9 @@ struct event_group {
     size_t n;
 };
 
-/* A zeroed struct is ready after request_events_clear(). */
+/* The events of one request. A zeroed struct is ready after request_events_clear(). */
 struct request_events {
-    double latest;              /* time of any row among them; -INFINITY: there is none */
+    double latest;              /* the latest time of the request's rows; -INFINITY: there is none */
     struct event_group *groups; /* [n_groups] in the order of counter and key */
     size_t n_groups, max_groups;
     /* Private. */

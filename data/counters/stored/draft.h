@@ -6,8 +6,8 @@
 
 struct drafted_counter {
     struct counter_snapshot snapshot; /* the caller sets its times, columns and is_by_key */
-    double old_until;                 /* the caller may set it */
-    uint64_t n_old;                   /* pending events that are no later than that */
+    double old_until;                 /* the time up to which n_old counts; the caller may set it */
+    uint64_t n_old;                   /* pending events that are no later than old_until */
     struct key_set period_keys;
     struct snapshot_period *periods; /* [period_keys.n] */
     size_t max_periods;
@@ -17,10 +17,11 @@ struct snapshot_draft {
     struct counter_family family;
     struct state_writer *writer;
     struct drafted_counter *counters; /* [family.n] */
-    struct snapshot_block block;      /* that is being filled */
+    struct snapshot_block block;      /* the block that is being filled */
     struct buffer bytes, blocks, group;
 };
-/* Close the draft even if this fails. A zeroed one is closed already. */
+/* Begins one thread's part of a family's new snapshots. Close the draft even if this fails. A zeroed one is closed
+ * already. */
 enum status snapshot_draft_open(struct counter_family family, struct state_writer *writer, struct snapshot_draft *out,
                                 struct error *err) MUST_USE;
 void snapshot_draft_close(struct snapshot_draft *d);
@@ -28,7 +29,7 @@ void snapshot_draft_close(struct snapshot_draft *d);
  * order of their hashes. */
 enum status snapshot_draft_add(struct snapshot_draft *d, const struct group_table *t, size_t group,
                                const struct marked_state *states, struct error *err) MUST_USE;
-/* The same for a group whose states have been coded already. */
+/* Like snapshot_draft_add(), for a group whose states have been encoded already. */
 enum status snapshot_draft_add_coded(struct snapshot_draft *d, const struct coded_group *group,
                                      const struct marked_state *states, struct error *err) MUST_USE;
 enum status snapshot_draft_end_range(struct snapshot_draft *d, struct error *err) MUST_USE;

@@ -46,7 +46,7 @@ static enum status need_words(struct group_table *t, size_t n, struct error *err
     return ARRAY_NEED(t->words, t->max_words, t->n_words + n + 1, WHAT, err);
 }
 
-/* The state lies just after the table's words. */
+/* Gives a group the state that has been written just after the table's words. */
 static void adopt(struct group_table *t, size_t group, size_t counter, struct marked_state s)
 {
     const size_t n = s.state.n / sizeof *t->words;
@@ -86,7 +86,7 @@ enum status group_table_sort(struct group_table *t, struct error *err)
 struct loader {
     struct group_table *table;
     const struct group_loading *from;
-    size_t *counters, n_counters; /* that share the current blocks, in the order of their slots */
+    size_t *counters, n_counters; /* the counters that share the current blocks, in the order of their slots */
     uint64_t *name;
     const struct snapshot_block *block;
     struct buffer bytes;

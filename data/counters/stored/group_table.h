@@ -22,7 +22,8 @@ struct positions {
 };
 #define ALL_POSITIONS ((struct positions){0, UINT64_C(1) << 32})
 
-/* A range has n parts of equal width. These give part i, and the part that has a group. */
+/* Divide a range into n parts of equal width. positions_part() gives part i, and positions_part_of() the part that
+ * has a group. */
 static inline struct positions positions_part(struct positions p, size_t i, size_t n)
 {
     const uint64_t width = p.end - p.first;
@@ -43,11 +44,12 @@ struct sorted_group {
     size_t index;
 };
 
-/* A zeroed struct is ready for group_table_begin(). Groups are numbered in the order of adding. */
+/* Groups of a family with their states, numbered in the order of adding. A zeroed struct is ready for
+ * group_table_begin(). */
 struct group_table {
     struct counter_family family;
-    /* Converted groups may lack the parts of their keys. A counter with such groups is alone in its family,
-     * and a group's name is its key. */
+    /* Whether a group's name is its key, as for converted groups that lack the parts of their keys. Such a counter
+     * is alone in its family. */
     bool is_by_key;
     size_t n_name;
     struct key_set hashes;
@@ -65,7 +67,7 @@ static inline const uint64_t *group_table_name(const struct group_table *t, size
 {
     return t->names + group * t->n_name;
 }
-/* `seed` is counter_key_begin() of a counter. */
+/* Returns a group's key in one counter. `seed` is counter_key_begin() of that counter. */
 static inline uint64_t group_table_key(const struct group_table *t, size_t group, uint64_t seed)
 {
     return t->is_by_key ? t->names[group] : group_hash(seed, group_table_name(t, group), t->n_name);
@@ -80,7 +82,7 @@ static inline bool group_table_has(const struct group_table *t, size_t group, si
 {
     return group < t->hashes.n && t->cells[group * t->family.n + counter].at;
 }
-/* The state is empty if there is none, and valid until the table changes. */
+/* Returns a group's state for one counter. It is empty if there is none, and valid until the table changes. */
 static inline struct marked_state group_table_get(const struct group_table *t, size_t group, size_t counter)
 {
     if (!group_table_has(t, group, counter)) return (struct marked_state){0};
@@ -108,7 +110,8 @@ struct group_loading {
      * have the same blocks. */
     struct buffer *others;
 };
-/* Reads only the blocks of the range, and checks each state. ST_NOINPUT names a damaged file. */
+/* Loads the groups of a range from snapshots. It reads only the blocks of that range, and checks each state.
+ * ST_NOINPUT names a damaged file. */
 enum status group_table_load(struct group_table *t, const struct group_loading *from, struct error *err) MUST_USE;
 
 #endif

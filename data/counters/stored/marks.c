@@ -84,7 +84,7 @@ enum status counter_marks_sort(struct buffer *marks, struct error *err)
     return ST_OK;
 }
 
-/* Both are sorted. Returns how many it has removed. */
+/* Removes `these` marks from the others, and returns how many it has removed. Both lists are sorted. */
 static size_t remove_marks(struct buffer *from, const struct buffer *these)
 {
     struct counter_mark *v = (void *)from->text;
@@ -117,7 +117,8 @@ enum status counter_marks_unite(struct buffer *marks, struct buffer *earlier, st
 
 /* ---- finding ---- */
 
-/* Fingerprints are spread evenly, so the search begins where this one should lie. */
+/* Finds the first mark from this event on. Fingerprints are spread evenly, so the search begins where this one
+ * should lie. */
 static size_t first_mark_from(struct counter_marks marks, uint64_t event)
 {
     if (!marks.n) return 0;

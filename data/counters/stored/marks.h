@@ -10,7 +10,7 @@ struct counter_mark {
     uint64_t row;
 };
 
-/* Equal events of one group have the same fingerprint. */
+/* Hashes an event. Equal events of one group have the same fingerprint. */
 uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e);
 /* The *identity* of an event that a row with this fingerprint has given. With the fingerprint 0, it
  * is that of an equal event without a mark. */
@@ -22,10 +22,10 @@ struct counter_kept {
     uint64_t key;
     const uint64_t *marks;
 };
-/* `marks` are as in struct marked_state, or NULL. */
+/* Begins to go through a state's pending events. `marks` are as in struct marked_state, or NULL. */
 struct counter_kept counter_kept_begin(const struct counter_cfg *cfg, uint64_t key, struct text state,
                                        const uint64_t *marks);
-/* mark->row is 0 for an event without a mark. */
+/* Gives the next pending event and its mark, or returns false. mark->row is 0 for an event without a mark. */
 bool counter_kept_next(struct counter_kept *k, struct counter_event *event, struct counter_mark *mark);
 
 /* Appends a struct counter_mark for each marked event of a group. */

@@ -62,7 +62,7 @@ static uint64_t unmixed(uint64_t x)
     return x ^ x >> 30 ^ x >> 60;
 }
 
-/* With a single `of`, a state does not store its part, but hash_pair() can be undone. */
+/* Recovers the part of a key with a single `of`. A state does not store it, but hash_pair() can be undone. */
 static uint64_t only_part(uint64_t seed, uint64_t key)
 {
     const uint64_t rotated = unmixed(key) - unmixed(hash_pair(seed, 0));
@@ -88,7 +88,7 @@ enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, 
     return group_table_put(&g->table, group, 0, counter_marks_find(marks, g->cfg, key, state, &g->found_marks), err);
 }
 
-/* In a list of groups, its state follows it. */
+/* The head of an entry in a list of groups. The group's state follows it. */
 struct listed_group {
     uint64_t key, size;
 };

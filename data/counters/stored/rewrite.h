@@ -8,7 +8,7 @@
 
 /* Appends a group, or the prior, to a list of groups. */
 void counter_groups_add(struct buffer *groups, uint64_t key, struct text state);
-/* Writes such a list. It works out times.folded. */
+/* Writes a list from counter_groups_add() as a snapshot. It works out times.folded. */
 enum status counter_past_of_groups(const struct counter_cfg *cfg, struct snapshot_times times, struct text groups,
                                    struct state_writer *writer, struct buffer *past, struct error *err) MUST_USE;
 

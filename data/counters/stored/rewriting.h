@@ -12,12 +12,12 @@ struct rewriting {
     struct buffer marks, found_marks, state;
 };
 
-/* The new snapshot gets the times, the prior, the columns and the kind of names of `like`. */
+/* Begins a new snapshot with the times, the prior, the columns and the kind of names of `like`. */
 enum status rewriting_open(struct rewriting *g, const struct counter_snapshot *like, struct state_writer *writer,
                            struct error *err) MUST_USE;
 /* Whether the parts in a state do not give its key. */
 bool rewriting_lacks_parts(const struct counter_cfg *cfg, uint64_t key, struct text state);
-/* Adds a group that is known by its key, with its share of the sorted `marks`. */
+/* Adds a group that is known by its key, with those of the sorted `marks` that belong to it. */
 enum status rewriting_add(struct rewriting *g, uint64_t key, struct text state, struct text marks,
                           struct error *err) MUST_USE;
 /* Writes the added groups. */

@@ -85,7 +85,8 @@ void state_file_name_in(struct state_file *file, const char *folder)
 
 /* ---- writing ---- */
 
-/* An export of an earlier release's checkpoint must work where no folder but its output is writable. */
+/* Opens a file without a name, in memory if the folder is not writable. An export of an earlier release's checkpoint
+ * must work where only its output is. */
 static enum status open_unnamed(const char *folder, int *fd, struct error *err)
 {
     enum status st = scratch_open(folder, fd, err);
@@ -140,7 +141,8 @@ static void name_blocks(struct buffer *snapshots, uint64_t id)
         for (size_t i = 0; i < s.n_blocks; i++) ((struct snapshot_block *)s.blocks)[i].file = id;
 }
 
-/* Whoever takes a file from the cache verifies it, and a checkpoint syncs its own. */
+/* Gives a complete file its name, without syncing it. Whoever takes a file from the cache verifies it, and a
+ * checkpoint syncs its own. */
 static enum status close_named(struct state_writer *w, struct state_file *file, struct state_files *files,
                                struct error *err)
 {

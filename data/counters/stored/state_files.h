@@ -14,14 +14,15 @@
 
 struct state_file {
     uint64_t id, bytes;
-    int fd;              /* -1: this process has not opened it */
+    int fd;              /* -1: this process has not opened the file */
     char sha256[65];     /* empty until a checkpoint needs it */
-    bool is_temporary;   /* it has a name only until the other workers have opened it */
-    bool is_shared;      /* it has been verified, and all workers have opened it */
-    char path[PATH_MAX]; /* at which other processes find it; empty: it has no name */
+    bool is_temporary;   /* the file has a name only until the other workers have opened it */
+    bool is_shared;      /* the file has been verified, and all workers have opened it */
+    char path[PATH_MAX]; /* where other processes find the file; empty: it has no name */
 };
 
-/* A zeroed struct is empty. Any number of threads may read blocks while nobody changes it. */
+/* A set of files of counters' states. A zeroed struct is empty. Any number of threads may read blocks while nobody
+ * changes it. */
 struct state_files {
     struct state_file *v;
     size_t n, capacity;
@@ -32,7 +33,7 @@ struct state_file *state_files_find(const struct state_files *files, uint64_t id
 enum status state_files_add(struct state_files *files, const struct state_file *file, struct error *err) MUST_USE;
 /* Closes the file at this index, and puts the last one in its place. */
 void state_files_remove(struct state_files *files, size_t i);
-/* Replaces the buffer's contents. ST_NOINPUT if the block is missing or damaged. */
+/* Reads a block in place of the buffer's contents. ST_NOINPUT if the block is missing or damaged. */
 enum status state_files_read(const struct state_files *files, const struct snapshot_block *block, struct buffer *out,
                              struct error *err) MUST_USE;
 enum status state_files_damaged(const struct state_files *files, const struct snapshot_block *block, struct error *err);
@@ -45,7 +46,7 @@ void state_file_name_in(struct state_file *file, const char *folder);
 struct state_watcher {
     void (*see)(void *arg, uint64_t offset, struct text bytes);
     void *arg;
-    uint64_t id; /* of the file, once it is complete; else 0 */
+    uint64_t id; /* the file's id once it is complete; else 0 */
 };
 
 struct state_writer {
@@ -53,20 +54,21 @@ struct state_writer {
     const char *folder;
     bool is_named;
     struct atomic_file file;
-    pthread_mutex_t lock; /* of the sum and the watcher */
+    pthread_mutex_t lock; /* guards the sum and the watcher */
     struct file_sum sum;
 };
-/* A file without a name ends with its last descriptor. The folder is borrowed. */
+/* Begins a file of states in a folder, which is borrowed. A file without a name ends with its last descriptor. */
 enum status state_writer_open(const char *folder, bool is_named, struct state_writer *out, struct error *err) MUST_USE;
 /* Appends the bytes, and sets the offset, the size and the checksum of their block. Thread-safe. */
 enum status state_writer_add(struct state_writer *w, struct text bytes, struct snapshot_block *block,
                              struct error *err) MUST_USE;
-/* With `written` ST_OK, the file joins the others unless it is empty. All blocks of `snapshots`, which are
- * those that were written, get its id. */
+/* Ends the writing. With `written` ST_OK, the file joins `files` unless it is empty. All blocks of `snapshots`,
+ * which are those that were written, get its id. */
 enum status state_writer_close(struct state_writer *w, enum status written, struct buffer *snapshots,
                                struct state_files *files, struct error *err) MUST_USE;
 
-/* data.cache may not exist: rows are also read by commands that prepare nothing. */
+/* Returns data.cache if it is writable, or else $TMPDIR or /tmp. The cache may not exist: rows are also read by
+ * commands that prepare nothing. */
 const char *state_files_temporary_folder(const struct data_cfg *data);
 
 #endif
