@@ -2,6 +2,6 @@
 #ifndef MTPS_BASE_ROW_BYTES_H
 #define MTPS_BASE_ROW_BYTES_H
 
-enum { ROW_OVERHEAD_BYTES = 29 }; /* its header, and its share of the index */
+enum { ROW_OVERHEAD_BYTES = 29 }; /* a row's header, and its part of the index */
 
 #endif

@@ -10,7 +10,7 @@
 
 struct step_shape {
     uint64_t first_step;
-    /* These three *cut* the rows into batches. The lanes divide the batch, and none is 0. */
+    /* How the rows are *cut* into batches. The lanes divide the batch, and none of the three is 0. */
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
     bool bf16; /* messages are in bf16 */

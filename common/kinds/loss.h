@@ -31,7 +31,7 @@ struct loss_entry {
     /* The loss of one example, which is never negative. *dz gets its derivative by z. */
     double (*value)(double parameter, double z, double y, double *dz);
 
-    /* The rest is optional. */
+    /* The members from here on are optional in a loss's entry. */
     const char *key;   /* the task's key that gives the loss's parameter */
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */

@@ -46,7 +46,7 @@ struct optimizer_entry {
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
-    /* The rest is optional. */
+    /* The members from here on are optional in an optimiser's entry. */
     /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
     /* Adapts the coefficients to an id that occurs in only this fraction of the step's base batches. */

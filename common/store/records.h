@@ -59,7 +59,7 @@ struct side_version {
 
 /* A file of an event log, of which the run directory has a copy. */
 struct event_batch {
-    const char *hash; /* NULL: there is no copy */
+    const char *hash; /* the hash that names the copy; NULL: there is no copy */
     struct text_list files;
     struct file_entry file;
     uint64_t n;    /* the number of its events */
@@ -201,7 +201,7 @@ struct wait_record {
 struct review_record {
     uint64_t pass;
     bool held;                 /* the model is not published */
-    const char *why, *waiting; /* either may be empty */
+    const char *why, *waiting; /* why the model is unfit, and why a new task is not served yet; each may be "" */
     struct text_list released; /* tasks that are served from now on */
 };
 
@@ -244,7 +244,7 @@ struct task_losses {
 struct contest_record {
     uint64_t pass;
     const char *served;            /* the id of the served version */
-    uint64_t side_tables, ranking; /* as in a version_record */
+    uint64_t side_tables, ranking; /* hashes of the side tables and named scores, as in a version_record */
     bool matches;
     const char *why; /* why the model does not match the served version, or "" */
     struct {

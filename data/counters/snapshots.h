@@ -28,9 +28,9 @@ bool counter_past_skips(const struct counter_past *past, const struct counter_cf
 
 /* The times of a snapshot's rows. Each is NaN if it is not known. */
 struct snapshot_times {
-    double origin; /* of the earliest row that the snapshot holds */
-    double first;  /* of the earliest row that the run which made it has read */
-    double latest; /* of the latest row that it holds */
+    double origin; /* the time of the earliest row that the snapshot holds */
+    double first;  /* the time of the earliest row that the snapshot's own run has read */
+    double latest; /* the time of the latest row that the snapshot holds */
     double folded; /* when the latest folded event became known; -INFINITY: none is folded */
     /* The smallest fingerprints of the rows at the times `origin` and `first`; 0: not known. */
     uint64_t origin_row, first_row;
@@ -62,7 +62,7 @@ struct counter_snapshot {
     struct snapshot_times times;
     struct snapshot_totals totals;
     size_t slot;                         /* which of a group's states is this counter's */
-    bool is_by_key;                      /* as in struct group_table */
+    bool is_by_key;                      /* a group's name is its key, as in struct group_table */
     const struct snapshot_block *blocks; /* [n_blocks] ascending */
     const struct snapshot_period *periods;
     size_t n_blocks, n_periods;

@@ -135,7 +135,7 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 /* What the name of a temporary file tells. */
 struct temp_name {
     size_t target_length; /* of the final name; 0 if this is no temporary file */
-    const char *holder;   /* NULL in the names of earlier releases */
+    const char *holder;   /* the writer's name; NULL in the names of earlier releases */
     bool was_locked;
 };
 

@@ -51,7 +51,7 @@ struct reading {
     const char *name;
     uint64_t bytes;
     _Atomic uint64_t sum;
-    struct phase phase; /* of thread 0 */
+    struct phase phase; /* the progress, which thread 0 shows */
 };
 
 static enum status read_range(void *reading, size_t thread, size_t i, struct error *err)

@@ -11,7 +11,7 @@ struct rewrite {
     const struct settings *main;
     const struct node *pretrain; /* the section `pretrain`, with its defaults filled in */
     struct node *root;           /* the copy that is rewritten */
-    struct name_match features;  /* of pretrain.features */
+    struct name_match features;  /* matches the names of pretrain.features */
     struct error *err;
 };
 

@@ -17,8 +17,8 @@ struct search {
 
 /* A mapping, or a value in it, as messages and conditions name it. */
 struct place {
-    const char *owner;   /* the element around it, such as "tasks.click"; or "" */
-    const char *path;    /* within the owner */
+    const char *owner;   /* the element around the key, such as "tasks.click"; or "" */
+    const char *path;    /* the key's path within the owner */
     const char *section; /* see struct need_site */
     size_t element;
     struct option_effect effect;
@@ -28,7 +28,7 @@ struct place {
 struct key {
     const struct option *o;
     const struct node *map, *value;
-    const char *section; /* of the mapping */
+    const char *section; /* the section of the key's mapping */
     struct place place;
     enum need shared_need; /* see struct option_group */
 };

@@ -187,7 +187,7 @@ static enum status add_hint(const struct check *c, const struct rule *r)
                       (int)(offer - r->hint), r->hint);
 }
 
-/* The value of the subject's key, or NULL. */
+/* Returns the value of the configuration key behind a rule's subject, or NULL. */
 static const struct node *value_of(const struct check *c, enum trait t, const struct owner *o)
 {
     char key[64], path[sizeof o->path + sizeof key];

@@ -76,7 +76,7 @@ struct bf16_passes {
     void (*narrow)(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y, size_t ldy);
     void (*widen)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y, size_t ldy);
     void (*sum_rows)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum);
-    /* Pads x[rows, n] with zeros to whole pairs and whole panels. */
+    /* Packs x[rows, n] into panels by pairs of rows, padded with zeros to whole pairs and whole panels. */
     void (*pair_rows)(size_t rows, size_t n, struct bf16_source x, struct bf16_panels to);
     /* Stores columns [j, j + n) of a strip from their sums[m, n], with bias, ReLU and mask. */
     void (*finish)(const struct bf16_strip *t, size_t j, size_t n, const float *sums, size_t ld);

@@ -20,7 +20,7 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 
 struct finished_counts {
     struct counter_plan plan;
-    struct counter_lines *lines;   /* of each thread */
+    struct counter_lines *lines;   /* the row numbers of each thread */
     struct counter_values *values; /* NULL: the rows must be counted in another way */
 };
 

@@ -38,7 +38,7 @@ struct glance_spec {
 struct glancer {
     const struct data_cfg *data; /* borrowed */
     bool finds_outcomes;
-    struct glancing *open; /* NULL at first */
+    struct glancing *open; /* the open readers; NULL at first */
 };
 void glancer_close(struct glancer *glancer);
 

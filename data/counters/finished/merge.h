@@ -9,7 +9,7 @@
 struct counter_merge_spec {
     const struct counter_records *records;
     size_t family, counter;           /* the family's index in the plan, and the counter's in that family */
-    const struct group_table *tables; /* as in struct overlap */
+    const struct group_table *tables; /* the groups of the snapshots, the newest first */
     const struct spool *spool;        /* the spool whose `bin` has the records */
     size_t bin;
     bool are_new; /* the verdict of overlap_are_new() */

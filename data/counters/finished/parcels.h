@@ -8,7 +8,7 @@
 struct parcel_label {
     uint32_t from;       /* the sender */
     uint32_t bin : 31;   /* the records' bin, or whatever else the receiver needs to know */
-    bool is_ordered : 1; /* such parcels of one sender are opened by one thread, in their order */
+    bool is_ordered : 1; /* the ordered parcels of one sender are opened by one thread, in their order */
 };
 
 /* Appends a parcel of records (packing.h). */

@@ -10,9 +10,9 @@
 /* The times around the pause between the earlier rows and the evaluated ones. Each side keeps two distinct times,
  * because the outermost one may be wrong. */
 struct counter_pause {
-    double ends[2];   /* of the earlier rows, the latest first */
-    double starts[2]; /* of the evaluated rows, the earliest first; negated */
-    double lasts[2];  /* of the evaluated rows, the latest first */
+    double ends[2];   /* the last times of the earlier rows, the latest first */
+    double starts[2]; /* the first times of the evaluated rows, the earliest first; negated */
+    double lasts[2];  /* the last times of the evaluated rows, the latest first */
     uint64_t renewed; /* bit i % 64: an evaluated row has an event for the family's counter i */
 };
 

@@ -27,7 +27,7 @@ struct scan {
     struct counter_reader *reader;
     const char **columns; /* [n_columns] those of the reader, then those of `where` */
     size_t n_columns;
-    struct expr *where;      /* or NULL */
+    struct expr *where;      /* selects the rows that count; or NULL */
     bool *repeated, *cut;    /* [n_files] */
     bool *learns_prior;      /* [plan->n] */
     struct bad_rows ignored; /* bad rows, which the main pass reports */

@@ -54,10 +54,11 @@ struct counter_scan_spec {
     /* [counter_scan_threads()] The lists that number the rows, which then get values. NULL: the rows only give
      * events. */
     struct counter_lines *lines;
-    bool events_optional;         /* as in struct counter_reader_spec */
+    bool events_optional;         /* rows may lack the columns that only events read */
     const double *before;         /* without `lines`: only rows before this time count; or NULL */
     const struct text_cfg *where; /* without `lines`: only the rows that it selects count; or NULL */
-    /* NULL, or lists the rows that only give events. A row with `lines` that it has listed gives none. */
+    /* Finds copies of earlier rows, or is NULL. It lists the rows that only give events, and a row with `lines` that
+     * it has listed gives none. */
     struct counter_copies *copies;
 };
 size_t counter_scan_threads(const struct raw_assignment *assignment);

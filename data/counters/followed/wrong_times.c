@@ -15,7 +15,7 @@
 
 enum {
     PERIOD_SAMPLE = 1024,
-    STRAY_S = 2 * 3600 /* how far a stray time lies from the other rows of its delivery */
+    STRAY_S = 2 * 3600 /* a time further from the other rows of its delivery is a stray */
 };
 
 static const struct counter_record *record_at(struct text set, size_t at)
