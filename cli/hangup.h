@@ -3,7 +3,7 @@
 #ifndef MTPS_CLI_HANGUP_H
 #define MTPS_CLI_HANGUP_H
 
-/* Call it at the beginning of main(). */
+/* Ignores SIGHUP again if the program was started so. Call it at the beginning of main(). */
 void hangup_keep_ignored(void);
 
 #endif

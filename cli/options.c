@@ -60,7 +60,7 @@ enum status cli_refuse(struct cli_parser *p, const char *format, ...)
 
 /* ---- assignments to configuration keys ---- */
 
-/* One block holds the pointers and, behind them, the texts that are not in argv. */
+/* Allocates one block for the pointers of --set and, behind them, the texts that are not in argv. */
 static enum status make_room_for_sets(struct parser *p, int argc, char **argv)
 {
     size_t pointers = ((size_t)argc + 1) * sizeof(char *), text = 0;
@@ -107,7 +107,7 @@ static bool is_config(const char *word)
     return dot && (!strcmp(dot, ".yaml") || !strcmp(dot, ".yml"));
 }
 
-/* A file, or the example configuration of that name: kuairand-mmoe.yaml,
+/* Sets the configuration to a file, or else to the example of that name: kuairand-mmoe.yaml,
  * configs/kuairand-mmoe.yaml. */
 static void set_config(struct common_args *a, const char *name)
 {
@@ -173,7 +173,7 @@ static enum status append(struct cli_parser *p, const struct cli_option *row, co
     return ST_OK;
 }
 
-/* label: what messages call the row. */
+/* Checks and stores an option's value. `label` is what messages call the option. */
 static enum status store(struct cli_parser *p, const struct cli_option *row, const char *label, char *value)
 {
     TRY(row->address ? address_check(value, p->err) : address_refuse(value, p->err));
@@ -306,7 +306,7 @@ static struct argp_option add_row(struct parser *p, const struct cli_option *row
     return (struct argp_option){row->name, key_of(p, p->n_rows - 1), row->value, flags, row->help, group};
 }
 
-/* Gives n_rows if no row has this name. */
+/* Returns the index of the row with this name, or n_rows if there is none. */
 static size_t find_row(const struct parser *p, const char *name)
 {
     size_t i = 0;
@@ -314,7 +314,7 @@ static size_t find_row(const struct parser *p, const char *name)
     return i;
 }
 
-/* A command's own row replaces a common one of the same name. */
+/* Builds argp's table of options. A command's own row replaces a common one of the same name. */
 static void make_table(struct parser *p)
 {
     struct argp_option *out = p->table;
@@ -327,7 +327,7 @@ static void make_table(struct parser *p)
     }
 }
 
-/* The name must be that of a row. */
+/* Returns the index of the row with this name, which must exist. */
 static size_t row_named(const struct parser *p, const char *name)
 {
     const size_t i = find_row(p, name);
@@ -352,7 +352,7 @@ static bool wants_help(int argc, char **argv)
     return false;
 }
 
-/* argp leaves the program when it has printed its help. */
+/* Set while argp prints its help, after which it ends the program. */
 static bool helping;
 
 static void leave_help(void)
@@ -368,7 +368,7 @@ static error_t help_on_h(int key, char *value, struct argp_state *state)
     return 0;
 }
 
-/* Returns only if the word that asked for help was the value of another option. */
+/* Prints the help and exits. It returns only if the word that asked for help was the value of another option. */
 static void print_help(struct argp argp, int argc, char **argv)
 {
     static const struct argp_option letter[] = {{.key = 'h', .flags = OPTION_HIDDEN}, {0}};
@@ -395,7 +395,7 @@ static const char *value_of(const char *word, int argc, char **argv)
     return "VALUE";
 }
 
-/* An option that is a key of the configuration, or may be one of several. */
+/* Hints at --set if an unknown option is a key of the configuration, or may be one of several. */
 static bool hint_at_key(const char *word, const char *value, const char *place, struct error *err)
 {
     struct key_search found;
@@ -410,7 +410,7 @@ static bool hint_at_key(const char *word, const char *value, const char *place, 
     return found.n > 0;
 }
 
-/* The option that has this value among its choices, as --to has for `--format onnx`. */
+/* Hints at the option that has this value among its choices, as --to has for `--format onnx`. */
 static void hint_at_choice(const struct parser *p, const char *value, struct error *err)
 {
     for (size_t i = 0; i < p->n_rows; i++) {
@@ -427,7 +427,8 @@ static void hint_at_choice(const struct parser *p, const char *value, struct err
     }
 }
 
-/* -o is --output in most commands. In the others, that word means the option that has this letter. */
+/* Hints at the option with the letter -o if the word is --output or --out, as that option is called in most
+ * commands. */
 static bool hint_at_output(const struct parser *p, const char *word, struct error *err)
 {
     if (strcmp(word, "output") != 0 && strcmp(word, "out") != 0) return false;
@@ -506,8 +507,8 @@ static error_t on_argument(int key, char *value, struct argp_state *state)
     return p->status == ST_OK ? 0 : EINVAL;
 }
 
-/* argp and getopt report on stderr in several lines, and leave. They are made to write
- * into a buffer and to come back, so that the error is told like any other. */
+/* Parses the options with argp. It and getopt would report on stderr in several lines, and exit. They are made to
+ * write into a buffer and to return, so that the error is told like any other. */
 static enum status read_options(struct parser *p, const struct argp *argp, int argc, char **argv)
 {
     char *message = NULL;

@@ -27,7 +27,7 @@ struct common_args {
     int verbosity; /* -q -1, -v +1 */
 };
 
-/* Which of them a command takes. Each level includes those before it. */
+/* Which of the shared options a command takes. Each level includes those before it. */
 enum common_options {
     WITH_LOG,   /* -q, -v */
     WITH_JSON,  /* --json */
@@ -75,7 +75,7 @@ struct cli_option {
      * configurations to the next row instead of refusing them. */
     bool several;
 
-    /* The AS_ macros fill the rest. */
+    /* The AS_ macros fill this and the following members. */
     enum cli_type type;
     size_t at, count_at; /* offsets in struct args */
     uint64_t least, most;
@@ -92,7 +92,7 @@ struct cli_option {
 
 #define AS_FLAG(field) .type = CLI_FLAG, .at = CLI_AT(field, bool: 0)
 #define AS_TEXT(field) .type = CLI_TEXT, .at = CLI_AT(field, const char *: 0)
-/* Digits alone, within the limits. */
+/* A whole number from min to max, written as digits alone. */
 #define AS_WHOLE(field, min, max) \
     .type = CLI_WHOLE, .at = CLI_AT(field, uint64_t: 0), .least = (min), .most = (max)
 #define AS_POSITIVE(field, max) .type = CLI_POSITIVE, .at = CLI_AT(field, double: 0), .most = (max)
@@ -154,7 +154,7 @@ enum status cli_parse(const struct cli_syntax *syntax, int argc, char **argv, vo
 
 /* ---- for `read` and `check` ---- */
 
-/* ST_USAGE with this message. */
+/* Gives ST_USAGE with this message. */
 enum status cli_refuse(struct cli_parser *p, const char *format, ...) __attribute__((format(printf, 2, 3))) MUST_USE;
 /* Stores a value as this row would. Its name is used in messages as it is. */
 enum status cli_store(struct cli_parser *p, const struct cli_option *row, char *value) MUST_USE;
@@ -162,7 +162,7 @@ enum status cli_store(struct cli_parser *p, const struct cli_option *row, char *
 void cli_assign(struct cli_parser *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 bool cli_given(const struct cli_parser *p, const char *name);
 
-/* The level of the log that -q and -v ask for, where no configuration has one. */
+/* Sets the level of the log that -q and -v ask for, where no configuration has one. */
 void cli_setup_log(const struct common_args *common);
 
 #endif

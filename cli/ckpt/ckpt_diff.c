@@ -60,7 +60,7 @@ static void print_changes(const struct ckpt_changes *c, const char *name, uint64
         printf("          key %-20" PRIu64 " moved by %.3g\n", c->largest[i].key, c->largest[i].distance);
 }
 
-/* All rows are read and checked before anything is printed. */
+/* Compares the embedding rows. All are read and checked before anything is printed. */
 static enum status compare_rows(struct diff *d, struct error *err)
 {
     for (size_t a = 0; a < ckpt_n_tables(d->a); a++) {

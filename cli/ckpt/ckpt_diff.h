@@ -4,7 +4,7 @@
 
 #include "cli/cli.h"
 
-/* Each of a and b is the path of a checkpoint or of a run directory. */
+/* Prints what differs between a and b. Each is the path of a checkpoint or of a run directory. */
 enum status ckpt_diff(const char *a, const char *b, bool json, struct error *err) MUST_USE;
 
 #endif

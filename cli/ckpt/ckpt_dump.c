@@ -24,7 +24,7 @@ struct dumping {
     struct source_cfg searched; /* the files in which the ids are sought */
     struct sought_ids *tables;  /* [n] */
     size_t n;
-    bool column_is_unnamed; /* of --ids */
+    bool column_is_unnamed; /* the file of --ids has no header for its ids */
     bool lacks_pyarrow;
     struct buffer path; /* of a file in the folder */
 };
@@ -47,7 +47,7 @@ static enum status refuse_table(const struct ckpt *c, const char *name, struct e
     return error_hint(err, ST_NOINPUT, "'mtps ckpt show PATH' lists the tables of a checkpoint");
 }
 
-/* Unless they are named, the tables of waiting ids and of copied rows are left out. */
+/* Chooses the tables to dump. Those of ids that await admission, and of copied rows, are dumped only if named. */
 static enum status choose_tables(struct dumping *d, struct error *err)
 {
     const char *name = d->args->table;
@@ -106,7 +106,7 @@ static enum status find_ids(struct dumping *d, struct error *err)
     return error_hint(err, st, "name the training data with --data FILE, or list the ids with --ids FILE");
 }
 
-/* The first column of several is only a guess, and a wrong one if it has no known id. */
+/* Warns that the ids were guessed to be in the first column of --ids, or fails if that has no known id. */
 static enum status check_first_column(const struct ckpt_table_args *a, size_t n_found, struct error *err)
 {
     const char *name = model_tables_source(a->table);
@@ -190,7 +190,7 @@ static enum status write_table(struct dumping *d, const struct sought_ids *t, st
     return ST_OK;
 }
 
-/* A hot start from the folder would take an earlier dump's other tables too. */
+/* Warns of tables that an earlier dump has left in the folder, because a hot start would take them too. */
 static void warn_of_other_files(const struct dumping *d)
 {
     struct table_folder all = {0};
@@ -215,7 +215,7 @@ static enum status write_tables(struct dumping *d, struct error *err)
     return ST_OK;
 }
 
-/* A name without an ending can only mean a folder if no table is named. */
+/* Whether the output is a folder. A name without an ending can only mean one if no table is named. */
 static bool names_folder(const struct ckpt_table_args *a)
 {
     const char *slash = strrchr(a->output, '/');

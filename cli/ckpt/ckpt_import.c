@@ -14,7 +14,7 @@
 
 struct importing {
     const struct ckpt_table_args *args;
-    const char *vectors, *base; /* the base may be NULL */
+    const char *vectors, *base; /* paths; the base checkpoint may be NULL */
     struct table_folder folder;
     size_t members;
 };
@@ -32,7 +32,7 @@ static bool is_name(const char *name)
     return *name && strlen(name) <= 255;
 }
 
-/* --table names the table of a file, or chooses one of a folder. */
+/* Lists the files to import. --table names the table of a file, or chooses one of a folder. */
 static enum status list_files(struct importing *g, struct error *err)
 {
     const char *table = g->args->table;
@@ -55,7 +55,7 @@ static enum status list_files(struct importing *g, struct error *err)
                      table);
 }
 
-/* A table that the base lacks may be that of a feature which the next run adds. */
+/* Checks that the model has the file's table. Without -c it only warns, since the next run may add the feature. */
 static enum status check_table(const struct importing *g, const struct schema *schema, const struct table_file *file,
                                struct error *err)
 {
@@ -73,7 +73,7 @@ static enum status check_table(const struct importing *g, const struct schema *s
     return error_hint(err, ST_USAGE, "%s", advice);
 }
 
-/* Ids are read as the model's training reads them. */
+/* Reads the vectors, and parses their ids as the model's training does. */
 static enum status read_rows(struct importing *g, struct ckpt *base, struct error *err)
 {
     struct table_model m;

@@ -27,7 +27,7 @@ static enum status bad_line(struct reading *r, enum status st)
     return error_wrap(r->err, st, "%s:%llu", r->path, (unsigned long long)source_lines_number(r->lines));
 }
 
-/* The next line that is not empty; *end at the end of the file. */
+/* Reads the next line that is not empty. Sets *end at the end of the file. */
 static enum status next_line(struct reading *r, struct text *record, bool *end)
 {
     enum source_line kind;
@@ -41,7 +41,7 @@ static enum status next_line(struct reading *r, struct text *record, bool *end)
     return ST_OK;
 }
 
-/* Adds further lines to the record while a quote is open. */
+/* Splits the record into cells, and adds further lines to it while a quote is open. */
 static enum status split_record(struct reading *r, struct text *record)
 {
     enum source_line kind;
@@ -60,13 +60,13 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
     return *end ? ST_OK : split_record(r, record);
 }
 
-/* A cell as text that ends with 0; the record is the reader's to write to. */
+/* Returns cell i as a text that ends with 0. This writes to the record, which is in the reader's buffer. */
 static struct text cell(struct reading *r, struct text record, size_t i)
 {
     return raw_split_text(&r->split, &r->split.cells[i], (char *)record.s);
 }
 
-/* Unlike cell(), this leaves the line as it is, so that it can be split again. */
+/* Whether cell i is `name`. Unlike cell(), this leaves the line as it is, so that it can be split again. */
 static bool cell_is(const struct reading *r, struct text line, size_t i, const char *name, bool in_any_case)
 {
     const struct raw_cell *c = &r->split.cells[i];
@@ -91,8 +91,8 @@ static size_t find_id_column(const struct reading *r, struct text line, const ch
     return first ? first : SIZE_MAX;
 }
 
-/* An id may contain a semicolon, so only a header can choose another delimiter than the comma.
- * Returns whether some delimiter divides the line. */
+/* Chooses the delimiter, and returns whether some delimiter divides the line. An id may contain a semicolon, so only
+ * a header can choose another one than the comma. */
 static bool choose_delimiter(struct reading *r, struct text line, const char *header)
 {
     static const char *const delimiters[] = {",", "\t", ";"};

@@ -56,8 +56,8 @@ enum { AT_ONCE = 256 }; /* keys that are looked up together, which hides the mis
 struct target {
     const char *name;
     struct id_rule rule;   /* of the dumped model */
-    struct key_set stored; /* its keys */
-    bool *is_named;        /* [stored.n] */
+    struct key_set stored; /* the keys of the table's rows */
+    bool *is_named;        /* [stored.n] whether the key's id has been found */
     struct keyed_ids *out;
     struct keyed_ids waiting; /* for their look-up */
 };
@@ -68,15 +68,15 @@ struct lead {
     struct target *target;
 };
 
-/* All tables are sought in one pass over the data. */
+/* The state of one pass over the data, which seeks the ids of all tables. */
 struct search {
     struct target *targets;
     size_t n_targets;
     const struct schema *schema; /* of the data that is being searched */
     struct lead *leads;
     size_t n_leads, max_leads;
-    size_t n_sought;            /* rows without an id in the targets of the leads */
-    size_t *columns, n_columns; /* of the schema, which the leads read */
+    size_t n_sought;            /* rows that still lack an id, in the tables being sought */
+    size_t *columns, n_columns; /* the schema's columns that the leads read */
     struct raw_field *fields;   /* [all columns of the schema] */
     struct feature_scratch *scratch;
     struct buffer pair;
@@ -176,7 +176,7 @@ static enum status add_leads(struct search *s, struct target *t, bool of_counter
     return ST_OK;
 }
 
-/* A cross has the id "a|b", in which a missing part is empty. */
+/* Finds the id of a cross's key. It has the form "a|b", in which a missing part is empty. */
 static enum status name_cross(struct search *s, struct lead lead, uint64_t key, struct error *err)
 {
     const struct feature_plan *p = &s->schema->plan->features[lead.feature];
@@ -252,7 +252,7 @@ static enum status search_source(struct search *s, const struct source_cfg *sour
     return st;
 }
 
-/* The ids of a bucketized number are the numbers of its buckets. */
+/* Adds the ids of a bucketized number, which are the numbers of its buckets. */
 static enum status name_buckets(struct target *t, struct error *err)
 {
     for (unsigned i = 0; i <= UINT16_MAX && n_unnamed(t); i++) {
@@ -309,7 +309,7 @@ static enum status search_training(struct search *s, const struct table_model *m
     return search(s, m, train, err);
 }
 
-/* A folder or a pattern may still be there, and yet have lost files. */
+/* Fails if training files of the checkpoint are gone or changed, even though their folder or pattern is still there. */
 static enum status check_files(const struct table_model *m, struct ckpt *c, struct error *err)
 {
     struct run_files files = {0};
@@ -320,7 +320,8 @@ static enum status check_files(const struct table_model *m, struct ckpt *c, stru
     return st;
 }
 
-/* A task's own table and a wide one have the ids of their source table too. */
+/* Seeks ids in the imported files of vectors. A task's own table and a wide one have the ids of their source table
+ * too. */
 static enum status search_vectors(struct search *s, const struct table_origin *origin, struct error *err)
 {
     struct table_folder folder = {0};
@@ -337,7 +338,8 @@ static enum status search_vectors(struct search *s, const struct table_origin *o
     return settle_all(s, st, err);
 }
 
-/* Other files may have the same ids, so a failure counts only if some are missing in the end. */
+/* Remembers the first failure to search a file. It counts only if ids are missing in the end, since other files may
+ * have them. */
 static void note_loss(struct search *s, enum status st, const struct error *why)
 {
     if (st != ST_OK && !*s->loss.text) s->loss = *why;

@@ -19,7 +19,7 @@ enum status table_model_open(const struct common_args *common, struct ckpt *c, s
 void table_model_close(struct table_model *m);
 
 struct sought_ids {
-    size_t table; /* of the checkpoint */
+    size_t table; /* index among the checkpoint's tables */
     struct keyed_ids ids;
 };
 

@@ -8,18 +8,18 @@
 #include "cli/job/vectors/table_file.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* A path is empty if there is no such thing. */
+/* The direct sources of a checkpoint's rows. A path is empty if there is no such source. */
 struct table_origin {
     char earlier[2 * PATH_MAX]; /* a checkpoint or a run directory */
     char vectors[PATH_MAX];     /* the imported file or folder */
-    char table[PATH_MAX];       /* of that file, if its name does not tell it */
+    char table[PATH_MAX];       /* the file's table, if its name does not tell it */
     bool is_import;             /* the checkpoint itself has trained nothing */
 };
 
 /* Notes in an import's run directory what it was made of. `base` and the table of `vectors` may be NULL. */
 enum status table_origin_note(const char *run_dir, struct table_file vectors, const struct ckpt *base,
                               struct error *err) MUST_USE;
-/* `s` has the checkpoint's own settings, and is NULL if it has no model. */
+/* Finds the origin of `c`. `s` has the checkpoint's own settings, and is NULL if it has no model. */
 enum status table_origin_find(const struct ckpt *c, const struct settings *s, struct table_origin *out,
                               struct error *err) MUST_USE;
 

@@ -61,10 +61,10 @@ static const struct cli_syntax command_line = {
 /* A model to calibrate: the run's own, or that of its first training (data.holdout). */
 struct model_copy {
     struct settings *settings;
-    char *from, *to; /* its checkpoints; only the leader gets `to` */
+    char *from, *to; /* the old and the new checkpoint; only the leader gets `to` */
     const char *run_dir;
     unsigned uses;
-    const struct model_copy *stands_for; /* NULL for the run's own */
+    const struct model_copy *stands_for; /* of a first training: the run's own model; else NULL */
 };
 
 static void model_copy_close(struct model_copy *m)
@@ -76,7 +76,7 @@ static void model_copy_close(struct model_copy *m)
 
 /* ---- settings ---- */
 
-/* A configuration without `calibration` gets the defaults. */
+/* Loads the settings. A configuration without `calibration` gets the default one. */
 static enum status load_settings(const struct scoring_args *a, char **path, struct settings **out, struct error *err)
 {
     struct scoring_args with = *a;
@@ -134,8 +134,8 @@ static enum status checkpoints_dir(const char *run_dir, char out[PATH_MAX], stru
 
 /* ---- the new run directory, at the leader ---- */
 
-/* The model's state, with this calibration in place of all that belongs to an earlier one.
- * There is room for one more array. */
+/* Lists the model's state arrays, with this calibration in place of all that belongs to an earlier one. *out has
+ * room for one more array. */
 static enum status list_state(struct ckpt *ckpt, const struct calibration *c, struct named_array **out, size_t *n,
                               struct error *err)
 {
@@ -193,7 +193,7 @@ static enum status write_report(const struct job *j, const char *run_dir, const 
     return run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, err);
 }
 
-/* The members that the result of a training has for data.eval. False without memory. */
+/* Adds the members that the result of a training has for data.eval. Returns false without memory. */
 static bool add_eval(json_t *result, const struct settings *s, const struct metric_result *on_eval)
 {
     json_t *tasks = json_object();
@@ -221,7 +221,7 @@ static enum status print_result(json_t *result, const char *checkpoint, bool as_
     return ST_OK;
 }
 
-/* on_eval[n_scores] are the calibrated model's metrics on data.eval, or NULL. */
+/* Writes the calibrated model as a new run. on_eval[n_scores] are its metrics on data.eval, or NULL. */
 static enum status write_run(const struct args *a, const struct job *j, struct model_copy *m, json_t *comparison,
                              const struct metric_result *on_eval, struct error *err)
 {
@@ -295,8 +295,8 @@ static enum status calibrate_counterpart(struct args *a, struct job *j, const ch
     return calibrate(a, j, m, err);
 }
 
-/* Only the first training can score the rows of data.holdout, so the new run needs it too. The
- * run's own model is complete by now, so trouble is a warning. */
+/* Calibrates the first training too, since only that can score the rows of data.holdout. The run's own model is
+ * complete by now, so a failure is only a warning. */
 static enum status add_first_training(struct args *a, struct job *j, struct model_copy *m, struct error *err)
 {
     const struct model_copy *own = m->stands_for;

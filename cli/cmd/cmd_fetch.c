@@ -73,7 +73,7 @@ static enum status list_versions(const struct args *a, struct error *err)
     return st;
 }
 
-/* Versions are removed from the folder, so it must hold none but fetched ones. */
+/* Checks that the folder holds only fetched versions, because versions will be removed from it. */
 static enum status check_folder(const char *dir, struct error *err)
 {
     char mark[PATH_MAX];
@@ -88,7 +88,7 @@ static enum status check_folder(const char *dir, struct error *err)
     return error_hint(err, ST_CANTCREATE, "name a new or empty folder with -o");
 }
 
-/* An address that has lost its versions, or a mistyped one, leaves the folder as it is. */
+/* Keeps every local version if the address has none, since it may have lost them or be mistyped. */
 static bool keeps_all_without_versions(void *cache, uint64_t version)
 {
     (void)version;

@@ -36,7 +36,7 @@ struct args {
     const char *ids[MOST_OPTIONS], *files[MOST_OPTIONS]; /* each COLUMN=VALUE */
     size_t n_ids, n_files;
     char column[256];
-    bool has_erased; /* from some run */
+    bool has_erased; /* ids were erased from some run */
 };
 
 /* ---- the command line ---- */
@@ -97,18 +97,18 @@ static const struct cli_syntax command_line = {
 
 struct forgetting {
     const struct args *args;
-    bool is_other; /* than the named run, but of the same `mtps retrain`, or a pretraining */
+    bool is_other; /* not the named run, but one of its series, or a pretraining */
     struct erasure_model model;
     uint64_t *hashes;
     size_t n, capacity;
     struct buffer unquoted;
     double learnt_until; /* the time of the last row that the run has learnt, or NaN */
-    /* The outcome. */
+    /* What the erasure has removed. */
     struct ckpt_erasure done;
     bool is_counted; /* `done` has the numbers of this erasure */
     size_t n_checkpoints;
-    uint64_t record, version; /* of a followed job; 0: none */
-    bool has_published;       /* before this erasure */
+    uint64_t record, version; /* of a followed job: the erasure's journal record and version; 0: none */
+    bool has_published;       /* the run had published before this erasure */
 };
 
 /* Reads one quoted field, in which a quote is doubled. False if the text is anything else. */
@@ -123,7 +123,7 @@ static bool unquote(struct text field, struct buffer *out)
     return false;
 }
 
-/* An id may be quoted as in a CSV file, unless quotes are plain characters in the log. */
+/* Adds an id to erase. It may be quoted as in a CSV file, unless quotes are plain characters in the log. */
 static enum status add_id(struct forgetting *f, const char *place, struct text id, struct error *err)
 {
     bool has_quoting = f->model.settings->data.train.quotes == QUOTES_DOUBLE;
@@ -209,7 +209,8 @@ static enum status open_newest(const char *run_dir, struct ckpt **out, struct er
     return st;
 }
 
-/* A run or a checkpoint that cannot be read may be whole, so the user is not told to delete it. */
+/* Warns that a run or a checkpoint was left unchanged. An unreadable one may be intact, so the user is not told to
+ * delete it. */
 static void warn_of_unchanged(const char *path)
 {
     char folder[2 * PATH_MAX];
@@ -220,7 +221,8 @@ static void warn_of_unchanged(const char *path)
 
 /* ---- a finished run ---- */
 
-/* A damaged checkpoint cannot be rewritten. It only gets a warning, so that the others still are. */
+/* Rewrites one checkpoint without the ids. A damaged one only gets a warning, so that the others are still
+ * rewritten. */
 static enum status rewrite_one(struct forgetting *f, const struct erasure *e, const char *path, struct error *err)
 {
     struct ckpt_erasure done;
@@ -233,7 +235,7 @@ static enum status rewrite_one(struct forgetting *f, const struct erasure *e, co
     return st;
 }
 
-/* The newest comes first, because an incremental checkpoint needs its base as it was. */
+/* Rewrites all checkpoints, newest first, because an incremental checkpoint needs its base as it was. */
 static enum status rewrite_all(struct forgetting *f, struct error *err)
 {
     const char *column = f->args->column, **names;
@@ -255,7 +257,8 @@ static enum status rewrite_all(struct forgetting *f, struct error *err)
     return error_set(err, ST_NOINPUT, "%s: all checkpoints are damaged", folder);
 }
 
-/* The mirror is opened first, since it may have newer checkpoints than the directory. */
+/* Rewrites the run's checkpoints and its mirror. The mirror is opened first, since it may have newer checkpoints
+ * than the directory. */
 static enum status rewrite_with_mirror(struct forgetting *f, const struct lock *lock, struct error *err)
 {
     struct mirror_spec spec = {.run_dir = f->args->request.run_dir, .lock = lock};
@@ -290,7 +293,8 @@ static enum status add_to_folder(const struct forgetting *f, const char *folder,
     return erasures_write(folder, e, err);
 }
 
-/* The folder would otherwise learn of the erasure only with the run's next version, and the run may be lost before. */
+/* Records the erasure in the folder where the run publishes. That would otherwise learn of it only with the run's
+ * next version, and the run may be lost before. */
 static void tell_folder(const struct forgetting *f)
 {
     char folder[PATH_MAX];
@@ -393,7 +397,8 @@ static void warn_of_moved_run(const char *run_dir)
              place);
 }
 
-/* Saving a step again keeps its unreadable checkpoint under another name (common/store/ckpt/ckpt_commit.c). */
+/* Warns of unreadable checkpoints that were kept under another name when their step was saved again
+ * (common/store/ckpt/ckpt_commit.c). */
 static void warn_of_replaced_checkpoints(const char *run_dir)
 {
     char folder[PATH_MAX];
@@ -459,8 +464,8 @@ static enum status forget_one(struct args *a, const char *run_dir, bool is_other
     return st;
 }
 
-/* After a rollback or with --force, a later night may go on from any run of its series. A pretraining is a run of its
- * own, and is never followed. */
+/* Erases the ids from one run and from its pretraining, which is a run of its own and is never followed. Every run
+ * of a series needs this: after a rollback or with --force, a retraining may go on from any of them. */
 static enum status forget_in(void *args, const char *run_dir, bool is_other, struct error *err)
 {
     struct args *a = args;

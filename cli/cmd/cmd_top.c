@@ -45,7 +45,7 @@ static const struct cli_syntax command_line = {
 /* The latest log line of each kind, or NULL. */
 struct latest_lines {
     json_t *train, *valid, *eval, *attempt;
-    json_t *pass, *learnt, *aside; /* of a followed log: any, and the two outcomes */
+    json_t *pass, *learnt, *aside; /* of a followed log: the last pass, and the last learnt and set aside */
     json_t *version;               /* any line that names the published version */
 };
 
@@ -169,8 +169,8 @@ static bool has_ended(const json_t *status)
     return state && (!strcmp(state, "done") || !strcmp(state, "stopped") || !strcmp(state, "failed"));
 }
 
-/* A killed job could not say so, but has lost its lock. The status is read again, because the job
- * may have ended in good order meanwhile. */
+/* Reads the job's status, and reports a killed job, which has lost its lock, as failed. The status is read twice,
+ * because the job may have ended in good order meanwhile. */
 static enum status read_true_status(const char *dir, json_t **status, struct error *err)
 {
     TRY(read_status(dir, status, err));
@@ -217,7 +217,7 @@ static void show_text(const char *dir, const json_t *status, const struct latest
     show_metrics(latest->eval, "eval");
 }
 
-/* The lines are printed as the logs have them, and a kind without a line is null. */
+/* Prints the status as JSON, with the latest lines as the logs have them. A kind without a line is null. */
 static enum status show_json(json_t *status, const struct latest_lines *latest, uint64_t checkpoint, struct error *err)
 {
     json_t *doc =

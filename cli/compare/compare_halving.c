@@ -32,7 +32,7 @@ static double metric_of(const json_t *metrics, const char *name)
     return compare_merit(name, json_number_value(value));
 }
 
-/* tasks: {TASK: {METRIC: x}}. */
+/* Returns the score of one validation, whose metrics are in `tasks` as {TASK: {METRIC: x}}. */
 static double tasks_score(const struct compare_cell *cell, json_t *tasks)
 {
     const char *task;
@@ -55,7 +55,7 @@ static json_int_t step_of(const json_t *line)
     return json_integer_value(json_object_get(line, "step"));
 }
 
-/* With early stopping the best checkpoint counts, else the last. */
+/* Returns a run's score up to `step`: that of its best validation with early stopping, and else of its last. */
 static double run_score(const struct compare_cell *cell, const json_t *lines, uint64_t step)
 {
     double score = NAN;
@@ -138,7 +138,7 @@ static size_t cells_kept(size_t n)
     return n < HALVING_KEEP ? 1 : (n + HALVING_KEEP / 2) / HALVING_KEEP;
 }
 
-/* NaN for a cell that has not finished the round or was dropped. */
+/* Returns the cell's score in the round, or NaN if it has not finished the round or was dropped. */
 static double round_score(const struct compare *c, size_t round, size_t cell)
 {
     if (!is_ranked(c, cell)) return NAN;
@@ -165,8 +165,8 @@ bool halving_is_beaten(const struct compare *c, size_t round, size_t cell)
     return better >= cells_kept(n);
 }
 
-/* False for a cell that an earlier study without --halving trained past the round's last step
- * without validating it. */
+/* Whether the cell has a validation for the round. It has none if an earlier study without --halving trained it past
+ * the round's last step without validating. */
 static bool is_measured(const struct compare *c, size_t round, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {

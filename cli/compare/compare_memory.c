@@ -1,6 +1,6 @@
 #include "cli/compare/compare_memory.h"
 
-/* Other programs may have taken memory since the start. */
+/* Returns the bytes available to all runs. Other programs may have taken memory since the start. */
 static uint64_t available(const struct runs_memory *m)
 {
     const uint64_t now = m->free + m->working + m->paused;

@@ -6,16 +6,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* All fields are bytes. */
+/* The measured memory of a comparison's runs and of the machine, in bytes. */
 struct runs_memory {
     uint64_t at_start, free;  /* available before the first run (0: unknown), and now */
     uint64_t working, paused; /* held by the runs now */
-    uint64_t largest;         /* that any run has held so far */
+    uint64_t largest;         /* the most that any run has held so far */
 };
 
-/* What the working runs may hold together. */
+/* Returns the bytes that the working runs may hold together. */
 uint64_t runs_memory_limit(const struct runs_memory *m);
-/* How many of the largest run fit, from 1 to `most`. */
+/* Returns how many runs as large as the largest fit into memory, from 1 to `most`. */
 size_t runs_memory_jobs(const struct runs_memory *m, size_t most);
 /* The milliseconds in which runs on so many cores cannot use up the free memory. */
 int runs_memory_safe_ms(const struct runs_memory *m, size_t cores);

@@ -11,7 +11,7 @@
 #include "common/base/text/text_table.h"
 #include "common/base/text/utf8.h"
 
-/* Breaks at a space if the line has one. */
+/* Prints the text in wrapped lines, which break at a space if they have one. */
 static void print_wrapped(const char *head, const char *text, FILE *out)
 {
     const size_t indent = strlen(head);

@@ -1,4 +1,4 @@
-/* The end of a comparison for people: a table of variants by tasks, and the verdict. */
+/* Prints the final summary of a comparison: a table of variants by tasks, and the verdict. */
 #ifndef MTPS_CLI_COMPARE_OVERVIEW_H
 #define MTPS_CLI_COMPARE_OVERVIEW_H
 

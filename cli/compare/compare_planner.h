@@ -9,7 +9,7 @@
 #include "common/store/sha256.h"
 #include "worker/session/session.h"
 
-/* The data of the cell at hand; the next cell often has the same. */
+/* The state of planning. It keeps the current cell's data open, since the next cell often has the same. */
 struct planner {
     struct compare *c;
     struct vary *vary;       /* [c->n_keys] */
@@ -21,12 +21,12 @@ struct planner {
     struct settings *owner;
     struct session *session;
     char signature[SHA256_HEX];
-    size_t target; /* parameters of the first cell; with --equal-params: that has widths */
+    size_t target; /* the parameter count to match: of the first cell (that has widths) */
     bool told_of_levels;
     struct error *err;
 };
 
-/* What `mtps train` decides for a cell's settings. */
+/* The batch settings and the steps that `mtps train` decides for a cell. */
 struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
@@ -41,11 +41,12 @@ enum status planner_open_data(struct planner *p, const struct compare_cell *cell
 /* Decides the whole training of a start up to its first step, and fails as that would. */
 enum status planner_decide_start(struct planner *p, const struct compare_cell *cell, struct length *out) MUST_USE;
 bool planner_may_skip_rows(const struct settings *s);
-/* For a cell that trains on other rows than the shared session has. With `whole`, data.holdout takes no
- * rows away. A checkpoint that does not fit is left for its runs to report, and *out then stays. */
+/* Decides the batch and the steps of a cell that trains on other rows than the shared session has. With `whole`,
+ * data.holdout takes no rows away. A checkpoint that does not fit is left for its runs to report, and *out then
+ * stays. */
 enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole,
                                   struct length *out) MUST_USE;
-/* A batch that auto raises or lowers becomes part of the cell, so that its name and its steps show it. */
+/* Makes a batch size that `auto` raises or lowers a setting of the cell, so that its name and its steps show it. */
 enum status planner_settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s) MUST_USE;
 
 #endif

@@ -7,7 +7,7 @@
 #include "common/base/containers/buffer.h"
 
 enum {
-    MOST_NAMED = 4,  /* of a list in a sentence; the table has the others */
+    MOST_NAMED = 4,  /* names in a sentence's list; the table has the others */
     ENOUGH_SEEDS = 5 /* with fewer, a t test misses even large differences */
 };
 static const double significance_level = 0.05;
@@ -58,7 +58,8 @@ static enum status judge_task(const struct compare *c, enum compare_on on, const
     return ST_OK;
 }
 
-/* A random split has other rows for each seed, so only runs of one seed are compared. */
+/* Whether some run was measured on another number of rows than the best cell's. A random split has other rows for
+ * each seed, so only runs of one seed are compared. */
 static bool rows_differ(const struct compare *c, enum compare_on on, const struct task_verdict *t)
 {
     for (size_t i = 0; i < c->n_runs; i++) {
@@ -137,7 +138,7 @@ static void add_name(struct name_list *list, const char *name)
     list->n++;
 }
 
-/* "a, b and c", or "a, b, c and 5 more". */
+/* Appends the names as "a, b and c", or "a, b, c and 5 more". */
 static void put_names(struct wording *w, const char *before, const struct name_list *list, const char *after)
 {
     size_t named = list->n > MOST_NAMED ? MOST_NAMED - 1 : list->n;
@@ -149,7 +150,7 @@ static void put_names(struct wording *w, const char *before, const struct name_l
     if (named) buffer_puts(&w->text, after);
 }
 
-/* In quotes, because a label such as `all` or `8` would read as a word of the sentence. */
+/* Returns the cell's name in quotes, because a label such as `all` or `8` would read as a word of the sentence. */
 static const char *name_of(struct wording *w, size_t cell)
 {
     const char *name = arena_printf(w->c->arena, "'%s'", w->c->cells[cell].label);

@@ -19,7 +19,7 @@ struct task_verdict {
     size_t n_worse;            /* at most n_rivals */
 };
 
-/* All memory is the comparison's. */
+/* The verdicts of all tasks on one set of rows. The comparison owns all its memory. */
 struct compare_verdict {
     struct task_verdict *tasks;
     size_t n_tasks;

@@ -21,7 +21,7 @@ struct error_search {
     const struct settings *s;
     struct problems problems;
     struct raw_columns columns; /* of data.train; none if they are unknown */
-    size_t n_absent;            /* columns that were asked for in vain */
+    size_t n_absent;            /* columns that the configuration names and the data lack */
     bool follows[PROBLEMS_MAX]; /* the error only follows from a misspelt column */
     bool has_bad_filter;        /* data.train.where has an error */
     bool needs_files;
@@ -119,7 +119,7 @@ static enum status parse_only(const struct text_cfg *text, const struct raw_colu
     return ST_OK;
 }
 
-/* Whether loading has reported the expression. */
+/* Whether loading has already refused the expression, for an unquoted date. */
 static bool is_refused(const struct text_cfg *text)
 {
     return unquoted_date_refuse(text->text, text->at, NULL) != ST_OK;

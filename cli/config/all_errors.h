@@ -5,9 +5,9 @@
 
 #include "cli/options.h"
 
-/* `st` and *err are a command's outcome. If its configuration has further errors, all but the last
- * are printed in the order of their lines, and *err becomes the last one, for cli_finish().
- * A missing data file is an error only for a command that `needs_files`. */
+/* Reports the configuration's further errors after a command has ended with `st` and *err. All but the last are
+ * printed in the order of their lines, and *err becomes the last one, for cli_finish(). A missing data file is an
+ * error only for a command that `needs_files`. */
 void all_errors_tell(const struct common_args *args, bool needs_files, enum status st, struct error *err);
 
 #endif

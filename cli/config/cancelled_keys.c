@@ -8,7 +8,7 @@
 
 struct search {
     struct arena arena;
-    const struct assignment *later, *end; /* those after the assignment at hand */
+    const struct assignment *later, *end; /* the assignments after the current one */
     cancelled_key_fn *found;
     void *arg;
 };

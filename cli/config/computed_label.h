@@ -6,9 +6,9 @@
 #include "cli/init/guess_impl.h"
 #include "data/raw/raw.h"
 
-/* `g` is an empty guess with the run's data, and `sample` says how to read them. For an amount, *out is a column of
- * `g` with the label's text and values. *out is NULL for a binary label, for a label that reads a counter, and for
- * an invalid expression, which training will report. */
+/* Samples the values of the task's label. `g` is an empty guess with the run's data, and `sample` says how to read
+ * them. For an amount, *out is a column of `g` with the label's text and values. *out is NULL for a binary label,
+ * for a label that reads a counter, and for an invalid expression, which training will report. */
 enum status computed_label_sample(struct guess *g, const struct raw_columns *columns, const struct task_cfg *t,
                                   struct row_sample sample, const struct guess_column **out,
                                   struct error *err) MUST_USE;

@@ -26,7 +26,7 @@
 #include "data/raw/raw_spelling.h"
 #include "data/raw/schema_check.h"
 
-/* Every start of a job reads the sample, so it has few rows, and fewer if they are wide. */
+/* Limits of the sample. Every start of a job reads it, so it has few rows, and fewer if they are wide. */
 enum { MOST_ROWS = 20000, LEAST_ROWS = 200, MOST_CELLS = 4000000 };
 enum { NAMES_SHOWN = 6 };
 
@@ -41,7 +41,8 @@ struct settling {
     bool tells, reads_streams;
 };
 
-/* A name that is no column has no values to sample, just like a counter. */
+/* Returns the column's entry in columns->owner. A name that is no column counts as a counter, since it has no values
+ * to sample either. */
 static int owner_of(const struct raw_columns *columns, const char *name)
 {
     for (size_t i = 0; i < columns->n; i++)
@@ -54,7 +55,8 @@ static bool has_column(const struct raw_columns *columns, const char *name)
     return owner_of(columns, name) != COLUMN_OF_COUNTER;
 }
 
-/* All ranks of a job read the sample at once, before they have divided the cores. */
+/* Returns the threads for reading the sample. Several ranks get one each, since they all read it before they have
+ * divided the cores. */
 static size_t sample_threads(const struct settings *s)
 {
     if (launcher_size() > 1) return 1;
@@ -157,7 +159,8 @@ static enum status settle_loss(const struct settling *x, const struct task_cfg *
 
 /* ---- a share of the rows ---- */
 
-/* A list must stay whole. A user must not, or the test rows would have only unknown users. */
+/* Whether the test split keeps the rows of one data.group together. A list must stay whole. A user must not, or the
+ * test rows would have only unknown users. */
 static bool splits_by_group(const struct settings *s)
 {
     const char *group = s->data.group.text;
@@ -177,7 +180,8 @@ static void put_operand(const struct raw_columns *columns, const char *text, str
     buffer_puts(out, "`");
 }
 
-/* The inner concat() leaves a column's type open, as the source's filter may need a number. */
+/* Appends a column to the text whose hash chooses the test rows. The inner concat() leaves the column's type open,
+ * as the source's filter may need a number. */
 static void put_hashed(const struct settling *x, const char *text, struct buffer *values)
 {
     buffer_puts(values, values->n ? ", '/', coalesce(concat(" : "coalesce(concat(");
@@ -237,8 +241,8 @@ static enum status want_columns(struct settling *x, struct error *err)
     return ST_OK;
 }
 
-/* The readers refuse an array in the column of a feature without `split`. Whether a plain feature has one is still
- * open, so the sample is read without those features. */
+/* Lets the sample have arrays, by leaving out the features whose `split` is still open. The readers refuse an array
+ * in the column of a feature without `split`. */
 static enum status allow_lists(struct settling *x, struct error *err)
 {
     const struct settings *s = x->s;
@@ -348,7 +352,8 @@ static enum status settle_repeats(const struct settling *x, struct error *err)
     return open_keys_note_repeats(x->s, err);
 }
 
-/* Files that cannot be read are reported by whatever reads the data next. */
+/* Reads the source's columns, without those of side tables. Returns false for unreadable files, which whatever reads
+ * the data next reports. */
 static bool read_own_columns(const struct settings *s, const struct source_cfg *source, struct raw_columns *out)
 {
     struct data_cfg alone = s->data;

@@ -5,10 +5,9 @@
 
 #include "common/config/settings.h"
 
-/* Takes settings that were just loaded, and reads only a few rows if they have no other open key
- * than data.decimal. With `tells`,
- * it logs what it has found and where it is unsure, but leaves the losses of numeric labels to
- * open_keys_tell_losses(). A missing file or column leaves the keys open, and is reported by
+/* Settles the open keys of settings that were just loaded. It reads only a few rows if they have no other open key
+ * than data.decimal. With `tells`, it logs what it has found and where it is unsure, but leaves the losses of
+ * numeric labels to open_keys_tell_losses(). A missing file or column leaves the keys open, and is reported by
  * whatever reads the data next. */
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err) MUST_USE;
 
@@ -16,12 +15,12 @@ enum status from_rows_settle(struct settings *s, bool tells, struct error *err) 
  * process that will read those rows calls it, and keeps their text for training. */
 enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err) MUST_USE;
 
-/* For a followed job, whose first file may come after its start: whether that file has the column
- * of a vector feature that `s` still looks up by id. The second function then makes it dense. */
+/* Whether the first file of a followed job, which may come after its start, has the column of a vector feature that
+ * `s` still looks up by id. from_rows_settle_vectors() then makes that feature dense. */
 bool from_rows_has_own_vectors(const struct settings *s, const char *path);
 enum status from_rows_settle_vectors(struct settings *s, const char *path, struct error *err) MUST_USE;
 
-/* Only logs the findings, for a command that settles many variants of a file in silence. */
+/* Logs what from_rows_settle() finds for the file, for a command that settles many variants of it in silence. */
 void from_rows_tell(const char *file, const char *const *sets, size_t n_sets);
 
 /* Whether a sample of the source has a row that passes its `where`. With a task, that row must have a label other

@@ -5,17 +5,19 @@
 #include "cli/options.h"
 #include "common/config/settings.h"
 
-/* Adds those that deserve it to the settings' warnings. retrains: the command is `mtps retrain`. */
+/* Adds a warning to the settings for each ineffective key that deserves one. With `retrains`, the command is `mtps
+ * retrain`. */
 enum status idle_keys_warn(struct settings *s, bool retrains, struct error *err) MUST_USE;
 
-/* Logs the others as details. */
+/* Logs, as details, the ineffective keys that deserve no warning. */
 enum status idle_keys_log(const struct settings *s, struct error *err) MUST_USE;
 
-/* Logs the keys of files that a rule skips (common/config/rules/rules.h). Typed ones get a warning instead. */
+/* Logs the keys that a rule skips (common/config/rules/rules.h), if a file sets them. Those of the command line get
+ * a warning instead. */
 enum status idle_keys_log_skipped(const struct settings *s, struct error *err) MUST_USE;
 
-/* For a command in which a trained model scores `source`, such as "data.eval", or else the named files.
- * The first rank warns of typed keys that the command does not read. */
+/* Warns, on the first rank, of keys on the command line that a scoring command does not read. The command scores
+ * `source`, such as "data.eval", or else the named files. */
 enum status idle_keys_warn_in_scoring(const struct settings *s, const struct common_args *args, const char *source,
                                       const char **files, size_t n_files, struct error *err) MUST_USE;
 

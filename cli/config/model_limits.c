@@ -15,10 +15,11 @@
 
 enum {
     LONGEST_NAME = H5_NAME_LIMIT - sizeof "tensor/",
-    /* The optimiser's state and a hot start's rates store the name behind longer prefixes. */
+    /* The longest tensor name that is always safe. The optimiser's state and a hot start's rates add prefixes to it. */
     LONGEST_SAFE_NAME = H5_NAME_LIMIT - 32,
     MANY_TENSORS = 65536,
-    /* These are generous, since a bundle's exact contents depend on the data and on the export's options. */
+    /* Estimates for a bundle's header. They are generous, since its contents depend on the data and on the export's
+     * options. */
     SECTIONS_OF_TABLE = 16,
     SECTIONS_OF_FEATURE = 4,
     OTHER_SECTIONS = 8192,

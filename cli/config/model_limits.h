@@ -11,8 +11,8 @@ struct model;
 struct model_tables;
 struct schema;
 
-/* ST_USAGE if no checkpoint can store the model. What only stands in the way of serving gets a
- * warning, because a run need not export. */
+/* Checks the model's size and names. Gives ST_USAGE if no checkpoint can store it. What only stands in the way of
+ * serving gets a warning, because a run need not export. */
 enum status model_limits_check(const struct model *model, const struct schema *schema,
                                const struct model_tables *tables, struct error *err) MUST_USE;
 

@@ -113,7 +113,8 @@ static enum status print_table(struct view *v, struct error *err)
 
 /* ---- JSON ---- */
 
-/* Takes the item. A failure leaves *list NULL, which json_pack() and cli_print_json() report. */
+/* Appends the item, and takes its ownership. A failure leaves *list NULL, which json_pack() and cli_print_json()
+ * report. */
 static void append(json_t **list, json_t *item)
 {
     if (json_array_append_new(*list, item) == 0) return;

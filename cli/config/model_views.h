@@ -11,10 +11,10 @@
 enum status model_view_blocks(const struct settings *s, bool json, struct error *err) MUST_USE;
 /* The model as YAML in the language of blocks. Caller frees with mem_free. */
 enum status model_view_definition(const struct settings *s, char **out, struct error *err) MUST_USE;
-/* ST_USAGE, with the reason, if the trained model could not be exported to ONNX. */
+/* Gives ST_USAGE, with the reason, if the trained model could not be exported to ONNX. */
 enum status model_view_onnx(const struct settings *s, struct error *err) MUST_USE;
 
-/* The kinds as rows for common/config/print/docs.h, in the arena. */
+/* Lists the kinds of blocks as rows for common/config/print/docs.h, in the arena. */
 enum status model_view_kinds(struct arena *a, struct option_group *out, struct error *err) MUST_USE;
 
 #endif

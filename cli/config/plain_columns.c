@@ -71,7 +71,8 @@ static struct plain_reading read_number(struct guess *g, const struct guess_colu
     return r;
 }
 
-/* Ids fill their range, with a standard deviation near 0.29 of it. Amounts have thin tails. */
+/* Whether the numbers fill their range as ids do, with a standard deviation near 0.29 of it. Amounts have thin
+ * tails. */
 static bool is_spread_like_ids(const struct guess_profile *p)
 {
     const double least = 0.2 * (p->high - p->low);
@@ -84,7 +85,8 @@ static bool is_spread_like_ids(const struct guess_profile *p)
     return squares > least * least * n;
 }
 
-/* An amount does little harm as an id if each of its values has enough rows. */
+/* Whether reading the column as an id may be a mistake. An amount does little harm as an id if each of its values
+ * has enough rows. */
 static bool is_doubtful_id(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -114,7 +116,8 @@ static char possible_separator(const struct guess_column *c)
     return 0;
 }
 
-/* Cells that hardly repeat teach nothing as ids, so they are split. */
+/* Reads a column that may hold ids or lists, with a warning. Cells that hardly repeat teach nothing as ids, so they
+ * are split. */
 static struct plain_reading read_possible_list(struct guess *g, const struct guess_column *c, char mark)
 {
     const char *separator = guess_print(g, "%c", mark);
@@ -187,7 +190,8 @@ static uint64_t count_beyond_probabilities(const struct guess_profile *p)
     return n;
 }
 
-/* Labels such as 1 and 2, or 0 and 9.99, may be classes or amounts. NULL for other labels. */
+/* Returns a warning for labels such as 1 and 2, or 0 and 9.99, which may be classes or amounts; NULL for other
+ * labels. */
 static const char *two_values_warning(struct guess *g, const struct guess_column *c, const char *task)
 {
     const struct guess_profile *p = c->profile;
@@ -198,8 +202,8 @@ static const char *two_values_warning(struct guess *g, const struct guess_column
                        c->name, p->low, p->high, task, c->name, (p->low + p->high) / 2, task);
 }
 
-/* A draft writes its loss down, but a short file is guessed at every start. Released short files got
- * log_mse for any large amount, and scripts read the metrics of that loss. */
+/* Whether the label is non-negative and exceeds any rating. This rule must stay: unlike a draft, a short file is
+ * guessed at every start, released ones got log_mse for any large amount, and scripts read the metrics of that loss. */
 static bool is_large_amount(const struct guess_profile *p)
 {
     enum { LARGEST_RATING = 10 };

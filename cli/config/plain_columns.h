@@ -6,7 +6,8 @@
 
 #include "cli/init/guess_impl.h"
 
-/* Quantile buckets need no scale, and suit skewed numbers, outliers and missing values alike. */
+/* The quantile buckets of a plain number. They need no scale, and suit skewed numbers, outliers and missing values
+ * alike. */
 enum { PLAIN_BUCKETS = 32 };
 
 enum plain_kind {
@@ -14,12 +15,12 @@ enum plain_kind {
     PLAIN_NUMBER,
     PLAIN_LIST,
     PLAIN_VECTOR,
-    PLAIN_ID_AND_NUMBER, /* the keys are those of the id */
+    PLAIN_ID_AND_NUMBER, /* `keys` then describes the id */
     PLAIN_DOUBTFUL_ID,
     N_PLAIN_KINDS
 };
 
-/* The guess owns the texts. */
+/* How a plain column is read, and why. The guess owns the texts. */
 struct plain_reading {
     enum plain_kind kind; /* of a feature */
     const char *keys;     /* a mapping, as flow text */
@@ -27,11 +28,12 @@ struct plain_reading {
     const char *warning; /* or NULL; all doubtful ids share one */
 };
 
-/* Each takes a column with a profile. */
+/* Choose how a column is read as a feature, and which loss it gets as a label. The column must have a profile. */
 struct plain_reading plain_column_feature(struct guess *g, struct guess_column *c);
 struct plain_reading plain_column_loss(struct guess *g, const struct guess_column *c, const char *task);
 
-/* The counter may be NULL, for a name that the first rows of sparse text do not have. */
+/* Chooses how a counter is read as a feature. It may be NULL, for a name that the first rows of sparse text do not
+ * have. */
 struct plain_reading plain_column_counter(struct guess *g, const struct counter_cfg *counter);
 
 #endif

@@ -18,7 +18,7 @@ static bool is_shown(const struct node *node, bool only_written)
     return node && !(only_written && is_default);
 }
 
-/* A number keeps its digits. YAML has further forms, such as .5, which become texts. */
+/* Appends a scalar as JSON. A number keeps its digits. YAML has further forms, such as .5, which become texts. */
 static void put_scalar(struct buffer *out, const struct node *node)
 {
     const size_t flags = JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL;
@@ -87,7 +87,8 @@ static enum status add_column(struct search *x, const char *name, struct error *
     return may_be_absent ? raw_columns_append(&x->columns, name, err) : ST_OK;
 }
 
-/* A text that is no expression may still be the name of a column, such as "is new". */
+/* Adds the columns that an expression reads. A text that is no expression may still be the name of a column, such as
+ * "is new". */
 static enum status add_inputs(struct search *x, const struct text_cfg *text, struct error *err)
 {
     struct expr *e;

@@ -8,7 +8,7 @@
 struct config_query {
     const char *key;   /* such as "data.train"; NULL stands for the whole configuration */
     bool only_written; /* defaults count as not set */
-    bool only_names;   /* of the keys below `key`, one on each line and not as JSON */
+    bool only_names;   /* lists the keys below `key`, one on each line and not as JSON */
 };
 /* Appends the answer, which is null for a key that is not set. ST_USAGE for an unknown key. */
 enum status queries_value(const struct settings *s, struct config_query q, struct buffer *out,

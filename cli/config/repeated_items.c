@@ -7,7 +7,7 @@
 #include "common/base/mem.h"
 #include "data/raw/row_sample.h"
 
-/* A repeat shows only if both of its rows are read, so the sample is long and unbroken. */
+/* The size of the sample. A repeat shows only if both of its rows are read, so the sample is long and unbroken. */
 enum { MOST_ROWS = 500000 };
 enum { USER, ITEM, TIME, N_COLUMNS };
 

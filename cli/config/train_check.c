@@ -71,7 +71,7 @@ enum status train_check_table_memory(const struct settings *s, const struct mode
     return ST_OK;
 }
 
-/* A plan without a checkpoint checks the patterns against the new model. */
+/* Checks the patterns of hot_start against the new model, by planning a hot start without a checkpoint. */
 static enum status check_hot_patterns(const struct settings *s, const struct model_trial *t, struct error *err)
 {
     if (!s->hot_start.given) return ST_OK;
@@ -87,8 +87,8 @@ static enum status check_hot_patterns(const struct settings *s, const struct mod
     return ST_OK;
 }
 
-/* The folder of versions is often named by `train --publish` alone, so the keys that can be wrong
- * are checked without it too. */
+/* Whether the run may publish. The folder of versions is often named by `train --publish` alone, so the keys that
+ * can be wrong are checked without it too. */
 static bool may_publish(const struct settings *s)
 {
     return s->follow.publish || s->publish.project || s->publish.shared.n;
@@ -159,8 +159,8 @@ enum status train_check_interactions(const struct schema *schema, struct error *
 
 /* ---- the whole ---- */
 
-/* A followed job reads the time of every row, even if no join or counter needs it. This
- * only warns, because the job may leave out the first file, whose columns are checked here. */
+/* Checks that the data have the time column. A followed job reads it in every row, even if no join or counter needs
+ * it. This only warns, because the job may leave out the first file, whose columns are checked here. */
 static enum status check_followed_time(const struct schema *schema, struct error *err)
 {
     const struct settings *s = schema->settings;
@@ -204,8 +204,8 @@ static enum status check_training(const struct settings *s, struct error *err)
     return st;
 }
 
-/* --follow is often given only to `train`. Signs of it are these keys, and a source that is not just
- * a list of files. */
+/* Whether the configuration seems meant for --follow, which is often given only to `train`: it sets `follow` or
+ * `guard`, or its source is not just a list of files. */
 static bool may_follow(const struct settings *s)
 {
     const struct list_cfg *files = &s->data.train.files;
@@ -215,7 +215,7 @@ static bool may_follow(const struct settings *s)
     return false;
 }
 
-/* This trial logs nothing, because the user has not asked for --follow. */
+/* Whether the settings would be accepted with --follow. It logs nothing, because the user has not asked for that. */
 static bool works_with_follow(const struct settings *s)
 {
     struct settings followed = *s;
@@ -223,7 +223,7 @@ static bool works_with_follow(const struct settings *s)
     return check_job(&followed, &(struct rule_facts){0}, &(struct error){0}) == ST_OK;
 }
 
-/* A refusal becomes a warning if the job seems meant for --follow, and works with it. */
+/* Checks the job's rules. A refusal becomes a warning if the job seems meant for --follow, and works with it. */
 static enum status check_kind_of_job(const struct settings *s, struct error *err)
 {
     enum status st = train_check_job(s, err);

@@ -9,11 +9,13 @@
 #include "common/base/status.h"
 #include "common/config/settings.h"
 
-/* The rules that only training applies. Other commands accept such settings. Logs the keys that are ignored. */
+/* Checks the rules that only training applies, and logs the keys that are ignored. Other commands accept such
+ * settings. */
 enum status train_check_job(const struct settings *s, struct error *err) MUST_USE;
 
 struct model_tables;
-/* The servers check this too, but they start only after the run's directory has changed. */
+/* Checks the tables against their memory limit. The servers do so too, but they start only after the run's directory
+ * has changed. */
 enum status train_check_table_memory(const struct settings *s, const struct model_tables *tables,
                                      struct error *err) MUST_USE;
 
@@ -22,8 +24,8 @@ struct schema;
  * data's columns to tell such a name from that of a feature that an ablation has removed. */
 enum status train_check_interactions(const struct schema *schema, struct error *err) MUST_USE;
 
-/* All steps. *unread (free it with mem_free) is NULL, or says why the columns of some source could
- * not be checked. */
+/* Runs all checks of a job's start. *unread (free it with mem_free) is NULL, or says why the columns of some source
+ * could not be checked. */
 enum status train_check(const struct settings *s, char **unread, struct error *err) MUST_USE;
 
 #endif

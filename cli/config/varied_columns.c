@@ -14,7 +14,7 @@ enum { FEWEST_KEYS = 100, ENOUGH_KEYS = 1000000000 };
 
 struct candidate {
     struct key_set distinct; /* hashes of its values */
-    bool is_out;             /* it holds arrays or vectors, or is already taken */
+    bool is_out;             /* it holds arrays or vectors, or is already chosen */
 };
 
 static bool is_vector(const struct values_cfg *values, struct text t)

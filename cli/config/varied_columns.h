@@ -16,7 +16,7 @@ struct varied_columns {
     size_t n;                               /* 0 if the rows are so alike that the share would be far off */
 };
 
-/* `columns` are those of data.train. */
+/* Chooses the columns to hash among `columns`, which are those of data.train. */
 enum status varied_columns_find(const struct data_cfg *data, const struct raw_columns *columns,
                                 struct varied_columns *out, struct error *err) MUST_USE;
 

@@ -64,7 +64,7 @@ static double megabytes(uint64_t bytes)
     return (double)bytes / 1e6;
 }
 
-/* A file's name may be any bytes. */
+/* Makes a file's name safe to print, since it may have any bytes. */
 static const char *printable(const char *name, char out[PATH_MAX])
 {
     raw_text_print(raw_text_of(name), PATH_MAX / 8, out, PATH_MAX);

@@ -29,7 +29,7 @@ struct comparison {
     const struct team *team; /* its leader judges */
     const struct test_facts *facts;
     struct test_slices slices;
-    struct label_census census; /* it has no rows unless a sample is compared */
+    struct label_census census; /* label counts; empty unless a sample is compared */
     struct side candidate, served;
     struct settings *served_settings;
     struct source_cfg served_source;
@@ -37,7 +37,7 @@ struct comparison {
     struct arena arena;
 };
 
-/* Collective. */
+/* Makes all members of the team agree on one status. Collective. */
 static enum status agree(const struct comparison *c, enum status mine, struct error *err)
 {
     return mine == ST_PEER ? mine : team_agree(c->team, mine, err);
@@ -55,7 +55,8 @@ static size_t find_served_task(const struct comparison *c, size_t task)
     return served->outputs.tasks[k].kind == own->outputs.tasks[task].kind ? k : SIZE_MAX;
 }
 
-/* The served model finds no new item, so all its hits are among the old targets. */
+/* Pairs both models' recalls by user, on all targets and on the old ones. The served model finds no new item, so all
+ * its hits are among the old targets. */
 static void pair_users(const struct user_outcomes *own, const struct user_outcomes *other, struct loss_pair *all,
                        struct loss_pair *old)
 {
@@ -92,7 +93,8 @@ static enum status compare_lists(const struct comparison *c, size_t task, struct
     return st;
 }
 
-/* A bundle does not keep a task's formula, so that comes from the settings. */
+/* Compares both models' losses on one ranking task. A bundle does not keep a task's formula, so that comes from the
+ * settings. */
 static enum status compare_scores(struct comparison *c, size_t task, size_t served_task, struct task_finding *out,
                                   struct error *err)
 {
@@ -149,7 +151,8 @@ static enum status check_times(const struct side *s, const char *whose, struct e
                       "counters also count the rows that its `where` drops");
 }
 
-/* The pages of a mapped file come back when they are needed, so only one model at a time takes memory. */
+/* Releases the pages of the model's mapped file, so that only one model at a time takes memory. They come back when
+ * needed. */
 static void release_pages(const struct mtps_model *m)
 {
     for (size_t i = 0; i <= m->parts.n; i++) {
@@ -165,7 +168,8 @@ static enum status score_slices(const struct comparison *c, struct side *s, stru
     return st;
 }
 
-/* The candidate comes first. Rows are paired slice by slice, so both models must have the same slices. */
+/* Scores the test rows with one model; the candidate must come first. Rows are paired slice by slice, so both models
+ * must have the same slices. */
 static enum status score_rows_of(struct comparison *c, struct side *s, struct error *err)
 {
     const struct from_bundle_spec *spec = &s->spec;
@@ -179,7 +183,7 @@ static enum status score_rows_of(struct comparison *c, struct side *s, struct er
     return score_slices(c, s, err);
 }
 
-/* The candidate's labels decide which rows both models score. */
+/* Prepares to score only a sample of a large test. The candidate's labels decide which rows both models score. */
 static enum status plan_sample(struct comparison *c, struct error *err)
 {
     struct side *own = &c->candidate;
@@ -213,7 +217,7 @@ static bool count_from_files(struct comparison *c, struct side *s)
     return true;
 }
 
-/* Whether its counters take in the test rows one by one. States do not, which is a handicap. */
+/* Whether the model's counters take in the test rows one by one. Stored states do not, which is a handicap. */
 static bool has_fresh_counters(const struct side *s)
 {
     const struct schema_plan *plan = s->spec.model->schema->plan;
@@ -253,7 +257,8 @@ static bool is_same_table(const struct side_table *a, const struct side_table *b
            (!a->n_bytes || !memcmp(a->bytes, b->bytes, a->n_bytes)) && is_same_table(a->newer, b->newer);
 }
 
-/* Vectors are stored among the weights, so only the files can tell whether they are up to date. */
+/* Whether the two models' side tables may differ. Vectors are stored among the weights, so only the files can tell
+ * whether they are up to date. */
 static bool may_have_other_tables(const struct mtps_model *own, const struct mtps_model *served)
 {
     const size_t n = served->settings->data.n_joins;
@@ -271,7 +276,8 @@ static bool has_same_keys(const struct join_cfg *a, const struct join_cfg *b)
     return is_same;
 }
 
-/* Today's files may have other names. The served settings then borrow from the candidate's. */
+/* Points the served model's joins at the candidate's files, which may have other names. `served` then borrows from
+ * `own`. */
 static void use_newer_files(struct data_cfg *served, const struct data_cfg *own)
 {
     for (size_t j = 0; j < served->n_joins && j < own->n_joins; j++)
@@ -287,7 +293,8 @@ static enum status score_with_files(struct comparison *c, struct error *err)
     return agree(c, check_same_rows(c, err), err);
 }
 
-/* The served model may not fit today's files, and the first comparison then stands alone. */
+/* Compares the models again with the same side tables. The served model may not fit today's files, and the first
+ * comparison then stands alone. */
 static enum status compare_with_same_tables(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -312,7 +319,8 @@ static enum status compare_with_same_tables(struct comparison *c, struct error *
 
 /* ---- all tasks ---- */
 
-/* Leader. New tasks alone cannot show that the model is no worse. */
+/* Fails unless some task of both models has enough rows for a verdict. New tasks alone cannot show that the model is
+ * no worse. Only the leader calls it. */
 static enum status check_judged(const struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -349,7 +357,7 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* Later tests use its states, and would fall short of these signals. */
+    /* Drops the label signals: later tests use the bundle's counter states, and would fall short of them. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
@@ -357,8 +365,8 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     return team_self(c->team) ? ST_OK : check_judged(c, err);
 }
 
-/* Any first model is better than none, so it gets no verdicts. Its test labels may still be doubted, and
- * have a signal. */
+/* Measures a model when none is served. It is better than none, so it gets no verdicts. Its test labels may still be
+ * doubted, and have a signal. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -369,7 +377,7 @@ static enum status measure_first(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* A folder or a store that cannot be listed must not pass for an empty one. */
+/* Finds out whether the folder or store has no version. One that cannot be listed must not pass for empty. */
 static enum status find_if_empty(const char *place, bool *out, struct error *err)
 {
     if (!address_is(place)) {
@@ -396,7 +404,8 @@ static bool has_input(const struct mtps_model *m, const char *name)
     return false;
 }
 
-/* The log may no longer have a column that only the served model reads. Its requests then lack the value too. */
+/* Makes the columns optional that only the served model reads, since the log may no longer have them. Its requests
+ * then lack the values too. */
 static enum status allow_retired_columns(struct comparison *c, struct error *err)
 {
     const struct mtps_model *served = c->served.spec.model;
@@ -431,7 +440,8 @@ static enum status open_served(struct comparison *c, const struct against_spec *
     return allow_retired_columns(c, err);
 }
 
-/* Leader. `path` stays empty if nothing is served. Several workers must all open the same version. */
+/* Finds the served version on the leader, so that all workers open the same one. `path` stays empty if nothing is
+ * served. */
 static enum status find_served(const struct against_spec *spec, struct buffer *path, struct error *err)
 {
     bool is_empty;
@@ -443,7 +453,8 @@ static enum status find_served(const struct against_spec *spec, struct buffer *p
     return ST_OK;
 }
 
-/* A retraining also reports the metrics of its run, whose counters take in the test rows one by one. */
+/* Warns if a bundle's counter is stale, because a retraining also reports the metrics of its run, whose counters
+ * take in the test rows one by one. */
 static void warn_of_stale_counter(const struct side *s)
 {
     const char *warning = counter_ages_merged_warning(&s->outcomes.stale);

@@ -21,25 +21,26 @@ enum { FACTS_TASKS = 64 };
 /* What a caller that has the log knows about the test rows. It is plain data. A time that is unknown is NaN. */
 struct test_facts {
     uint64_t rows; /* of a large test, a sample is compared (worker/judge/sample.h); 0: all rows are */
-    /* Where the rows end that the models have counted, apart from those whose clocks are ahead. */
+    /* The time of the last row that the models' counters cover, apart from rows whose clocks are ahead. */
     double log_end;
-    bool has_learnt_rows; /* a few, which are left out with all rows up to `old_until` */
+    bool has_learnt_rows; /* the test has a few; all rows up to `old_until` are left out */
     double old_until;
-    double arrived[FACTS_TASKS]; /* as in struct judging */
+    double arrived[FACTS_TASKS]; /* the share of each task's labels that has arrived */
 };
 
 struct against_spec {
     const struct test_facts *facts; /* or NULL */
     struct from_bundle_spec candidate;
     const char *served;      /* a folder or an address of versions */
-    unsigned open_flags;     /* of mtps_open(), for its newest version */
+    unsigned open_flags;     /* for mtps_open() of the newest served version */
     const struct team *team; /* whose members share the scoring; the result does not depend on it */
-    /* NULL, or [FACTS_TASKS]. The leader gets one for each task of the candidate. */
+    /* NULL, or [FACTS_TASKS]. On the leader, it gets the label signal of each task of the candidate. */
     struct label_signal *signals;
 };
 
-/* Collective. The leader's *result is that of findings.h. If no version is served yet, nothing
- * is worse. ST_DATA if the rows cannot decide: they are too few, or a bundle's counters cover them. */
+/* Compares the candidate with the served bundle. Collective. The leader's *result is that of findings.h. If no
+ * version is served yet, nothing is worse. ST_DATA if the rows cannot decide: they are too few, or a bundle's
+ * counters cover them. */
 enum status against_compare(const struct against_spec *spec, json_t **result, struct error *err) MUST_USE;
 
 #endif

@@ -7,7 +7,7 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
-/* The stricter of the two comparisons counts. */
+/* Returns the task's verdict, which is the stricter one of its two comparisons. */
 static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
     const enum judge_verdict own = judge_verdict(finding_evidence(f), f->has_served, tolerance);
@@ -18,7 +18,7 @@ static enum judge_verdict verdict_of(const struct task_finding *f, double tolera
 
 /* ---- labels that counters count ---- */
 
-/* A text that is no expression is the name of a column. */
+/* Whether two expressions read a common column. A text that is no expression is the name of a column. */
 static bool share_column(const struct text_cfg *a, const struct text_cfg *b)
 {
     struct expr *x = NULL, *y = NULL;
@@ -32,7 +32,8 @@ static bool share_column(const struct text_cfg *a, const struct text_cfg *b)
     return shares;
 }
 
-/* A list that lacks a day is only a little stale, but a count or a mean shifts every score. */
+/* Whether a counter other than a list reads a column of the label. A list that lacks a day is only a little stale,
+ * but a count or a mean shifts every score. */
 static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
 {
     for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++)
@@ -52,7 +53,7 @@ static json_t *figures_of(const struct task_evidence *e, bool has_served)
                      json_real(p->rows > 0 ? loss_pair_deviation(p) / p->weight : 0), "pairs", (json_int_t)p->rows);
 }
 
-/* NULL without memory. */
+/* Returns a task's finding as JSON, or NULL without memory. */
 static json_t *entry_of(const struct task_finding *f, const char *verdict)
 {
     json_t *entry = json_pack("{s:s}", "metric", f->metric);
@@ -71,7 +72,7 @@ static json_t *entry_of(const struct task_finding *f, const char *verdict)
     return NULL;
 }
 
-/* Takes the entry. The section is added with its first one. */
+/* Stores the entry as result[section][task], and takes its ownership. Adds the section if it is missing. */
 static bool put(json_t *result, const char *section, const char *task, json_t *entry)
 {
     if (!json_object_get(result, section)) json_object_set_new(result, section, json_object());

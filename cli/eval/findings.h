@@ -12,16 +12,17 @@ struct task_finding {
     char metric[48];               /* "": the task was not measured */
     bool has_served;               /* otherwise it is new, and is held to a constant */
     struct task_evidence evidence; /* of both models as they are served */
-    struct label_signal signal;    /* likewise */
+    struct label_signal signal;    /* the label signal, with the models as they are served */
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;
     struct task_evidence scaled;
-    /* The second comparison, in which both have the same side tables and items. It is scaled likewise. */
+    /* Whether there was a second comparison, in which both models had the same side tables and items. `same_tables`
+     * is scaled by `arrived` too. */
     bool has_same_tables;
     struct task_evidence same_tables;
 };
 
-/* The evidence of the first comparison that decides. */
+/* Returns the evidence that decides the first comparison: the scaled one if labels are still to arrive. */
 static inline const struct task_evidence *finding_evidence(const struct task_finding *f)
 {
     return f->arrived > 0 ? &f->scaled : &f->evidence;
@@ -29,7 +30,7 @@ static inline const struct task_evidence *finding_evidence(const struct task_fin
 
 struct compared_rows {
     const char *what;
-    uint64_t in_test, in_sample; /* the first is 0 if all rows were compared */
+    uint64_t in_test, in_sample; /* numbers of rows; `in_test` is 0 if all were compared */
 };
 
 /* The result for findings[s->n_tasks], or NULL without memory. It warns of labels that seem to be
@@ -40,7 +41,7 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
 bool findings_are_worse(const json_t *result);
 /* A task that counters count, and whose test labels are far from the new model's predictions; or NULL. */
 const char *findings_doubted_task(const json_t *result);
-/* Both give a line for each task, and one for a sample. */
+/* Append and print the result as text: a line for each task, and one for a sample. */
 void findings_describe(const json_t *result, const char *served, struct buffer *out);
 void findings_print(const json_t *result, const char *served);
 

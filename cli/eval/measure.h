@@ -8,7 +8,7 @@
 
 struct measure_spec {
     struct dataset *data;      /* the session's train, valid or eval */
-    const char *name;          /* which of these it is */
+    const char *name;          /* "train", "valid" or "eval" */
     const char *what;          /* names the rows in warnings */
     const char *checkpoint;    /* of the model; only the leader needs it */
     uint64_t step;             /* of that checkpoint */
@@ -18,7 +18,7 @@ struct measure_spec {
     json_t **json; /* gets the leader's result; if it is NULL, the leader prints text */
 };
 
-/* Collective over the workers. A failure may be that of one worker alone. */
+/* Measures the model on spec->data. Collective over the workers. A failure may be that of one worker alone. */
 enum status measure_rows(struct job *j, const struct measure_spec *spec, struct error *err) MUST_USE;
 
 #endif

@@ -44,7 +44,7 @@ struct testing {
     struct scored_limits limits;
     struct row_scoring *scoring;
     struct expr *time;    /* NULL: the bundle knows no time */
-    const char **columns; /* [n_columns] of the time */
+    const char **columns; /* [n_columns] that `time` reads */
     size_t n_columns;
     double counted_until;
     atomic_size_t n_scored;
@@ -59,7 +59,7 @@ struct slice_work {
     size_t n_paired; /* rows of the other bundle's sample that have been met */
 };
 
-/* Without counters, the test rows need not have the time. */
+/* Parses the time's expression if the test rows have its columns. Without counters, they need not. */
 static enum status parse_optional_time(struct testing *s, const struct text_cfg *clock, struct error *err)
 {
     struct raw_columns columns;
@@ -90,7 +90,8 @@ static enum status open_time(struct testing *s, struct error *err)
     return ST_OK;
 }
 
-/* It is NaN for a position that starts again with each user, which says nothing about what a model knows. */
+/* Returns the row's time. It is NaN for a position that starts again with each user, which says nothing about what a
+ * model knows. */
 static double time_of(const struct slice_work *w, const struct text *cells)
 {
     const struct testing *s = w->testing;
@@ -287,7 +288,7 @@ struct asking {
     struct user_outcome *of_query; /* [queries.n] */
 };
 
-/* The key is that of list_item_key(). */
+/* Whether the served model lacks the item with this key, which is from list_item_key(). */
 static bool is_new(const struct asking *a, uint64_t key)
 {
     if (!a->n_new_items) return false;
@@ -356,7 +357,7 @@ static enum status ask_all(struct asking *a, struct user_outcomes *out, struct e
     return ST_OK;
 }
 
-/* Every member has the same users, but only the hits of its own queries. */
+/* Adds another member's hits to the outcomes. Every member has the same users, but only the hits of its own queries. */
 static enum status add_hits(void *outcomes, size_t from, struct text bytes, struct error *err)
 {
     struct user_outcomes *out = outcomes;

@@ -15,7 +15,8 @@ size_t outcomes_threads(const struct settings *s);
 
 struct test_counts {
     size_t all;
-    /* The rows that are no later than the end of the log that the bundle has counted, and than its newest learnt row. */
+    /* `covered` counts the rows up to the end of the log that the bundle's counters cover, and `early` those up to
+     * its newest learnt row. */
     size_t covered, early;
 };
 
@@ -39,27 +40,28 @@ struct row_outcomes {
     struct slice_outcomes *slices; /* [n_slices] of this member */
     size_t n_slices, n_tasks;
     struct test_counts rows;    /* of all members */
-    struct label_census census; /* likewise, after ROWS_NONE */
-    struct stale_counter stale; /* of all members */
+    struct label_census census; /* label counts of all members, after ROWS_NONE */
+    struct stale_counter stale; /* the stale counter that the members have met */
     /* The files cannot be read in ranges, so there is no result. */
     bool needs_whole_files;
 };
 
 enum scored_rows {
     ROWS_ALL,
-    ROWS_NONE,  /* their labels are only counted */
+    ROWS_NONE,  /* no row is scored; the labels are only counted */
     ROWS_DRAWN, /* a sample, which needs slices with fixed ranges */
     ROWS_PAIRED /* the sample that was drawn for another bundle, whose labels may differ */
 };
 struct scored_limits {
-    /* Either may be NaN. */
+    /* Both times may be NaN. */
     double log_end;   /* no later row counts as covered or early */
     double old_until; /* the rows up to this time lose their labels */
     enum scored_rows rows;
     const struct label_census *census; /* for ROWS_DRAWN */
     const struct row_outcomes *other;  /* for ROWS_PAIRED, in the same slices */
 };
-/* Collective. *out is zeroed, or has earlier outcomes. Close it also after a failure. */
+/* Scores the test rows with the bundle. Collective. *out is zeroed, or has earlier outcomes. Close it also after a
+ * failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec, const struct test_slices *slices,
                              struct scored_limits limits, struct row_outcomes *out, struct error *err) MUST_USE;
 void outcomes_close(struct row_outcomes *o);

@@ -8,13 +8,13 @@
 #include "worker/judge/judge.h"
 
 struct paired_task {
-    /* Of the same rows. `served` is NULL for a new task. */
+    /* Both models' outcomes on the same rows. `served` is NULL for a new task. */
     const struct row_outcomes *candidate, *served;
     size_t in_candidate, in_served; /* the task's index */
     const struct factors *candidate_factors, *served_factors;
 };
 
-/* Collective. Every member gets j->evidence. Both models are held to the candidate's labels. */
+/* Sums both models' losses into j->evidence, on every member. Collective. Both are held to the candidate's labels. */
 enum status paired_losses_sum(const struct paired_task *task, const struct test_slices *slices, struct judging *j,
                               struct error *err) MUST_USE;
 

@@ -10,12 +10,13 @@ struct test_slices {
     bool has_fixed_ranges; /* they do not depend on the threads, so a row has the same place on any layout */
     bool are_whole_files;  /* no file is split into ranges */
     struct raw_ranges all; /* of all members */
-    /* [n] This member's. They follow those of the member before it. */
+    /* [n] This member's slices, which follow those of the member before it. */
     struct row_slice *v;
     size_t n, capacity;
 };
 
-/* Collective. The caller sets the first four fields, and closes *s also after a failure. */
+/* Divides the source's files into slices. Collective. The caller sets the first four fields, and closes *s also
+ * after a failure. */
 enum status test_slices_list(struct test_slices *s, const struct source_cfg *source, struct error *err) MUST_USE;
 void test_slices_close(struct test_slices *s);
 

@@ -8,7 +8,8 @@
 #include "common/base/log_cause.h"
 #include "common/base/os/file.h"
 
-/* Of an option that is given twice, the later value counts. */
+/* Builds the advice, with `options` appended to the typed command. Of an option that is given twice, the later value
+ * counts. */
 static struct train_again advise(const char *change, const char *typed, const char *options)
 {
     struct train_again a;

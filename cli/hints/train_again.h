@@ -10,12 +10,13 @@ struct train_again {
     char text[1200];
 };
 
-/* In all three, `typed` is the user's command from shell_put_typed(). It is NULL if a launcher has started the job, and
- * the advice then only names the change. So it does if the command is too long for a line of the log. */
+/* Advises to train again with --fresh. In all three functions, `typed` is the user's command from shell_put_typed().
+ * The advice only names the change if that is NULL, as when a launcher has started the job, or too long for a line
+ * of the log. */
 struct train_again train_again_fresh(const char *typed);
-/* For `mtps retrain`, whose present seed this is. */
+/* Advises to run `mtps retrain` with another seed than the present `seed`. */
 struct train_again train_again_with_seed(const char *typed, uint64_t seed, bool is_hot);
-/* For `mtps compare`, whose present folder this is. */
+/* Advises to run `mtps compare` in another folder than the present `out`. */
 struct train_again train_again_elsewhere(const char *typed, const char *out);
 
 /* Appends the command without --hot. */

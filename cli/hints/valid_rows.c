@@ -143,7 +143,7 @@ static void put_training(struct buffer *b, const char *config, const char *run_d
     buffer_puts(b, "mtps train");
     shell_put_word(b, config);
     if (!s->data.valid.given) put_random_tenth(b, s);
-    /* Such a hot start would learn its validation rows too. */
+    /* A hot start with one continued epoch and no test rows would learn its validation rows too. */
     if (s->hot_start.from && s->train.continued_epochs == 1 && !s->data.eval.files.n)
         buffer_puts(b, " --set train.continued_epochs=null");
     /* The copy must not write where the run does. */

@@ -20,14 +20,14 @@ static bool names(const char *word, const char *program)
     return strcmp(basename(word), program) == 0;
 }
 
-/* numactl's other options only place memory. */
+/* Whether an option of numactl binds to cores. Its other options only place memory. */
 static bool chooses_cores(const char *option)
 {
     return !strncmp(option, "-C", 2) || !strncmp(option, "-N", 2) || !strncmp(option, "--cpu", 5) ||
            !strncmp(option, "--physcpu", 9);
 }
 
-/* With -p, taskset starts no program. */
+/* Whether an option of taskset is -p, with which it starts no program. */
 static bool takes_process(const char *option)
 {
     return !strcmp(option, "--pid") || (option[0] == '-' && option[1] != '-' && strchr(option, 'p'));
@@ -94,7 +94,8 @@ static bool looks_default(const cpu_set_t *given, const cpu_set_t *allowed)
     return binding_looks_default(&p);
 }
 
-/* The kernel leaves out the cores that a batch system withholds. */
+/* Binds this rank to all cores, and gives those that it got. The kernel leaves out the cores that a batch system
+ * withholds. */
 static bool take_all_cores(cpu_set_t *out)
 {
     memset(out, 0xff, sizeof *out);

@@ -30,7 +30,7 @@ bool binding_is_in_command(char *line);
 struct binding_place {
     long n_ranks, rank_on_host;
     cpu_set_t given;
-    /* These surround the first processor of `given`. `node` is the part of its NUMA node in that socket. */
+    /* The processors around the first one of `given`. `node` is the part of its NUMA node in that socket. */
     cpu_set_t core, socket, node;
 };
 /* Whether Open MPI's default may have bound a rank in this way. */

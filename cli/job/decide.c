@@ -61,7 +61,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     return s->holdout ? holdout_check_resume(s, resume, err) : ST_OK;
 }
 
-/* Counters need what the checkpoint carries before any row is read. */
+/* Loads the state that the checkpoint carries, since counters need it before any row is read. */
 static enum status open_origin(struct job *j, struct run_start *start, struct carried **carried, struct error *err)
 {
     struct settings *s = j->settings;
@@ -113,8 +113,8 @@ static bool reads_remote(const struct data_cfg *data)
     return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
 }
 
-/* A result that leaves out a new file would look like that of all files. A run that was killed after
- * its last step has none yet. */
+/* Whether the run has written its result; one that was killed after its last step has none yet. A result that leaves
+ * out a new file would look like that of all files. */
 static bool has_result(const struct settings *s, const struct run_start *start)
 {
     if (!start->then.is_finished || s->split_by || s->made_of) return false;
@@ -124,7 +124,8 @@ static bool has_result(const struct settings *s, const struct run_start *start)
     return has;
 }
 
-/* Leader. Until a run has a checkpoint, that of its first training has the digest of its files. */
+/* Opens, at the leader, the checkpoint with the digest of the run's files. Until the run has one, that is its first
+ * training's. */
 static enum status open_checkpoint(const struct settings *s, struct run_start *start, struct ckpt **of_first,
                                    struct error *err)
 {
@@ -136,8 +137,8 @@ static enum status open_checkpoint(const struct settings *s, struct run_start *s
     return st;
 }
 
-/* An older checkpoint may name the same files at a remote by other checksums, which are costly. They are
- * computed only if the usual ones do not match. */
+/* Opens the files that the checkpoint was trained on. An older checkpoint may name the same files at a remote by
+ * other checksums, which are costly. They are computed only if the usual ones do not match. */
 static enum status open_own_files(struct job *j, struct run_start *start, struct ckpt *ckpt, struct error *err)
 {
     /* A hot start that finds no new row ends at step 0. */
@@ -197,7 +198,8 @@ static enum status choose_counterpart(struct job *j, const struct hot_start *hot
     return job_tell(j, path, err);
 }
 
-/* The data is opened again, because its counters go on from those of the checkpoint. */
+/* Switches a first training's hot start to a checkpoint that has not learnt its test rows. The data is opened again,
+ * because its counters go on from those of the checkpoint. */
 static enum status avoid_learnt_holdout(struct job *j, struct run_start *start, struct error *err)
 {
     char *path;
@@ -253,8 +255,8 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     return ST_OK;
 }
 
-/* The run chooses for both trainings of data.holdout. Until it has a checkpoint, that of the first
- * training remembers the choice, whatever ranks the job resumes on. */
+/* Chooses the batch settings of a new run, for both trainings of data.holdout. Until the run has a checkpoint, that
+ * of the first training remembers the choice, whatever ranks the job resumes on. */
 static enum status shape_new_run(struct job *j, const struct run_start *start, struct error *err)
 {
     struct settings *s = j->settings;
@@ -279,8 +281,8 @@ static enum status choose_shape(struct job *j, const struct run_start *start, st
     return ST_OK;
 }
 
-/* These periods must not change the model, so they cannot keep the batch small. They keep their
- * length in rows instead. */
+/* Rescales an interval in steps, so that it keeps its length in rows. It must not change the model, so it cannot
+ * keep the batch small. */
 static void rescale_period(const struct settings *s, const char *key, struct every_cfg *every)
 {
     const uint64_t written = every->steps;
@@ -321,7 +323,8 @@ static const char *rescaled_task(const struct session *session)
     return NULL;
 }
 
-/* The rows are chosen before their labels are measured, so it is too late to give them to all tasks. */
+/* Refuses a hot start in which one task learns rescaled labels from rows that another skips. The rows are chosen
+ * before their labels are measured, so it is too late to give them to all tasks. */
 static enum status check_masked_tasks(const struct session *session, struct error *err)
 {
     static const char MASKED[] = "rows.masked.";

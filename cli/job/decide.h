@@ -18,29 +18,30 @@
 
 /* What a training starts from. A zeroed struct stands for a new run. */
 struct run_start {
-    /* The caller sets these. */
+    /* The caller sets this group of members. */
     char *resume;               /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
     const struct settings *run; /* in a first training of data.holdout: the decided run */
     bool run_resumes;
-    bool in_place;         /* the caller holds the run directory, so a first training there counts */
+    bool in_place;         /* the caller has locked the run directory, so a first training there counts */
     bool needs_all_files;  /* a new file is a mismatch, also for a stopped run */
-    bool checks_hashes;    /* of the hot start's checkpoint, in advance */
-    bool skips_test_files; /* they decide nothing, and a preview may not have them yet */
+    bool checks_hashes;    /* verify the hot start's checkpoint in advance */
+    bool skips_test_files; /* test files decide nothing, and a preview may not have them yet */
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
     const char *published_in; /* a folder of versions whose erasures it keeps too; NULL: that of follow.publish */
     bool awaits_old_rows;     /* as in struct carried */
-    bool is_pretraining;      /* its rows are others, which no list of old rows has */
-    /* For `mtps retrain` (worker/counters/counted_files.h). The second is at the leader. */
+    bool is_pretraining;      /* no list of old rows has a pretraining's rows */
+    /* Options of `mtps retrain` for the counted files (worker/counters/counted_files.h). `keeps_settings` is set at
+     * the leader. */
     bool lists_counted_files, keeps_settings;
     struct stale_check stale; /* applies if the run has finished */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* at `resume`; on workers */
-    /* At the leader. */
-    struct resume_facts then; /* of that checkpoint */
-    bool asks_for_auto;       /* in place of its batch */
+    /* Only the leader has the remaining members. */
+    struct resume_facts then; /* the facts of the checkpoint at `resume` */
+    bool asks_for_auto;       /* the settings ask for auto in place of the checkpoint's batch */
     struct counted_files counted;
 };
 void decide_close(struct run_start *start);
@@ -49,8 +50,8 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
 enum status decide_steps(struct job *j, struct run_start *start, struct error *err) MUST_USE;
 enum status decide_model(struct job *j, struct run_start *start, struct error *err) MUST_USE;
 
-/* Collective, with the outcome of those two in a new first training. If data.holdout has left too few
- * rows or labels, it sets *is_skipped and gives ST_OK. */
+/* Skips a new first training if data.holdout has left too few rows or labels: it then sets *is_skipped and gives
+ * ST_OK. `outcome` is that of decide_steps() and decide_model(). Collective. */
 enum status decide_if_skipped(struct job *j, enum status outcome, bool *is_skipped, struct error *err) MUST_USE;
 
 /* A job without ranks and threads, for a command that only decides. The caller closes its session. */

@@ -16,7 +16,7 @@ static const char WRITTEN[] = "the configuration sets it";
 
 /* ---- the shape ---- */
 
-/* For a decision that is the value of the key of its name. */
+/* Records a decision whose value is that of the key with its name. */
 static void put_key(const struct settings *s, struct decision d, const char *reason)
 {
     d.key = d.name;

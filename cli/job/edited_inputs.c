@@ -45,8 +45,8 @@ static enum status find_read_columns(struct column_sources *read, struct error *
     return ST_OK;
 }
 
-/* A bundle records only the columns that its features read. So it cannot tell which side tables feed
- * its counters, or the keys of its other side tables. */
+/* Whether the model may depend on columns that are not recorded. A bundle records only those that its features read.
+ * So it cannot tell which side tables feed its counters, or the keys of its other side tables. */
 static bool has_unrecorded_columns(const struct column_sources *read)
 {
     const struct schema *s = read->schema;
@@ -91,7 +91,8 @@ static const char *value_of(const struct flat *f, const char *key)
     return NULL;
 }
 
-/* Spaces are no difference in expressions, but they are one in a text such as `split`. */
+/* Whether the key has this value. Spaces are no difference in expressions, but they are one in a text such as
+ * `split`. */
 static bool has_value(const struct flat_line *line, const char *value)
 {
     const struct option *o = line->option;
@@ -128,7 +129,8 @@ static void compare_entry(struct comparison *c, const char *list, size_t then, s
     compare_key(c, old_path, new_path, counter);
 }
 
-/* Without its counter, a column must come from the files, where it keeps its meaning. */
+/* Compares the counters that the model reads. Without its counter, a column must come from the files, where it keeps
+ * its meaning. */
 static void compare_counters(struct comparison *c)
 {
     for (size_t i = 0; i < c->then->n_counters; i++) {
@@ -165,7 +167,7 @@ static size_t find_join(const struct comparison *c, size_t trained)
     return best;
 }
 
-/* lists_attach() warns of a side table with `items`. */
+/* Compares the side tables that the model reads. lists_attach() warns of one with `items`. */
 static void compare_joins(struct comparison *c)
 {
     bool reads_time = false;
@@ -200,7 +202,8 @@ static bool may_be_input(const char *key)
     return begins_with(key, "data") && !begins_with(key, "data.eval") && !begins_with(key, "data.cache");
 }
 
-/* Without -c, the stored text has no variables, so only an assignment under `data` can change an input. */
+/* Whether the command may change an input. Without -c, the stored text has no variables, so only an assignment under
+ * `data` can. */
 static bool may_edit_data(const struct common_args *args)
 {
     for (size_t i = 0; i < args->n_sets; i++)
@@ -219,7 +222,8 @@ static bool begin(struct comparison *c, const struct common_args *args, const st
            flat_make(&c->arena, now, &c->new_lines, &ignored) == ST_OK;
 }
 
-/* Most commands change at most which files are read, and then the checkpoint's columns need not be read. */
+/* Whether the settings differ in more than which files are read. Mostly they do not, and the checkpoint's columns
+ * then need not be read. */
 static bool has_other_data(const struct comparison *c)
 {
     for (size_t i = 0; i < c->old_lines.n; i++) {
@@ -279,7 +283,8 @@ void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckp
     schema_destroy(trained);
 }
 
-/* A file may have new rows under its old name, so --set counts even then. */
+/* Whether the command names other files for a side table. A file may have new rows under its old name, so --set
+ * counts even then. */
 static bool names_other_files(const struct list_cfg *then, const struct list_cfg *now)
 {
     bool differs = then->n != now->n || (now->at.file && !strcmp(now->at.file, "--set"));

@@ -13,8 +13,9 @@ const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE]);
 /* Whether Slurm has requeued this job. */
 bool first_job_is_requeued(void);
 
-/* These come before and after a mirror may fill the directory, and do nothing if it holds a run. The first removes
- * the record of a start that has left no run. The second records this job, and only warns if it cannot. */
+/* Call these before and after a mirror may fill the directory; they do nothing if it holds a run. first_job_clear()
+ * removes the record of a start that has left no run. first_job_record() records this job, and only warns if it
+ * cannot. */
 void first_job_clear(const char *run_dir);
 void first_job_record(const char *run_dir);
 

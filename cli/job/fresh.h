@@ -5,12 +5,13 @@
 
 #include "cli/job/job.h"
 
-/* All are for the leader, which has locked the run directory. `id` names a command of `mtps launch`,
- * whose first attempt to come so far leaves it in RUN/.fresh. It is NULL in any other command. */
+/* Whether --fresh has yet to move the old run aside. All functions here are for the leader, which has locked the run
+ * directory. `id` names a command of `mtps launch`, whose first attempt to come so far leaves it in RUN/.fresh. It
+ * is NULL in any other command. */
 bool fresh_is_due(const struct settings *s, const char *id);
 /* Whether there may be an old run, so that the command should be checked first (dry_run.h). */
 enum status fresh_displaces(const struct settings *s, bool *out, struct error *err) MUST_USE;
-/* That check for a followed job. It reads at most the first file of the log. */
+/* Checks the command of a followed job before --fresh displaces a run. It reads at most the first file of the log. */
 enum status fresh_check_followed(struct job *j, const char *replay, struct error *err) MUST_USE;
 enum status fresh_start(struct job *j, const char *id, struct error *err) MUST_USE;
 

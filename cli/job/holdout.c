@@ -38,7 +38,7 @@ bool holdout_has_begun(const struct settings *s)
     return presence_may_exist(path_of(s, RUN_CONFIG, path));
 }
 
-/* The folder is renamed first, so that a kill leaves no half of it in its place. */
+/* Deletes the first training's folder. It is renamed first, so that a kill leaves no half of it in its place. */
 static enum status discard(const char *folder, struct error *err)
 {
     char aside[PATH_MAX];
@@ -69,7 +69,7 @@ static bool hold_out_alike(const struct settings *a, const struct settings *b)
     return raw_text_equal(splits_written(a, &a->data.eval.where), splits_written(b, &b->data.eval.where));
 }
 
-/* NULL if they cannot be read. */
+/* Returns the settings that the first training has stored, or NULL if they cannot be read. */
 static struct settings *stored_settings(const struct settings *s)
 {
     char path[PATH_MAX];

@@ -15,11 +15,11 @@
 
 /* Whether a first training has been started in this run directory. */
 bool holdout_has_begun(const struct settings *s);
-/* Whether it has held out other rows than the settings do, and would thus be discarded. */
+/* Whether the first training has held out other rows than the settings do, and would thus be discarded. */
 bool holdout_has_other_rows(const struct settings *s);
-/* A run may change its batch after its first training has finished. */
+/* Warns if the run has changed its batch after its first training has finished. */
 void holdout_warn_of_shape(const struct settings *s);
-/* The same for the learning rates. */
+/* Warns if the run has changed its learning rates after its first training has finished. */
 void holdout_warn_of_rates(const struct settings *s);
 /* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first
  * training will resume (mem_free), or NULL. It changes nothing. */
@@ -35,9 +35,8 @@ enum status holdout_check_resume(const struct settings *s, const char *resume, s
  * `resume` is the run's checkpoint, or NULL. */
 enum status holdout_find(const struct settings *s, const char *resume, json_t **result, struct error *err) MUST_USE;
 
-/* Both trainings must start alike, but hot_start.from may name a run that has trained on meanwhile.
- *
- * For a run without a checkpoint, which will start from `hot`: discards a first training that began elsewhere. */
+/* Discards a first training that began from another model than `hot`, for a run without a checkpoint. Both trainings
+ * must start alike, but hot_start.from may name a run that has trained on meanwhile. */
 enum status holdout_drop_if_stale(const struct settings *s, const struct hot_start *hot, struct error *err) MUST_USE;
 /* For a new first training of a run that resumes: replaces `hot` with the checkpoint from which the run
  * began, or warns that it is gone. */
@@ -48,14 +47,14 @@ enum status holdout_skip(const struct settings *s, struct error *err) MUST_USE;
 
 /* Deletes the checkpoints that a finished first training need not keep. Trouble is a warning. */
 void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
-/* Deletes all of them, for an erasure. */
+/* Deletes all checkpoints of the first training, for an erasure. */
 enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
 
 /* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
  * (mem_free). It gives NULL otherwise. Whoever reads that checkpoint finds any damage. */
 char *holdout_counterpart(const char *checkpoint);
-/* `mtps calibrate` copies both models of such a run. This member of the result of the first training's copy has the
- * SHA-256 of the checkpoint whose counterpart it is. */
+/* A member of the result of a first training that `mtps calibrate` has copied with its run. It has the SHA-256 of
+ * the checkpoint whose counterpart the copy is. */
 #define HOLDOUT_STANDS_FOR "stands_for"
 
 #endif

@@ -33,7 +33,8 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     return hot_mode_choose(s, config, err);
 }
 
-/* A followed job hot-starts from its own model when it gains a task. */
+/* Takes the inherited keys from a stored configuration. A followed job hot-starts from its own model when it gains a
+ * task. */
 static enum status inherit_from_config(struct settings *s, const char *config, bool may_change, struct error *err)
 {
     TRY(settings_inherit(s, config, INHERIT_RUN, err));
@@ -50,8 +51,8 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
     return st;
 }
 
-/* A run without a checkpoint may have stopped in its pretraining, or in the first training of data.holdout. It takes
- * the defaults that have changed from there, so that all its trainings read the rows alike. */
+/* Takes the changed defaults from the pretraining or the first training of data.holdout, in which a run without a
+ * checkpoint may have stopped. All its trainings then read the rows alike. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
     /* Prefer the checkpoint of the holdout's training, because a pretraining may lack some of the list features. */
@@ -71,7 +72,7 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume, cons
     return hot->ckpt ? inherit_from_hot(s, hot->ckpt, err) : inherit_from_earlier_training(s, err);
 }
 
-/* A journal that has lost its newest configuration has a checkpoint of it. */
+/* Takes the inherited keys from the run's newest checkpoint, for a journal that has lost its newest configuration. */
 static enum status inherit_from_newest(struct settings *s, const char *run_dir, bool *found, struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;

@@ -7,16 +7,16 @@
 #include "cli/job/job.h"
 #include "common/store/mirror/mirror.h"
 
-/* The checkpoint at `resume` counts if it is not NULL, and otherwise that of `hot`, if it is open. */
+/* Takes the inherited keys from the checkpoint at `resume`, or if that is NULL from that of `hot`, if it is open. */
 enum status inherit_from_checkpoint(struct settings *s, const char *resume, const struct hot_start *hot,
                                     struct error *err) MUST_USE;
 
-/* For a job that follows a log: from its own run, or else from the replayed one, or else from
+/* Takes the inherited keys of a followed job from its own run, or else from the replayed one, or else from
  * hot_start.from, which is then left open in `hot`. `replay` may be NULL. */
 enum status inherit_from_journal(struct settings *s, const char *replay, struct hot_start *hot,
                                  struct error *err) MUST_USE;
 
-/* Collective. The other ranks get the leader's values, and so does its mirror, which may be NULL. */
+/* Gives the leader's inherited values to the other ranks and to its mirror, which may be NULL. Collective. */
 enum status inherit_share(struct job *j, struct mirror *mirror, struct error *err) MUST_USE;
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { LINE_BYTES = 4096 };
 
-/* The suffix of a compression may follow. */
+/* Whether the path has this suffix, perhaps followed by that of a compression. */
 static bool has_suffix(const char *path, const char *suffix)
 {
     const char *slash = strrchr(path, '/'), *at = strcasestr(slash ? slash : path, suffix);
@@ -19,7 +19,8 @@ static bool has_suffix(const char *path, const char *suffix)
     return !*at || (*at == '.' && strlen(at) <= strlen(".zst"));
 }
 
-/* `out` stays empty unless the file can be read twice. Its reader reports any trouble later. */
+/* Reads the first line of the source's first file. `out` stays empty unless the file can be read twice. Its reader
+ * reports any trouble later. */
 static void read_first_line(const struct source_cfg *source, char out[LINE_BYTES])
 {
     const char *path = source->files.v[0];

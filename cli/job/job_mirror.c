@@ -42,8 +42,9 @@ static enum status list_differences(const struct settings *then, const struct se
     return settings_diff_part(then, now, DIFF_RATES, out, n, err);
 }
 
-/* The rules are those of a resume, which would apply them only after the takeover. A followed job
- * may change anything with a hot start, so its name must then show that it is the same job. */
+/* Checks that this job may take over the mirrored one. The rules are those of a resume, which would apply them only
+ * after the takeover. A followed job may change anything with a hot start, so its name must then show that it is the
+ * same job. */
 static enum status compare_jobs(struct settings *then, const struct settings *now, struct error *err)
 {
     char *differences = NULL;
@@ -60,7 +61,7 @@ static enum status compare_jobs(struct settings *then, const struct settings *no
     return st;
 }
 
-/* mtps has written this configuration, so the user's own is not at fault if it cannot be read. */
+/* Parses the mirror's configuration. mtps has written it, so the user's own is not at fault if it cannot be read. */
 static enum status parse_mirrored(const char *config, struct settings **out, struct error *err)
 {
     enum status st = settings_parse(config, "its configuration", NULL, 0, out, err);
@@ -94,7 +95,8 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
                                  : "undo the change");
 }
 
-/* An address that was copied from another job's file must not end that job. */
+/* Checks that --fresh may retire the mirrored run. An address that was copied from another job's file must not end
+ * that job. */
 static enum status accept_retiring(void *settings, const char *config, struct error *err)
 {
     const struct settings *now = settings;
@@ -109,7 +111,7 @@ static enum status accept_retiring(void *settings, const char *config, struct er
     return st;
 }
 
-/* The other ranks wait for the leader as long as it makes progress. */
+/* Reports the leader's progress, since the other ranks wait for it only as long as it makes some. */
 static enum status beat(void *job, struct error *err)
 {
     const struct job *j = job;
@@ -119,7 +121,8 @@ static enum status beat(void *job, struct error *err)
     return error_set(err, ST_STOPPED, "stopped while the mirror was being fetched");
 }
 
-/* A pretraining is a run of its own, in a folder of the mirror as in the run directory. */
+/* Gives the address of the run's mirror. A pretraining is a run of its own, in a folder of the mirror as in the run
+ * directory. */
 static void find_address(const struct settings *s, char out[PATH_MAX])
 {
     const char *given = s->checkpoint.mirror;

@@ -8,19 +8,20 @@
 struct job_mirror_spec {
     const struct lock *lock; /* of the run directory */
     enum resume_mode resume;
-    bool is_restart; /* by mtps launch */
+    bool is_restart; /* mtps launch has restarted the job */
 };
 
-/* At the leader, before it looks at the run directory. *out stays NULL without checkpoint.mirror.
- * The job must outlive the mirror. */
+/* Opens the job's mirror. The leader calls it before it looks at the run directory. *out stays NULL without
+ * checkpoint.mirror. The job must outlive the mirror. */
 enum status job_mirror_open(struct job *j, struct job_mirror_spec spec, struct mirror **out,
                             struct error *err) MUST_USE;
 
-/* For --fresh, before that. A requeued job keeps the run that it has written on another host. */
+/* Retires the mirror's old run for --fresh, before job_mirror_open(). A requeued job keeps the run that it has
+ * written on another host. */
 enum status job_mirror_retire(struct settings *s, struct job *j, struct error *err) MUST_USE;
 
-/* A job that has finished or has been stopped completes its copy, or fails. Any other outcome is
- * given back as it is. */
+/* Completes the mirror's copy if the job has finished or has been stopped, or fails. Any other outcome is given back
+ * as it is. */
 enum status job_mirror_finish(struct mirror *m, enum status outcome, struct error *err) MUST_USE;
 
 #endif

@@ -9,16 +9,17 @@
 /* Leader: takes what the settings leave open from the checkpoint that the run resumes. */
 enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *asks_for_auto,
                              struct error *err) MUST_USE;
-/* Leader: the same from the newest configuration of a followed job, or of the one that it replays. Open
- * lanes stay open, since each stage chooses its own. */
+/* Leader: takes the open batch settings from the newest configuration of a followed job, or of the one that it
+ * replays. Open lanes stay open, since each stage chooses its own. */
 enum status job_shape_follow(struct settings *s, const char *config, bool is_own, struct error *err) MUST_USE;
 /* Collective: gives all ranks the leader's shape. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
-/* Leader, between job_data() and the model: for a new run, and for a resumed one that asks for auto.
- * *obstacle is that of struct small_batch. A benchmark passes NULL, and gets no small batch. */
+/* Choose the batch settings of a new run, and of a resumed one that asks for auto. The leader calls them between
+ * job_data() and the model. *obstacle is that of struct small_batch. A benchmark passes NULL, and gets no small
+ * batch. */
 enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
-/* For a followed job that has no journal yet. */
+/* Settles the batch settings of a followed job that has no journal yet. */
 enum status job_shape_begin_followed(struct settings *s, struct error *err) MUST_USE;
 /* Leader. Says what the settled shape may cost in quality. */
 void job_shape_warn(const struct job *j);

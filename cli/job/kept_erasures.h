@@ -5,14 +5,14 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Adds the ids of this folder or address, which may be NULL, to those of `run`. `source` is the checkpoint of the hot
- * start, or NULL. ST_MISMATCH if that knows an id of the run, and would so bring it back. */
+/* Adds the erased ids of this folder or address, which may be NULL, to those of `run`. `source` is the checkpoint of
+ * the hot start, or NULL. ST_MISMATCH if that knows an id of the run, and would so bring it back. */
 enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
                                struct error *err) MUST_USE;
 
-/* A followed job must begin alike each time, and in a replay, but its folder gains ids. So before its first pass it
- * copies them into its run directory, and takes them from there. Ids without a time are left out, because such a job
- * cannot tell their old rows. */
+/* Copies the folder's erased ids into the run directory of a followed job, before its first pass. The job takes them
+ * from there, because it must begin alike each time, and in a replay, while its folder gains ids. Ids without a time
+ * are left out, because such a job cannot tell their old rows. */
 enum status kept_erasures_copy(const char *folder, const char *run_dir, struct error *err) MUST_USE;
 
 #endif

@@ -81,7 +81,7 @@ size_t layout_threads(const struct job *j)
 
 /* ---- hosts ---- */
 
-/* "node1" and "node1.example.org" are one host, whichever of them it calls itself. */
+/* Whether two names are one host, as "node1" and "node1.example.org" are, whichever of them it calls itself. */
 static bool same_host(const char *a, const char *b)
 {
     size_t n = strcspn(a, ".");

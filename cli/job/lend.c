@@ -14,7 +14,8 @@
 #include "worker/deal/script.h"
 #include "worker/session/signals.h"
 
-/* With their server, these are nine ranks on a host. Smaller jobs keep their roles. */
+/* The fewest workers on a host for which ranks sleep; with their server, they are nine. Smaller jobs keep their
+ * roles. */
 enum { MANY_WORKERS = 8 };
 
 /* ---- obstacles ---- */
@@ -34,7 +35,7 @@ bool lend_applies(const struct cluster_cfg *c, size_t workers)
     return workers >= MANY_WORKERS && !written_layout(c, c->servers);
 }
 
-/* The kernel silently leaves out the cores that a rank's own cpuset lacks. */
+/* Whether this rank may use all these cores. The kernel silently leaves out those that its own cpuset lacks. */
 static bool may_use(const cpu_set_t *cores)
 {
     cpu_set_t before, after;

@@ -7,7 +7,7 @@
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
-/* The run no longer needs the former store, so it does not wait long for it. */
+/* Limits the wait for the former store, which the run no longer needs. */
 enum { FORMER_STORE_PATIENCE_S = 3 };
 
 static bool has_moved_without_checksum(const struct run_files *f, const struct run_file *file)
@@ -49,8 +49,8 @@ static bool sample_former(const char *former, const struct run_file *file, uint6
     return is_sampled;
 }
 
-/* Looks at the files of one source from `first` on. It stops at a former object that is gone, because a store that
- * no longer answers would take its time for each. */
+/* Whether a file of one source, from `first` on, differs from the object at its former address. It stops at a former
+ * object that is gone, because a store that no longer answers would take its time for each. */
 static bool differ_from_former(const struct run_files *f, const struct run_file *first, struct buffer *why)
 {
     for (const struct run_file *file = first; file < f->v + f->n && file->source == first->source; file++) {

@@ -7,8 +7,8 @@
 
 #include "cli/job/run_files.h"
 
-/* Warns of the first such object that is not the run's. `advice` says how to train a finished run again, and is NULL
- * for a run that resumes. */
+/* Warns of the first moved object that is not the one that the run has read. `advice` says how to train a finished
+ * run again, and is NULL for a run that resumes. */
 void moved_objects_warn(const struct run_files *f, const char *advice);
 
 #endif

@@ -11,8 +11,8 @@ void named_files_take_keys(const struct settings *trained, struct settings *now)
 /* Sets source->named, once the source has its files and its delimiter. */
 void named_files_describe(const struct settings *s, struct source_cfg *source);
 
-/* The `missing` of data.eval holds for its own files. Others get that of the training files, as requests do, unless
- * the command itself sets the key. */
+/* Chooses the markers of missing values for the named files. The `missing` of data.eval holds for its own files.
+ * Others get that of the training files, as requests do, unless the command itself sets the key. */
 void named_files_choose_markers(const struct settings *s, struct source_cfg *source);
 
 #endif

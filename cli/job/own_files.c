@@ -11,10 +11,10 @@
 #include "data/prepared/cache/digest.h"
 #include "data/raw/listing/left_out.h"
 
-/* Each guess lists the sources again, so a refusal must not try them all. */
+/* The most guesses. Each lists the sources again, so a refusal must not try them all. */
 enum { MOST_GUESSES = 16 };
 
-/* The data is opened without the files of each of these, until the digest fits. */
+/* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
 enum attempt {
     WITHOUT_LIKELY, /* unrecorded training files, and files that cannot be read */
     WITHOUT_NONE,   /* a file without rows is the run's own, although the record lacks it */
@@ -25,7 +25,7 @@ enum attempt {
 struct search {
     const struct own_files_spec *spec;
     struct run_files files;
-    const char *earlier; /* the list of an earlier training of this job */
+    const char *earlier; /* the left-out files of an earlier training of this job */
     enum attempt attempt;
     size_t n_unreadable;
     bool is_found; /* the files with is_left_out are the new ones */
@@ -54,8 +54,8 @@ static void mark_unrecorded(struct search *s)
         f->is_left_out = is_suspect(f) && f->origin == FILE_UNRECORDED;
 }
 
-/* A new file may be incomplete, or repeat the keys of a side table. The error then names it, perhaps
- * beside an older one. */
+/* Marks the file that the error names, perhaps beside an older one. A new file may be incomplete, or repeat the keys
+ * of a side table. */
 static bool mark_unreadable(struct search *s, const struct error *why)
 {
     struct run_file *newest = NULL;
@@ -68,7 +68,7 @@ static bool mark_unreadable(struct search *s, const struct error *why)
     return true;
 }
 
-/* False if none was marked. */
+/* Clears the marks of all files, and returns false if none was marked. */
 static bool unmark_all(struct search *s)
 {
     bool had_any = false;
@@ -100,7 +100,8 @@ static bool fits(const struct search *s, const struct session *session)
     return session->valid && has_digest(s, session->valid, valid + 1);
 }
 
-/* Copying a folder loses the times of arrival, and often those of modification too. */
+/* The times by which new files are guessed. Copying a folder loses those of arrival, and often those of modification
+ * too. */
 enum clock { BY_ARRIVAL, BY_MODIFICATION, BY_NAME, N_CLOCKS };
 
 static int64_t time_of(const struct run_file *f, enum clock clock)
@@ -112,7 +113,7 @@ static int64_t time_of(const struct run_file *f, enum clock clock)
 struct suspect {
     struct run_file *file;
     int64_t time;
-    double gap; /* to the next older one, as a share of that one's age */
+    double gap; /* the time to the next older file, as a share of that one's age */
 };
 
 static int newest_first(const void *a, const void *b)
@@ -140,7 +141,8 @@ static bool fits_without(const struct search *s, const struct session *session, 
     return false;
 }
 
-/* Files arrive in bursts, so the new ones probably begin after a long gap. */
+/* Searches for the newest files without which the digest fits. Files arrive in bursts, so the new ones probably
+ * begin after a long gap. */
 static bool find_newest(const struct search *s, const struct session *session, struct suspect *v, size_t n)
 {
     for (size_t guess = 0; guess < MOST_GUESSES; guess++) {
@@ -192,7 +194,8 @@ static void warn_of_new(const struct search *s)
     buffer_close(&names);
 }
 
-/* *err has the mismatch of the digests, which stays if nothing more is known. */
+/* Refuses the resume, and names a file that differs. *err has the mismatch of the digests, which stays if nothing
+ * more is known. */
 static enum status refuse(const struct search *s, struct error *err)
 {
     const struct ckpt_meta *meta = ckpt_meta(s->spec->ckpt);
@@ -211,7 +214,7 @@ static enum status refuse(const struct search *s, struct error *err)
     return ST_MISMATCH;
 }
 
-/* Other lists of files are no change if they give the run's files. Otherwise they are the cause. */
+/* Blames a failure on changed lists of files, if there are any. They are no change if they give the run's files. */
 static enum status blame_lists(const struct search *s, enum status st, struct error *err)
 {
     const struct settings *now = s->files.now;
@@ -240,7 +243,8 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
 
 /* ---- moved files ---- */
 
-/* The patterns cannot tell the former names of renamed files. If the stored paths fit, they replace the guesses. */
+/* Whether the files give the digest under the checkpoint's stored paths, which then replace the guesses. The
+ * patterns cannot tell the former names of renamed files. */
 static bool fits_as_renamed(struct search *s, const struct session *session)
 {
     struct former_paths guessed = s->files.former, *former = &s->files.former;
@@ -272,8 +276,8 @@ static enum status accept_moved(const struct search *s, struct error *err)
     return ST_OK;
 }
 
-/* A pretraining is over when its run has a checkpoint, so its files are not prepared again. Only its record can
- * tell them from others. */
+/* Whether the pretraining's files are still those of its record. It is over when its run has a checkpoint, so they
+ * are not prepared again, and only the record can tell them from others. */
 static bool has_pretraining_files(const struct run_files *run)
 {
     const struct settings *then = run->then->pretrain.settings, *now = run->now->pretrain.settings;

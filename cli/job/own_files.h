@@ -14,7 +14,7 @@
 #include "cli/job/stale_inputs.h"
 
 struct own_files_spec {
-    /* At the leader. */
+    /* The checkpoint whose files are sought, at the leader. */
     struct ckpt *ckpt;
     bool refuses_new;         /* a new file is a mismatch too */
     struct stale_check stale; /* for a finished run; otherwise zeros */

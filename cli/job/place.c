@@ -118,8 +118,8 @@ enum status place_check_hosts(struct job *j, struct error *err)
     return j->settings->follow.enabled ? ST_OK : check_cache(j, err);
 }
 
-/* report.html, which the run does not need: trouble with it is a warning. Metrics that take
- * more than a second and 100 MB to read are left to `mtps report`. */
+/* Writes report.html. The run does not need it, so a failure is a warning. Metrics that take more than a second and
+ * 100 MB to read are left to `mtps report`. */
 static void write_page(const struct training_options *a, const char *run_dir)
 {
     enum { MAX_METRICS = 16 << 20 };
@@ -146,9 +146,8 @@ static void write_page(const struct training_options *a, const char *run_dir)
         log_line(LOG_INFO, "report", "the report is %s", page);
 }
 
-/* A rank that ends the whole job does so perhaps before the leader has noticed
- * anything: then it writes the status. Ranks that fail because of it write its reason,
- * and not their own. */
+/* Writes the status of a run that has failed or stopped. A rank that ends the whole job writes it too, since the
+ * leader may not have noticed anything yet. Ranks that fail because of it write its reason, and not their own. */
 static void record_end(const struct job *j, struct place *p, enum status st, struct error why)
 {
     const bool aborts = job_aborts(j, st);

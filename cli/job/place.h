@@ -12,7 +12,8 @@ struct place {
     struct publisher *publisher; /* with --publish */
     char uuid[40];               /* empty until place_open() */
     struct run_start start;
-    /* Its review has called the run off, or data.holdout leaves too few rows for this first training. */
+    /* Whether the training is skipped: its review has called it off, or data.holdout leaves too few rows for this
+     * first training. */
     bool is_skipped;
     /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
     enum status loading;
@@ -25,19 +26,19 @@ struct place {
     struct settings *stage_settings; /* of a job that follows a log, or NULL; the caller destroys them */
 };
 
-/* At the leader, in this order. The first leaves the run as it is. The second opens the log, the
- * mirror and the folder of versions. */
+/* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.
+ * place_open() opens the log, the mirror and the folder of versions. */
 enum status place_lock(const struct settings *s, struct place *p, struct error *err) MUST_USE;
 enum status place_open(const struct training_options *a, struct job *j, struct place *p, struct error *err) MUST_USE;
 /* At the leader: finds the checkpoint to resume, or leaves *path NULL. */
 enum status place_find_resume(const struct settings *s, enum resume_mode mode, char **path, struct error *err) MUST_USE;
 
-/* Collective: all hosts must share the run directory, and the cache if the job needs it. */
+/* Checks that all hosts share the run directory, and the cache if the job needs it. Collective. */
 enum status place_check_hosts(struct job *j, struct error *err) MUST_USE;
-/* On any rank: its log goes to the run directory from now on. */
+/* Sends this rank's log to the run directory from now on. */
 void place_open_log(const struct job *j);
 
-/* On all ranks, with the training's outcome. */
+/* Ends the training on every rank: records a failure or writes the report, and releases the run directory. */
 void place_leave(const struct training_options *a, const struct job *j, struct place *p, enum status st,
                  const struct error *err);
 

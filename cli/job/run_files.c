@@ -19,7 +19,7 @@
 
 /* ---- the sources ---- */
 
-/* The sources that the digest covers, and then data.eval. Gives NULL behind the last. */
+/* Returns source i: first those that the digest covers, then data.eval, and then NULL. */
 static const struct source_cfg *source_at(const struct data_cfg *data, size_t i)
 {
     if (i == 0) return &data->train;
@@ -35,7 +35,8 @@ static bool names(const struct source_cfg *source, const char *path)
     return false;
 }
 
-/* With data.holdout, the test rows come from the training files. */
+/* Whether source i has the checkpoint's patterns, perhaps at another place. With data.holdout, the test rows come
+ * from the training files. */
 static bool has_like_patterns(const struct run_files *f, size_t i)
 {
     if (source_at(&f->now->data, i) == &f->now->data.eval && f->now->holdout) i = 0;
@@ -103,14 +104,14 @@ static const struct learnt_file *first_entry(const struct run_files *f)
     return f->record->files + f->record->n_earlier;
 }
 
-/* A record that lacks some of the run's files is of no use. */
+/* Returns the number of the run's own files in the record, or 0 if it lacks some, and so is of no use. */
 static size_t count_entries(const struct run_files *f)
 {
     const size_t n = f->record->n_files - f->record->n_earlier;
     return learnt_lacks_own_files(f->record) ? 0 : n;
 }
 
-/* A file that cannot be read is left for the training to report. */
+/* Classifies the training files by the record. One that cannot be read is left for the training to report. */
 static enum status classify(const struct run_files *f, struct arena *arena, struct file_classes *out, struct error *err)
 {
     const char **paths;
@@ -122,7 +123,8 @@ static enum status classify(const struct run_files *f, struct arena *arena, stru
     return st == ST_NOMEM ? mem_error(err, WHAT, f->n_train) : ST_OK;
 }
 
-/* An ordinary resume finds the recorded sizes in their order, and reads no file. The record has no empty files. */
+/* Sets the origin of each training file. An ordinary resume finds the recorded sizes in their order, and reads no
+ * file. The record has no empty files. */
 static enum status find_origins(struct run_files *f, struct error *err)
 {
     struct file_classes c;
@@ -209,14 +211,15 @@ static bool has_word(const char *text, const char *word)
     return false;
 }
 
-/* newest() may have become a hash of columns that no key names. */
+/* Whether a filter of the training or validation rows names this column. newest() may have become a hash of columns
+ * that no key names. */
 static bool splits_by(const struct data_cfg *data, const char *column)
 {
     return has_word(data->train.where.text, column) || has_word(data->valid.where.text, column) ||
            has_word(data->valid.source.where.text, column);
 }
 
-/* Many keys can name a column, so any mention outside the paths counts. */
+/* Whether the settings may read the column. Many keys can name one, so any mention outside the paths counts. */
 static bool may_read(const struct run_files *f, const struct flat *keys, const char *column)
 {
     for (const struct flat_line *l = keys->lines; l < keys->lines + keys->n; l++)
@@ -260,7 +263,8 @@ enum status run_files_check_partitions(const struct run_files *f, struct error *
 
 /* ---- what has changed ---- */
 
-/* The files and the entries have one order, so a lost entry's place is at `at`. */
+/* Appends a clause about a recorded file that is lost. The files and the entries have one order, so its place is at
+ * `at`. */
 static void explain_lost(const struct run_files *f, const struct file_classes *c, size_t entry, size_t at,
                          struct buffer *out)
 {
@@ -301,7 +305,7 @@ bool run_files_lack_recorded(const struct run_files *f)
 
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
-    /* A copy has a new time. */
+    /* A moved file may be a copy, whose new time says nothing. */
     if (former_path(&f->former, file->source, file->path) != file->path) return false;
     return file->origin != FILE_UNRECORDED && file->state.modified_ns > f->written_ns;
 }

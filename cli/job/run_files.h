@@ -17,7 +17,8 @@ struct run_file {
     struct source_guard state;
     size_t n_behind; /* the files that follow it in its source */
     enum file_origin origin;
-    /* A folder or a pattern has brought it, which the checkpoint's configuration has too, perhaps at another place. */
+    /* Whether a folder or a pattern has brought the file, and the checkpoint's configuration has that too, perhaps
+     * at another place. */
     bool may_be_new;
     bool is_left_out; /* for the caller */
 };
@@ -35,8 +36,8 @@ struct run_files {
     struct arena arena;
 };
 
-/* A source that cannot be listed has no files here. `now` is borrowed. Close the result also after
- * a failure. */
+/* Lists the run's present files, and compares them with the checkpoint. A source that cannot be listed has no files
+ * here. `now` is borrowed. Close the result also after a failure. */
 enum status run_files_open(const struct settings *now, struct ckpt *ckpt, struct run_files *out,
                            struct error *err) MUST_USE;
 void run_files_close(struct run_files *f);
@@ -60,7 +61,8 @@ enum status run_files_check_partitions(const struct run_files *f, struct error *
 void run_files_list_left_out(const struct run_files *f, struct buffer *list);
 
 /* Both append a clause that names files, and give the source of the first, or NULL if there is none.
- * The second one names what differs from the run's files, as far as that can be told. */
+ * run_files_name_left_out() names those with is_left_out, and run_files_explain() what differs from the run's files,
+ * as far as that can be told. */
 const struct source_cfg *run_files_name_left_out(const struct run_files *f, struct buffer *out);
 const struct source_cfg *run_files_explain(const struct run_files *f, struct buffer *out);
 

@@ -12,12 +12,12 @@
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/raw.h"
 
-/* Stores give times in whole seconds, and the clocks of hosts differ a little. */
+/* The tolerance of file times. Stores give them in whole seconds, and the clocks of hosts differ a little. */
 enum { CLOCK_MARGIN_S = 2 };
 
 struct comparison {
     const struct run_files *files;
-    double began; /* in Unix seconds */
+    double began; /* the start of the training, in Unix seconds */
     /* The folder of the last file, and whether it has a new time. */
     char folder[PATH_MAX];
     bool is_folder_new;
@@ -46,7 +46,8 @@ static bool is_new(const struct comparison *c, struct source_guard state)
     return (double)state.modified_ns / 1e9 >= c->began || (double)state.changed_ns / 1e9 >= c->began;
 }
 
-/* Files keep their times when their folder, or a link to it, takes the place of another. */
+/* Whether the file's folder is newer than the training. Files keep their times when their folder, or a link to it,
+ * takes the place of another. */
 static bool is_in_new_folder(struct comparison *c, const char *path)
 {
     char copy[PATH_MAX];
@@ -60,7 +61,7 @@ static bool is_in_new_folder(struct comparison *c, const char *path)
     return c->is_folder_new;
 }
 
-/* `stamp` is that of the file's entry, or 0. */
+/* Whether the file may have been written since the training began. `stamp` is that of its entry, or 0. */
 static bool may_be_rewritten(struct comparison *c, const struct run_file *file, uint64_t stamp)
 {
     if (c->files->now->data.verify) return true;
@@ -89,7 +90,8 @@ static bool is_entry(struct comparison *c, const struct run_file *file, const st
            (!may_be_rewritten(c, file, entry->stamp) || has_samples(c, file, entry));
 }
 
-/* The record lacks files without rows, such as a lone header. No converter is run to find that out. */
+/* Whether a file may have rows. The record lacks those without, such as a lone header. No converter is run to find
+ * that out. */
 static bool may_have_rows(const struct run_files *f, const struct run_file *file)
 {
     struct data_cfg data = f->now->data;
@@ -118,7 +120,7 @@ static bool name_unknown(const struct run_file *file, struct buffer *why)
     return true;
 }
 
-/* `next` is the file that has taken the entry's place, or NULL. */
+/* Appends a clause that names a recorded file that is lost. `next` is the file that has taken its place, or NULL. */
 static bool name_lost(const struct learnt_file *entry, const struct run_file *next, struct buffer *why)
 {
     buffer_printf(why, "a file of %" PRIu64 " bytes is gone", entry->bytes);
@@ -126,7 +128,7 @@ static bool name_lost(const struct learnt_file *entry, const struct run_file *ne
     return true;
 }
 
-/* The run's files and its entries have the same order. */
+/* Whether the training files differ from the run's own entries in the record, which have the same order. */
 static bool differ_from_own(struct comparison *c, struct buffer *why)
 {
     const struct run_files *f = c->files;

@@ -5,8 +5,8 @@
 
 #include "cli/job/run_files.h"
 
-/* Whether a file has changed, is new or is gone. If so, it appends a clause that names the first. It is false if no
- * file is left, or if the record is incomplete. */
+/* Whether a training file has changed, is new or is gone. If so, it appends a clause that names the first. It is
+ * false if no file is left, or if the record is incomplete. */
 bool sampled_files_have_changed(const struct run_files *f, struct buffer *why);
 
 #endif

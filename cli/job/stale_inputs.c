@@ -8,7 +8,7 @@
 #include "common/store/ckpt/ckpt_peek.h"
 #include "worker/hot/plan/hot_source.h"
 
-/* A store that the run no longer needs must not hold its result back for long. */
+/* Limits the wait for a store that the run no longer needs, so that its result is not held back for long. */
 enum { STORE_PATIENCE_S = 3 };
 
 #define OUT_OF_DATE "so the result in %s is out of date; %s"
@@ -45,7 +45,7 @@ static bool warn_of_pretraining(const struct settings *s, const char *advice)
     return has_changed;
 }
 
-/* A source in another place has its own warning (worker/resume.h). */
+/* Warns if the source of the hot start has changed. One in another place has its own warning (worker/resume.h). */
 static bool warn_of_source(const struct run_files *run, struct stale_check check)
 {
     const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;

@@ -24,7 +24,7 @@ struct stale_check {
 bool stale_inputs_warn(const struct run_files *run, struct stale_check check);
 
 struct settings;
-/* The same for the run in s->run_dir, whose digest the caller has compared in its own way. */
+/* Like stale_inputs_warn(), for the run in s->run_dir, whose digest the caller has compared in its own way. */
 bool stale_inputs_warn_of_run(const struct settings *s, struct stale_check check);
 
 #endif

@@ -22,7 +22,7 @@
  * the clocks of two hosts may differ. */
 static const double FILE_WAIT_S = 5, MAX_CLOCK_SKEW_S = 5;
 
-/* The lowest rank on each host does the checks for that host. */
+/* Whether this is the lowest rank on its host, which does the checks for that host. */
 static bool is_first_on_host(const struct transport *t)
 {
     return layout_first_on_host(t, transport_rank(t)) == transport_rank(t);
@@ -46,7 +46,7 @@ static enum status not_shared(const struct job *j, int rank, const char *dir, co
     return error_hint(err, ST_CANTCREATE, "use a folder that all hosts mount at the same path");
 }
 
-/* Each rank has a marker file in the probe folder. The leader's has the number -1. */
+/* Gives the path of a rank's marker file in the probe folder. The leader's has the number -1. */
 static void marker_path(const char *folder, int rank, char *out, size_t size)
 {
     snprintf(out, size, "%s/%d", folder, rank);

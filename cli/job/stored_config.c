@@ -76,7 +76,7 @@ enum status stored_config_load(const struct common_args *args, struct settings *
     return st;
 }
 
-/* NULL if the file cannot be loaded. */
+/* Returns the run's stored settings, or NULL if they cannot be loaded. */
 static struct settings *load_stored(const char *run)
 {
     char path[PATH_MAX];
@@ -104,7 +104,8 @@ static bool has_other_settings(const struct settings *s, const char *own_run)
     return has;
 }
 
-/* A run's file has every key, under whatever name it has been copied. Nobody writes all of these by hand. */
+/* Whether a run has written this configuration, under whatever name it has been copied. Such a file has every key,
+ * and nobody writes all of these by hand. */
 static bool is_written_by_run(const struct settings *s)
 {
     static const char *const keys[] = {"run_dir", "seed", "data.skip_lines", "checkpoint.keep", "log.level"};
@@ -125,7 +126,8 @@ static bool is_publisher(const struct settings *s)
     return !*served.run_dir || same_place(served.run_dir, s->run_dir);
 }
 
-/* A trial and a successor look alike once the run_dir of such a copy has been edited. */
+/* Refuses a copy of a run's file that would publish over another run's model. A trial and a successor look alike
+ * once its run_dir has been edited. */
 static enum status check_edited_copy(const struct common_args *args, const struct settings *s, struct error *err)
 {
     if (!s->follow.publish || key_changes_typed(args, "follow.publish") || key_changes_typed(args, "follow") ||

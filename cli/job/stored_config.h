@@ -1,4 +1,5 @@
-/* The config.yaml of a run that was moved or copied still names the run directory that it came from. */
+/* Guards commands that are given a run's own config.yaml. If the run was moved or copied, that file still names the
+ * run directory that it came from. */
 #ifndef MTPS_CLI_JOB_STORED_CONFIG_H
 #define MTPS_CLI_JOB_STORED_CONFIG_H
 
@@ -6,14 +7,15 @@
 #include "cli/options.h"
 #include "common/base/mem.h"
 
-/* For the first rank. ST_MISMATCH if such a file would continue another run that has other settings. If it would train
- * another folder in any other way, this warns. A command that sets run_dir or name gets neither.
- * ST_USAGE if a copy of a run's file, with an edited run_dir, would publish over the model of another run. */
+/* Checks, on the first rank, a command whose configuration a run has stored. ST_MISMATCH if the file would continue
+ * another run that has other settings. If it would train another folder in any other way, this warns. A command that
+ * sets run_dir or name gets neither. ST_USAGE if a copy of a run's file, with an edited run_dir, would publish over
+ * the model of another run. */
 enum status stored_config_check(const struct common_args *args, const struct training_options *options,
                                 const struct settings *s, struct error *err) MUST_USE;
 
-/* If such a file trains in another run directory than it names, this takes its follow.publish away, unless the command
- * gives that key. `args` then borrows from the arena. Only the first rank of a job `tells` of it. */
+/* Removes follow.publish from a run's stored configuration that trains in another run directory than it names,
+ * unless the command gives that key. `args` then borrows from the arena. Only the first rank of a job `tells` of it. */
 enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells,
                                     struct error *err) MUST_USE;
 

@@ -21,7 +21,7 @@ enum status workers_refuse_launcher(struct error *err)
                       "and 'mtps launch'");
 }
 
-/* The ranks get neither the standard input nor the other open files of this process. */
+/* Refuses an input from a pipe. The ranks get neither the standard input nor the other open files of this process. */
 static enum status refuse_pipe(const char *what, struct error *err)
 {
     error_set(err, ST_USAGE, "--workers: %s comes from a pipe, which ranks cannot read", what);
@@ -67,7 +67,8 @@ static enum status read_config(const struct common_args *c, struct servers *out,
     return st;
 }
 
-/* mpirun takes ":" for the start of another program, and Open MPI 5 looks for its "--mca" among all words. */
+/* The prefix that hides a word from mpirun, which takes ":" for the start of another program. Open MPI 5 also looks
+ * for its "--mca" among all words. */
 #define ESCAPE "\\"
 
 static char *escape(char *word, struct arena *arena)

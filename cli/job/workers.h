@@ -9,7 +9,7 @@
 /* The ranks get this flag, so that they start no ranks of their own. */
 #define WORKERS_RANK_OPTION "is-rank"
 
-/* ST_USAGE if a launcher has started this process. */
+/* Gives ST_USAGE if a launcher has started this process. */
 enum status workers_refuse_launcher(struct error *err) MUST_USE;
 
 /* Makes a rank that --workers has started known to its starter, whose arguments and environment it takes. Call it once
@@ -22,7 +22,8 @@ struct workers_spec {
     struct typed_command typed;
 };
 
-/* Waits for the job. With ST_OK, *code is the exit code of the ranks, which have printed any error themselves. */
+/* Starts the ranks, and waits for the job. With ST_OK, *code is the exit code of the ranks, which have printed any
+ * error themselves. */
 enum status workers_run(const struct workers_spec *spec, int *code, struct error *err) MUST_USE;
 
 #endif

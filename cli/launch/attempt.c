@@ -197,7 +197,8 @@ static bool waits_for_reader(const struct stderr_relay *relay)
     return relay->sent < relay->size && !stop_requested;
 }
 
-/* A result always waits for its reader. The log of a job that may be restarted does so only for a few seconds. */
+/* Forwards the last output, and closes the relays. A result always waits for its reader. The log of a job that may
+ * be restarted does so only for a few seconds. */
 static void end_relayed(struct relays *r, bool log_waits)
 {
     daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
@@ -216,8 +217,8 @@ static enum status check_result(const struct relays *r, struct error *err)
 
 /* ---- mpirun ---- */
 
-/* Signals wait until the job has begun, because mpirun may fail on one that it cannot
- * forward yet. A job that is still waiting for a host or a lock has nothing to lose by that. */
+/* Forwards signals to mpirun once the job has begun, because mpirun may fail on one that it cannot pass on yet. A
+ * job that is still waiting for a host or a lock has nothing to lose by that. */
 static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun, bool restarts, double *stop_sent_at)
 {
     if (kill_requested) kill(-mpirun, SIGKILL);
@@ -241,8 +242,8 @@ static double exit_wait_s(const struct attempt *a, const struct job_status *s)
     return !strcmp(s->name, "done") || !strcmp(s->name, "stopped") ? a->deadline_s + EXIT_WAIT_S : 0;
 }
 
-/* `mtps retrain` may go on for long after its run has ended, to clean the cache and to publish removals.
- * Until it is through, it touches the lock of its runs every second. */
+/* Whether `mtps retrain` is still working after its run has ended, as when it cleans the cache and publishes
+ * removals. Until it is through, it touches the lock of its runs every second. */
 static bool retrain_goes_on(const struct attempt *a, struct timespec *touched)
 {
     char path[4096];
@@ -258,7 +259,7 @@ static bool retrain_goes_on(const struct attempt *a, struct timespec *touched)
     return is_touched;
 }
 
-/* Until it has ranks, a job cannot say what it is waiting for. */
+/* Logs that the job has not started yet. Until it has ranks, it cannot say itself what it is waiting for. */
 static void note_slow_start(const struct stderr_relay *relay, double began, double *noted_at)
 {
     double now = clock_seconds();
@@ -300,7 +301,8 @@ static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, con
     return mpirun_exit_code(a->mpirun, end.code);
 }
 
-/* A training that comes before the run's own has its status and checkpoints in this folder. */
+/* Adds the progress of a training that comes before the run's own, and has its status and checkpoints in this
+ * folder. */
 static void add_earlier_training(struct attempt *a, const char *folder, bool own)
 {
     char dir[4000];
@@ -379,7 +381,8 @@ static void warn_of_memory(const struct mpirun *m, int code, const char *last_er
              "compare the job's memory limit with the one that `mtps plan` gives");
 }
 
-/* JSON needs UTF-8, but a message may be truncated or name a file in another encoding. */
+/* Replaces the non-ASCII bytes of an invalid text. JSON needs UTF-8, but a message may be truncated or name a file
+ * in another encoding. */
 static void make_utf8(char *text)
 {
     json_t *valid = json_string(text);

@@ -16,8 +16,8 @@ enum { OWNER_SIZE = 512 };
 
 struct attempt {
     const struct mpirun *mpirun;
-    const char *hosts; /* "a:2,b:2" */
-    bool remote;       /* one of them may be another host */
+    const char *hosts; /* for mpirun, such as "a:2,b:2" */
+    bool remote;       /* some host may be another than this one */
     size_t n_ranks;
     char **command;            /* the program and its arguments; ends with NULL */
     const char *run_dir;       /* its status.json has the job's progress and outcome */
@@ -29,13 +29,13 @@ struct attempt {
      * no failure. */
     int verdict_code;
 
-    /* attempt_run() fills in the rest. */
+    /* attempt_run() fills in this and the following members. */
     enum status st;               /* ST_STOPPED if the job stopped on request */
     int code;                     /* mpirun's exit code, or 128 + signal */
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
     uint64_t earlier_checkpoints; /* the sum of those of `pretrain` and data.holdout */
-    bool trained;                 /* one of these trainings has begun */
+    bool trained;                 /* the run's own training, or an earlier one, has begun */
     double seconds, idle_s;       /* in all, and waiting for the files of a followed log */
     char message[600];            /* why it ended */
     bool message_printed;         /* the job has already printed that message */

@@ -98,7 +98,8 @@ struct launch {
     struct settings *settings;
     struct train_flags train;
     struct retrain_config retrain; /* zeroed for `train` */
-    /* For `retrain` these are the folder of --runs and its link to the current run. */
+    /* The job's folder and its run directory. For `retrain`, they are the folder of --runs and its link to the
+     * current run. */
     const char *folder, *run_dir;
     bool is_worse; /* `retrain` has refused the model */
     struct hosts hosts;
@@ -114,7 +115,7 @@ struct launch {
     char id_option[32];
 };
 
-/* Every host runs this same program, with the arguments from "train" on. */
+/* Builds a rank's command line: this same program, with the arguments from "train" on. */
 static enum status make_command(struct launch *l, int argc, char **argv, struct error *err)
 {
     l->command = mem_zeroed((size_t)argc + 4, sizeof *l->command);
@@ -134,15 +135,15 @@ static void add_option(struct launch *l, char *option)
     l->command[2] = option;
 }
 
-/* The job may have been given up for dead and started elsewhere. Its restart must then not take the
- * mirror back. */
+/* Adds --restarted. The job may have been given up for dead and started elsewhere, and its restart must then not
+ * take the mirror back. */
 static void mark_as_restart(struct launch *l)
 {
     static char option[] = "--restarted";
     add_option(l, option);
 }
 
-/* By this name an attempt tells whether an earlier one has carried out --fresh. */
+/* Adds a unique --launch-id, by which an attempt tells whether an earlier one has carried out --fresh. */
 static void name_command(struct launch *l)
 {
     snprintf(l->id_option, sizeof l->id_option, "--launch-id=%08x%08x", unique_number(), unique_number());
@@ -185,7 +186,8 @@ static enum status report_outcome(const struct attempt *a, struct error *err)
                             : a->st;
 }
 
-/* A restart waits less than the first attempt, since it is usually for a host that is lost. */
+/* Returns the seconds that a host may take to answer. A restart waits less than the first attempt, since it is
+ * usually for a host that is lost. */
 static double answer_limit_s(const struct launch *l)
 {
     if (l->n && l->args.restart_wait) return fmax((double)l->args.restart_wait, SHORTEST_LOGIN_S);
@@ -270,16 +272,16 @@ static bool stopped_for_hosts(const struct attempt *a)
     return a->hosts_join && a->st == ST_STOPPED && !attempt_stopping();
 }
 
-/* A host may answer probes and yet be unfit, for example with another build. That must not end a job
- * that ran well without it. */
+/* Whether the attempt has failed with new hosts, which are then left out. A host may answer probes and yet be unfit,
+ * for example with another build. That must not end a job that ran well without it. */
 static bool failed_with_newcomers(struct launch *l, const struct attempt *a)
 {
     bool has_failed = a->st != ST_OK && a->st != ST_STOPPED && a->st != ST_BUSY;
     return has_failed && !a->trained && !a->hosts_join && host_watch_blame_newcomers(l->watch);
 }
 
-/* Ranks of our previous attempt may hold the lock until they notice that they are alone. Waiting
- * for them uses up no retry. The lock of a dead rank is waited for by the job itself. */
+/* Decides whether another attempt follows. Ranks of our previous one may hold the lock until they notice that they
+ * are alone. Waiting for them uses up no retry. The lock of a dead rank is waited for by the job itself. */
 static bool tries_again(struct launch *l, const struct attempt *a)
 {
     if (a->owned_run_dir) {
@@ -330,7 +332,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
     }
 }
 
-/* If srun or mpirun started launch several times, each copy would start the whole job. */
+/* Refuses to run if srun or mpirun has started launch several times, since each copy would start the whole job. */
 static enum status check_single_instance(struct error *err)
 {
     if (launcher_start()->role == LAUNCHER_ALONE) return ST_OK;
@@ -441,7 +443,7 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
     return attempt_run_local(&l->mpirun, l->args.local, command, NULL, code, err);
 }
 
-/* `argv` follows launch's own arguments. *code is that of a command run with --local. */
+/* Runs the command in `argv`, which follows launch's own arguments. *code is that of a command run with --local. */
 static enum status run(struct launch *l, int argc, char **argv, int *code, struct error *err)
 {
     if (l->args.sshd && !argc) {
@@ -458,7 +460,7 @@ static enum status run(struct launch *l, int argc, char **argv, int *code, struc
     return l->args.local ? run_local(l, argc, argv, code, err) : start(l, argc, argv, err);
 }
 
-/* Launch's own arguments end before "train" or "retrain", after --sshd, or after the value of --local. */
+/* Counts launch's own arguments, which end before "train" or "retrain", after --sshd, or after the value of --local. */
 static int count_own_args(int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {

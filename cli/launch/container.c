@@ -69,7 +69,8 @@ static bool is_guard(pid_t pid)
     return n >= program + sizeof arguments && memcmp(words + program, arguments, sizeof arguments) == 0;
 }
 
-/* All jobs in our container end with us, however they came in. Elsewhere, other jobs are not ours. */
+/* Whether the process is the guard of a job that ends with us. In our own container all do, however they came in.
+ * Elsewhere only our descendants do. */
 static bool is_our_guard(pid_t pid, pid_t self)
 {
     if (!is_guard(pid)) return false;
@@ -77,7 +78,8 @@ static bool is_our_guard(pid_t pid, pid_t self)
     return pid != 0;
 }
 
-/* The request is repeated, because a login may still be starting its ranks. */
+/* Asks our jobs to stop, and waits for them. The request is repeated, because a login may still be starting its
+ * ranks. */
 static void stop_jobs(void)
 {
     for (double seen_at = clock_seconds();; poll(NULL, 0, POLL_MS)) {

@@ -4,9 +4,9 @@
 
 #include "common/base/status.h"
 
-/* Process 1 gets only the signals that it handles, and inherits all orphans. So if this is process 1,
- * the call returns in a child. The parent passes signals on, reaps orphans, and exits with the child's
- * code. Call it before the first thread starts. */
+/* Forks if this is process 1, which gets only the signals that it handles, and inherits all orphans. The call
+ * returns in the child. The parent passes signals on, reaps orphans, and exits with the child's code. Call it before
+ * the first thread starts. */
 void container_leave_process_1(void);
 
 /* `mtps launch --sshd COMMAND...`: runs the server through which a job logs in to this host. On SIGTERM,

@@ -22,8 +22,8 @@ static void nap(void)
     nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
 }
 
-/* A process keeps its children across exec. So the `tee` of `mtps launch ... 2> >(tee log)` is
- * a child, and so is whatever a script has started before `exec mtps launch`. */
+/* The most inherited children that are spared. A process keeps its children across exec. So the `tee` of `mtps
+ * launch ... 2> >(tee log)` is a child, and so is whatever a script has started before `exec mtps launch`. */
 enum { MOST_INHERITED = 1024 };
 static struct {
     pid_t v[MOST_INHERITED];
@@ -87,7 +87,8 @@ static bool note_rank(pid_t pid, pid_t daemon)
     return true;
 }
 
-/* A search reads a file for each process of the host, so it waits until the rank that it found has gone. */
+/* Whether the daemon still has a rank. A search reads a file for each process of the host, so it is repeated only
+ * once the rank that it found has gone. */
 static bool has_ranks(pid_t daemon)
 {
     return (known_rank && note_rank(known_rank, daemon)) || processes_signal(note_rank, daemon, 0);

@@ -1,4 +1,5 @@
-/* Hosts are remembered by name, so one that leaves the host file and returns keeps its record. */
+/* Watches for further hosts (host_watch.h). Hosts are remembered by name, so one that leaves the host file and
+ * returns keeps its record. */
 #include "cli/launch/host_watch.h"
 
 #include <assert.h>
@@ -65,7 +66,7 @@ static struct host *find_listed(const struct hosts *h, const char *name)
     return NULL;
 }
 
-/* Afterwards known[i] is the host with index i in the list, and unlisted hosts come last. */
+/* Orders `known` so that known[i] is the host with index i in the list, and unlisted hosts come last. */
 static enum status align_with_list(struct host_watch *w, struct error *err)
 {
     const struct hosts *h = w->spec.hosts;
@@ -224,7 +225,7 @@ static enum status probe_absent(struct host_watch *w, bool *has_news, struct err
     return st;
 }
 
-/* A job that names no end is expected to train for as long again as it has. */
+/* Estimates the job's pace. One that names no end is expected to train for as long again as it has. */
 static bool read_pace(const struct host_watch *w, struct job_pace *pace)
 {
     double start_s = w->trains_since - w->started_at;

@@ -10,7 +10,7 @@
 #include "cli/launch/mpirun.h"
 
 struct host_watch_spec { /* all borrowed */
-    struct hosts *hosts; /* the thread's, while it runs */
+    struct hosts *hosts; /* the watching thread owns them while it runs */
     const char *list;    /* the value of --hosts, or NULL */
     size_t most;         /* --use */
     const struct mpirun *mpirun;
@@ -27,13 +27,14 @@ void host_watch_destroy(struct host_watch *w);
 
 /* Reads the host file again. If it is missing or malformed, the old list stays. */
 void host_watch_read_list(struct host_watch *w);
-/* Comes after probe_hosts(). Notes which hosts were lost and which the attempt gets. Hosts that
- * have left too often become unreachable, unless no other is left. */
+/* Notes, after probe_hosts(), which hosts were lost and which the attempt gets. Hosts that have left too often
+ * become unreachable, unless no other is left. */
 enum status host_watch_choose(struct host_watch *w, struct error *err) MUST_USE;
 
 /* ---- during it ---- */
 
-/* Call this once the job has begun, and then regularly. It stays true until the attempt ends. */
+/* Whether the job should restart to take further hosts in. Call it once the job has begun, and then regularly. It
+ * stays true until the attempt ends. */
 bool host_watch_wants_restart(struct host_watch *w);
 /* Ends the thread and its probes. */
 void host_watch_end(struct host_watch *w);
@@ -42,8 +43,7 @@ void host_watch_end(struct host_watch *w);
 
 /* The hosts for which a restart was wanted, as "a, b". */
 const char *host_watch_newcomers(const struct host_watch *w);
-/* For an attempt that failed before it trained. If it was the first with some hosts, they are
- * left out for a while, and the result is true. */
+/* Leaves hosts out for a while if an attempt that failed before it trained was their first, and then returns true. */
 bool host_watch_blame_newcomers(struct host_watch *w);
 
 #endif

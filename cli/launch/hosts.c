@@ -71,7 +71,7 @@ static enum status add_line(struct hosts *h, char *line, struct error *err)
     return ST_OK;
 }
 
-/* Overwrites the text. `from` names it in messages. */
+/* Adds all hosts of the text, which it overwrites. `from` names it in messages. */
 static enum status add_all(struct hosts *h, char *text, const char *from, struct error *err)
 {
     static const char mark[] = "\xef\xbb\xbf";
@@ -106,7 +106,7 @@ static enum status read_file(const char *path, struct hosts *h, struct error *er
     return st;
 }
 
-/* scontrol expands SLURM_JOB_NODELIST, such as "node[01-04,7]", to one name on each line. */
+/* Runs scontrol, which expands SLURM_JOB_NODELIST, such as "node[01-04,7]", to one name on each line. */
 static enum status run_scontrol(struct buffer *output, struct error *err)
 {
     static const char *const argv[] = {"scontrol", "show", "hostnames", NULL};

@@ -13,7 +13,7 @@ struct host {
     char *name;
     bool reachable;
     bool refuses;                  /* it has refused the login's key */
-    char reason[HOST_REASON_SIZE]; /* why it is not */
+    char reason[HOST_REASON_SIZE]; /* why it is not reachable */
 };
 
 struct hosts {
@@ -23,10 +23,10 @@ struct hosts {
     double slowest_login_s; /* of all probes that have succeeded */
 };
 
-/* `list` is host names, or a file of them, separated by commas, spaces or line ends. Comments,
- * slot counts ("a:4", "a slots=4") and repeated names are ignored. With `list` NULL, the hosts
- * are those of PBS_NODEFILE or of the Slurm allocation, or else localhost. ST_NOINPUT if the
- * file is missing or Slurm cannot list the allocation; ST_USAGE if a word is no host name. */
+/* Reads the hosts from `list`, which is host names, or a file of them, separated by commas, spaces or line ends.
+ * Comments, slot counts ("a:4", "a slots=4") and repeated names are ignored. With `list` NULL, the hosts are those
+ * of PBS_NODEFILE or of the Slurm allocation, or else localhost. ST_NOINPUT if the file is missing or Slurm cannot
+ * list the allocation; ST_USAGE if a word is no host name. */
 enum status hosts_read(const char *list, struct hosts *out, struct error *err) MUST_USE;
 void hosts_close(struct hosts *h);
 

@@ -1,4 +1,4 @@
-/* The time that is left comes from status.json, and the rest from the end of metrics.jsonl. */
+/* Reads a job's pace: the time that is left from status.json, and the rest from the end of metrics.jsonl. */
 #include "cli/launch/job_pace.h"
 
 #include <limits.h>

@@ -18,15 +18,15 @@ struct host_record {
 
 void join_note_used(struct host_record *h, double now);
 void join_note_lost(struct host_record *h, double now);
-/* The job was restarted for this host, and could not start with it. */
+/* Notes that the job was restarted for this host, and could not start with it. */
 void join_note_unfit(struct host_record *h, double now);
 void join_note_probe(struct host_record *h, bool answers, double now);
 
 bool join_probe_is_due(const struct host_record *h, double now);
 /* Whether the host has left so often that no restart takes it in before it is steady. */
 bool join_is_suspect(const struct host_record *h);
-/* Whether it has answered for long enough: two probes at first, and from its second loss on for
- * ten restarts or a minute, which doubles with each further loss. */
+/* Whether the host has answered for long enough: two probes at first, and from its second loss on for ten restarts
+ * or a minute, which doubles with each further loss. */
 bool join_is_steady(const struct host_record *h, double restart_s);
 
 struct job_pace {
@@ -39,7 +39,8 @@ struct job_pace {
 
 /* The share of a step that so many further hosts would save. */
 double join_gain(const struct job_pace *p, size_t added);
-/* The estimates are rough, so the rest of the run must repay the restart twice. */
+/* Whether a restart for so many further hosts pays. The estimates are rough, so the rest of the run must repay it
+ * twice. */
 bool join_pays(const struct job_pace *p, size_t added);
 
 #endif

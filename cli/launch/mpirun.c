@@ -34,7 +34,7 @@ static bool is_program(const char *path)
     return access(path, X_OK) == 0;
 }
 
-/* PREFIX/bin/mpirun for PREFIX/lib/libmpi.so, as in environments and modules. */
+/* Finds PREFIX/bin/mpirun for PREFIX/lib/libmpi.so, as in environments and modules. */
 static bool beside_library(char path[PATH_MAX])
 {
     Dl_info library;
@@ -95,8 +95,8 @@ static enum status with_hint(enum launcher_kind kind, struct error *err)
                       launcher_name(kind));
 }
 
-/* A launcher that does not say what it is may be a site's wrapper. It is trusted if the linked library tells which
- * options it takes. */
+/* Checks that mpirun belongs to our MPI. A launcher that does not say what it is may be a site's wrapper. It is
+ * trusted if the linked library tells which options it takes. */
 static enum status check_kind(struct mpirun *m, struct error *err)
 {
     if (m->kind == LAUNCHER_NONE) {
@@ -111,7 +111,7 @@ static enum status check_kind(struct mpirun *m, struct error *err)
     return with_hint(m->kind, err);
 }
 
-/* Open MPI 5 does not start without HOME, which a service may lack. */
+/* Sets HOME if it is missing, as it may be for a service. Open MPI 5 does not start without it. */
 static void provide_home(void)
 {
     if (getenv("HOME")) return;
@@ -184,8 +184,7 @@ static const struct open_mpi_names open_mpi_5 = {.option = "--prtemca",
                                                  .binding = "PRTE_MCA_hwloc_default_binding_policy",
                                                  .exit_without_sync = "PRTE_MCA_prte_allowed_exit_without_sync"};
 
-/* Open MPI's other programs may not be in PATH. They lie beside mpirun, unless that is a
- * wrapper. */
+/* Finds another program of Open MPI, which may not be in PATH. It lies beside mpirun, unless that is a wrapper. */
 static void tool_path(const struct mpirun *m, const char *name, char path[PATH_MAX])
 {
     const char *slash = strrchr(m->path, '/');
@@ -267,8 +266,8 @@ static void match_probed_logins(const char *n_ranks)
     setenv("OMPI_MCA_plm_rsh_num_concurrent", n_ranks, 0);
 }
 
-/* With TCP among its transports, each rank listens on all addresses, although one host needs none.
- * It stays as the fallback where shared memory is short, as in a container. */
+/* Restricts the ranks of one host to shared memory, since with TCP each listens on all addresses. TCP stays as the
+ * fallback where shared memory is short, as in a container. */
 static void close_ports_of_ranks(size_t n_ranks)
 {
     enum { BYTES_PER_RANK = 16 << 20 }; /* in Open MPI 5; version 4 takes less */
@@ -278,7 +277,7 @@ static void close_ports_of_ranks(size_t n_ranks)
         setenv("OMPI_MCA_btl", "self,vader", 0);
 }
 
-/* NULL if the arena has failed. */
+/* Returns the hosts with REMOTE_SHELL_AT in place of each @, or NULL if the arena has failed. */
 static const char *hide_users(const char *hosts, struct arena *arena)
 {
     char *hidden;
@@ -294,8 +293,8 @@ static const char *hide_users(const char *hosts, struct arena *arena)
     return hidden;
 }
 
-/* A site's defaults may allow one rank on a host, or reserve several cores for each. Open MPI 5 crashes on an
- * empty value of its own parameters, if it starts other hosts. */
+/* Overrides a site's default mapping, which may allow one rank on a host, or reserve several cores for each. Open
+ * MPI 5 crashes on an empty value of its own parameters, if it starts other hosts. */
 static void ignore_default_mapping(void)
 {
     static const char *const values[][2] = {{"OMPI_MCA_rmaps", "round_robin"},
@@ -338,8 +337,8 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
     setenv(names->exit_without_sync, "1", 0);
 }
 
-/* Hydra takes mtps for its remote shell, and so starts each of its proxies, also that of
- * this host, as `mtps launch --proxy PID HOST COMMAND...`. */
+/* Adds the options of MPICH's Hydra. It takes mtps for its remote shell, and so starts each of its proxies, also
+ * that of this host, as `mtps launch --proxy PID HOST COMMAND...`. */
 static void hydra_options(const struct mpirun *m, const struct mpirun_job *job, struct command_line *line)
 {
     snprintf(line->hosts, sizeof line->hosts, "localhost:%zu", job->n_ranks);
@@ -444,7 +443,7 @@ bool mpirun_hides_lost_hosts(const struct mpirun *m)
     return m->kind == LAUNCHER_OPEN_MPI_5;
 }
 
-/* Gives the whole list if none of its programs is installed. */
+/* Returns a list such as "rsh : ssh" from its first installed program on, or the whole list if none is installed. */
 static const char *first_installed(const char *list)
 {
     for (const char *at = list; *at; at += strcspn(at, ":")) {

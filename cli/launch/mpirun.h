@@ -25,8 +25,8 @@ struct mpirun {
 enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct error *err) MUST_USE;
 
 struct mpirun_job {
-    const char *hosts; /* "a:2,b:2"; NULL: this host, with any number of ranks */
-    bool remote;       /* one of them is another host */
+    const char *hosts; /* such as "a:2,b:2"; NULL: this host, with any number of ranks */
+    bool remote;       /* some host is another than this one */
     size_t n_ranks;
     char **command;  /* of a rank; ends with NULL */
     int out, errors; /* descriptors for stdout and stderr; 0: our own */
@@ -63,7 +63,7 @@ struct mpirun_login {
     char daemon[PATH_MAX];
     char shell_options[1024]; /* which mpirun adds to those of the remote shell */
 };
-/* This may run ompi_info, which knows the files of parameters. */
+/* Finds what Open MPI needs to log in. This may run ompi_info, which knows the files of parameters. */
 void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out);
 
 /* Whether this is a program on this host, by its path or in PATH. */

@@ -90,7 +90,7 @@ int probe_answer(const char *marker, const char *daemon)
 
 /* ---- one host ---- */
 
-/* ssh and srun add such lines after the one that gives the reason. */
+/* Whether ssh or srun has added this line after the one that gives the reason. */
 static bool is_afterword(const char *line)
 {
     return strstr(line, "Exited with exit code") || strstr(line, "Terminating StepId") ||
@@ -143,7 +143,7 @@ static void close_streams(struct probe *p)
     if (p->errors.fd) close(p->errors.fd);
 }
 
-/* The probe has its own process group, so that it can be killed with its children. */
+/* Starts a host's probe in its own process group, so that it can be killed with its children. */
 static enum status start(const struct round *r, const char *host, struct probe *p, struct error *err)
 {
     const char *daemon = *r->login.daemon ? r->login.daemon : NULL;
@@ -167,8 +167,8 @@ static bool is_refused(const struct probe *p)
            strstr(p->errors.said, "authentication failures");
 }
 
-/* A busy sshd, name server or Slurm controller fails now and then. A refused key is not offered
- * again, because sites ban clients for that. */
+/* Whether the probe's failure may pass, as that of a busy sshd, name server or Slurm controller does. A refused key
+ * is not offered again, because sites ban clients for that. */
 static bool may_be_temporary(const struct probe *p, int code)
 {
     if (p->lacks_folder || code == 0 || code == UNFIT || code == NOT_FOUND) return false;
@@ -240,7 +240,7 @@ static void give_up(const struct round *r, struct host *host, struct probe *p)
 
 struct tally {
     size_t ready, awaited;
-    double limit_s;                   /* the longest of the awaited hosts */
+    double limit_s;                   /* the longest time limit among the awaited hosts */
     const struct host *first_awaited; /* NULL if only spares are */
 };
 
@@ -280,7 +280,8 @@ static void await_answers(struct round *r)
     }
 }
 
-/* If no file can be made, the hosts look for the root folder, and the job reports the cause. */
+/* Creates the file that the hosts look for. If that fails, they look for the root folder, and the job reports the
+ * cause. */
 static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
 {
     char here[PATH_MAX] = "";
@@ -294,7 +295,8 @@ static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
     return fd >= 0;
 }
 
-/* Hosts may share a folder among themselves, but not with this one. The job checks that. */
+/* Admits the hosts that lack our folder if no other is reachable. They may share one among themselves, which the job
+ * checks. */
 static void admit_hosts_with_own_folder(struct round *r)
 {
     for (size_t i = 0; i < r->hosts->n; i++)
@@ -302,7 +304,7 @@ static void admit_hosts_with_own_folder(struct round *r)
     for (size_t i = 0; i < r->hosts->n; i++) r->hosts->v[i].reachable = r->probes[i].lacks_folder;
 }
 
-/* A name server or a busy host can make these steps slow, which is not the file system's fault. */
+/* Prepares a round of probes. A name server or a busy host can make that slow, which is not the file system's fault. */
 static void prepare(struct round *r)
 {
     struct hosts *h = r->hosts;

@@ -18,9 +18,9 @@ struct probe_spec {
     struct long_wait *storage; /* renewed while the run directory does not block us */
     size_t wanted;             /* so many hosts are enough; the others are spares */
     double limit_s;            /* how long a host may take to answer */
-    /* For so long, the hosts that were reachable before are awaited, and tried again if they fail. */
+    /* The seconds for which the hosts that were reachable before are awaited, and tried again if they fail. */
     double retry_s;
-    /* Set for probes beside a running job, which log nothing. They end once it is true. */
+    /* A flag that ends the probes once it is true. It is set for probes beside a running job, which log nothing. */
     const atomic_bool *ends;
 };
 
@@ -30,7 +30,7 @@ bool probe_is_called_off(const struct probe_spec *spec);
  * if it is called off, as by a stop. */
 enum status probe_hosts(struct hosts *h, const struct probe_spec *spec, struct error *err) MUST_USE;
 
-/* `mtps launch --probe FILE [DAEMON]`, on the other host. Gives an exit code. */
+/* Answers a probe on the other host, as `mtps launch --probe FILE [DAEMON]`. Returns an exit code. */
 int probe_answer(const char *marker, const char *daemon);
 
 #endif

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* 0 if the process has ended, or if its parent is outside this container. */
+/* Returns the parent's id, or 0 if the process has ended, or if its parent is outside this container. */
 pid_t processes_parent(pid_t pid);
 
 /* Both send a signal to some processes, and give their number. Signal 0 only counts. */

@@ -44,7 +44,7 @@ struct planned_hosts rank_variables_plan(void)
     return (struct planned_hosts){get_count(PLAN "HOSTS"), get_count(PLAN "RANKS_PER_HOST")};
 }
 
-/* Those that the job uses, as remote_variable_stores() gives them. */
+/* The object stores that the job uses, as remote_variable_stores() gives them. */
 static unsigned used_stores;
 
 void rank_variables_use_place(const char *place)
@@ -77,13 +77,13 @@ static bool holds_on_any_host(const char *entry)
 {
     // clang-format off
     static const char *const others[] = {
-        /* the host and the login */
+        /* variables of the host and the login */
         "HOME=", "HOST=", "HOSTNAME=", "USER=", "LOGNAME=", "SHELL=", "SHLVL=", "_=", "PWD=",
         "OLDPWD=", "TMPDIR=", "TMP=", "TEMP=", "DISPLAY=", "KRB5CCNAME=", "SSH_", "XDG_", "DBUS_",
         "BASH_", "LD_", "NSS_WRAPPER_",
-        /* its cores and its network */
+        /* variables of the host's cores and network */
         "OMP_", "OPENBLAS_", "HWLOC_", "UCX_", "FI_", "PSM",
-        /* MPI and the schedulers */
+        /* variables of MPI and the schedulers */
         "OMPI_", "OPAL_", "ORTE_", "PRTE_", "PMI_", "PMIX_", "SLURM", "PBS_", "SGE_"};
     // clang-format on
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
@@ -97,7 +97,8 @@ bool rank_variables_is_of_job(const char *entry)
            raw_text_begins_with(entry, TERMINAL_VARIABLES);
 }
 
-/* The loops use indices, because a new variable may move `environ`. */
+/* Copies the chosen variables to the names under which they travel. The loops use indices, because a new variable
+ * may move `environ`. */
 static enum status send_chosen(bool (*is_chosen)(const char *entry), struct error *err)
 {
     for (size_t i = 0; environ[i]; i++) {
@@ -121,7 +122,8 @@ enum status rank_variables_send(struct error *err)
     return send_chosen(is_needed, err);
 }
 
-/* A program that only this host's login has in its PATH must still be found. */
+/* Appends this host's PATH to the one that was sent, so that a program that only this host's login has is still
+ * found. */
 static void append_own_path(void)
 {
     const char *sent = getenv(IN_TRANSIT "PATH"), *own = getenv("PATH");
@@ -132,7 +134,7 @@ static void append_own_path(void)
     buffer_close(&both);
 }
 
-/* A host that lacks the Python of launch's host keeps its own. */
+/* Drops the MTPS_PYTHON that was sent if this host lacks that program, so that it keeps its own. */
 static void drop_absent_python(void)
 {
     const char *sent = getenv(IN_TRANSIT "MTPS_PYTHON");

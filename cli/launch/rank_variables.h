@@ -18,7 +18,7 @@ struct planned_hosts {
     size_t hosts, ranks_per_host;
 };
 
-/* For launch, in this order. They change its own environment. */
+/* Launch calls these in this order, to choose the variables for its ranks. They change its own environment. */
 void rank_variables_use_place(const char *place); /* a path or an address of the job, or NULL */
 enum status rank_variables_send_all(struct error *err) MUST_USE;
 void rank_variables_drop_unused_keys(void);
@@ -29,7 +29,8 @@ enum status rank_variables_send(struct error *err) MUST_USE;
 void rank_variables_receive(void);
 /* Whether this NAME=VALUE describes a rank or its job, and so is not the user's. */
 bool rank_variables_is_of_job(const char *entry);
-/* All zero unless launch has started this rank. `hosts` is 0 if launch was given only its own host. */
+/* Returns the hosts that launch was asked to use; all zero unless it has started this rank. `hosts` is 0 if launch
+ * was given only its own host. */
 struct planned_hosts rank_variables_plan(void);
 
 #endif

@@ -16,7 +16,7 @@
 #define VARIABLE "MTPS_RANK_WATCH"
 #define PROC "/proc/"
 
-/* A write of this size is atomic. */
+/* A rank's message on the pipe. A write of this size is atomic. */
 struct report {
     pid_t pid;
     int code; /* -1: the rank has begun */
@@ -47,7 +47,7 @@ void rank_watch_poll(struct rank_watch *w)
     w->has_ranks = n != 0 && w->n_done < w->n;
 }
 
-/* The id of a rank that has ended may belong to another process by now. */
+/* Whether the process descends from ours. The id of a rank that has ended may belong to another process by now. */
 static bool is_descendant(pid_t pid)
 {
     while (pid > 0 && pid != getpid()) pid = processes_parent(pid);

@@ -13,10 +13,10 @@
 
 struct rank_watch {
     int fd;
-    pid_t *ranks; /* those that have begun */
+    pid_t *ranks; /* the ranks that have begun */
     size_t n, capacity;
-    size_t n_done;  /* those that have told their exit code */
-    bool has_ranks; /* one of them is alive, and not all are done */
+    size_t n_done;  /* ranks that have told their exit code */
+    bool has_ranks; /* some rank is alive, and not all are done */
     int code;       /* the highest exit code that a rank has told, or -1 */
 };
 
@@ -28,9 +28,11 @@ void rank_watch_poll(struct rank_watch *w);
 void rank_watch_signal(const struct rank_watch *w, int number);
 void rank_watch_close(struct rank_watch *w);
 
-/* For a rank, once it handles signals. It gives the id of the watching process, or 0 if that cannot be reached. */
+/* Tells the watching process that this rank has begun, and returns its id, or 0 if it cannot be reached. Call it
+ * once the rank handles signals. */
 pid_t rank_watch_join(void);
-/* For a rank whose job has agreed on its exit code. It does nothing in a process that has not joined. */
+/* Tells the watching process the exit code that the rank's job has agreed on. It does nothing in a process that has
+ * not joined. */
 void rank_watch_leave(int code);
 
 #endif

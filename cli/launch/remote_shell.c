@@ -25,7 +25,7 @@ bool remote_shell_is_srun(void)
 
 void remote_shell_prepare_srun(void)
 {
-    /* Otherwise a step waits for the previous one, which Slurm may still be ending on a lost host. */
+    /* Without this, a Slurm step waits for the previous one, which Slurm may still be ending on a lost host. */
     setenv("SLURM_OVERLAP", "1", 0);
     /* Steps inherit sbatch's --export=NONE, and would lose the modules that the script loaded. */
     setenv("SLURM_EXPORT_ENV", "ALL", 1);
@@ -82,7 +82,7 @@ static void block_sigterm(void)
     sigprocmask(SIG_BLOCK, &blocked, NULL);
 }
 
-/* The daemon's command follows the host, and its list of hosts must stay as it is. */
+/* Puts the @ back into user@host. The daemon's command follows the host, and its list of hosts must stay as it is. */
 static void restore_user(char **argv)
 {
     for (; *argv && !strstr(*argv, " --guard "); argv++)

@@ -15,11 +15,10 @@ enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
 bool remote_shell_is_srun(void);
 /* Sets up our environment for every srun that follows, also the one inside mpirun. */
 void remote_shell_prepare_srun(void);
-/* The command, which a host and the words to run there have to follow. */
+/* Gives the remote shell's command, which a host and the words to run there have to follow. */
 void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
-/* ssh does not carry the environment, in which modules name their libraries. This is our
- * LD_LIBRARY_PATH if a command on another host needs to be given it, or else NULL. It needs no
- * quotes. */
+/* Returns our LD_LIBRARY_PATH if a command on another host needs to be given it, or else NULL. It needs no quotes.
+ * ssh does not carry the environment, in which modules name their libraries. */
 const char *remote_shell_library_path(void);
 
 /* Starts a command, which ends with NULL, on another host. `spec` needs no argv. `options` are

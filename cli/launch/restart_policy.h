@@ -16,7 +16,7 @@ struct restart_policy {
     size_t retries;  /* the limit of consecutive restarts without a new checkpoint */
     size_t failures; /* failed attempts since the last new checkpoint */
     bool has_run;    /* some attempt has trained, so the input was valid */
-    uint64_t step;   /* of the newest checkpoint */
+    uint64_t step;   /* the step of the newest checkpoint */
     double pause_s;  /* the delay before the next attempt */
 };
 

@@ -49,7 +49,8 @@ static bool is_about_exit_code(char *banner, const char *end)
            find(banner, end, "one or more processes exited with non-zero status");
 }
 
-/* mpirun writes a banner in one piece, between two rulers. Gives the new size. */
+/* Removes mpirun's banners about exit codes, and returns the new size. It writes each in one piece, between two
+ * rulers. */
 static size_t drop_banners(char *text, size_t size)
 {
     char *end = text + size;
@@ -67,7 +68,8 @@ static size_t drop_banners(char *text, size_t size)
     return (size_t)(end - text);
 }
 
-/* A request to stop is repeated until the job ends, and Open MPI reports each one. */
+/* Removes Open MPI's lines about forwarded signals, since a request to stop is repeated until the job ends. Returns
+ * the new size. */
 static size_t drop_signal_lines(char *text, size_t size)
 {
     char *end = text + size;
@@ -83,7 +85,7 @@ static size_t drop_signal_lines(char *text, size_t size)
     return (size_t)(end - text);
 }
 
-/* It empties the pipe, so that no banner is cut in two. */
+/* Reads all that the pipe holds, so that no banner is cut in two. */
 static void receive(struct stderr_relay *relay)
 {
     ssize_t n = read(relay->from, relay->text, sizeof relay->text);
@@ -101,7 +103,7 @@ static void receive(struct stderr_relay *relay)
     scan_lines(relay, relay->text, relay->size);
 }
 
-/* A write of PIPE_BUF bytes to a ready pipe does not block. Text that is refused is dropped. */
+/* Writes up to PIPE_BUF bytes, which does not block on a ready pipe. Text that is refused is dropped. */
 static void send_some(struct stderr_relay *relay)
 {
     size_t n = relay->size - relay->sent;

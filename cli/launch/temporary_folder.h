@@ -1,11 +1,11 @@
-/* mpirun and its daemons need a temporary folder, and fail without naming it or its host. A login script
- * may name a scratch disk that a host lacks, and a container's root may be read-only. */
+/* Provides a temporary folder for mpirun and its daemons, which would otherwise fail without naming it or its host.
+ * A login script may name a scratch disk that a host lacks, and a container's root may be read-only. */
 #ifndef MTPS_CLI_LAUNCH_TEMPORARY_FOLDER_H
 #define MTPS_CLI_LAUNCH_TEMPORARY_FOLDER_H
 
 #include "common/base/status.h"
 
-/* If the folder cannot be written, warns and sets TMPDIR to another. ST_CANTCREATE if there is none. */
+/* Warns and sets TMPDIR to another folder if the temporary one cannot be written. ST_CANTCREATE if there is none. */
 enum status temporary_folder_provide(struct error *err) MUST_USE;
 
 #endif

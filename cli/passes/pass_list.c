@@ -22,7 +22,7 @@ struct listed_pass {
     uint64_t rows;
     const char *outcome, *rule, *why;
     uint64_t version;
-    struct text_list files; /* that gave it rows */
+    struct text_list files; /* the files that gave the pass rows */
 };
 /* A file that is set aside without becoming a pass. */
 struct listed_copy {
@@ -77,8 +77,8 @@ static enum status note_folder(void *folder, const struct journal_record *r, str
     return ST_OK;
 }
 
-/* A version is recorded before it is written, and a replay copies the records of another run. So
- * only the folder tells how far the versions have come. UINT64_MAX if it cannot be seen from here. */
+/* Gives the newest version in the run's folder of versions, or UINT64_MAX if that cannot be seen from here. The
+ * journal cannot tell: a version is recorded before it is written, and a replay copies the records of another run. */
 static enum status newest_written(const char *run_dir, uint64_t *out, struct error *err)
 {
     struct publish_folder f = {0};
@@ -132,7 +132,7 @@ static struct listed_pass describe(const struct pass_event *e, uint64_t newest, 
                                 .files = files};
 }
 
-/* An accepted pass takes the place of its earlier entry. */
+/* Lists the passes of the history. An accepted pass takes the place of its earlier entry. */
 static enum status collect(const struct history *h, uint64_t newest, bool findings_only, struct arena *arena,
                            struct pass_list *out, struct error *err)
 {

@@ -6,7 +6,7 @@
 
 #include "common/base/status.h"
 
-/* findings_only leaves out the passes that were learnt without a finding. */
+/* Prints the run's passes. findings_only leaves out those that were learnt without a finding. */
 enum status pass_list_print(const char *run_dir, bool findings_only, bool json, struct error *err) MUST_USE;
 
 #endif

@@ -23,10 +23,10 @@ struct letter {
     const struct pass_request *spec;
     char run_dir[PATH_MAX]; /* absolute */
     char request[PATH_MAX + 64], answer[PATH_MAX + 64];
-    bool ran_job; /* to its end, so everything has been served */
+    bool ran_job; /* a job was run to its end, so every request is served */
 };
 
-/* Requests are served in the order of their names, which begin with the time. */
+/* Writes the request for the job. Requests are served in the order of their names, which begin with the time. */
 static enum status post(struct letter *l, struct request body, struct error *err)
 {
     char stem[PATH_MAX + 48];
@@ -45,7 +45,7 @@ static enum status post(struct letter *l, struct request body, struct error *err
 
 /* ---- without a running job ---- */
 
-/* Paths in the configuration are relative to the folder in which the job was started. */
+/* Changes to the folder in which the job was started, since the paths of its configuration are relative to that. */
 static enum status enter_job_directory(const struct letter *l, struct error *err)
 {
     char directory[PATH_MAX];
@@ -58,7 +58,7 @@ static enum status enter_job_directory(const struct letter *l, struct error *err
     return ST_OK;
 }
 
-/* Only the child stays in the job's folder. */
+/* Starts the job in its own folder. This process then returns to the current one. */
 static enum status start_job(const struct letter *l, const struct child_spec *job, pid_t *pid, struct error *err)
 {
     int here = open(".", O_PATH | O_CLOEXEC);

@@ -13,7 +13,7 @@ struct pass_request {
     bool verbose;     /* a job that is started shows its log */
 };
 
-/* A refusal has the job's message. */
+/* Sends the request, and waits for its answer unless r->queues. A refusal has the job's message. */
 enum status pass_request_send(const struct pass_request *r, struct request body, struct error *err) MUST_USE;
 
 #endif

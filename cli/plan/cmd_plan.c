@@ -100,8 +100,8 @@ static size_t servers_of(size_t hosts, const struct cluster_cfg *c)
     return c->servers ? c->servers : at_most(hosts, c->servers_on.n);
 }
 
-/* With train.max_steps, another batch would train on
- * other rows. A configuration that is not valid with auto gets no such advice. */
+/* Finds what `train.batch_size: auto` would choose. There is no such advice with train.max_steps, where another
+ * batch would train on other rows, or if the configuration is not valid with auto. */
 static enum status find_auto_batch(struct planner *p, struct error *err)
 {
     const struct common_args *given = &p->args->common;
@@ -127,7 +127,7 @@ static enum status find_auto_batch(struct planner *p, struct error *err)
     return st == ST_USAGE ? ST_OK : st;
 }
 
-/* The needs of a job can be estimated before its hot start works. */
+/* Turns a refused hot start into a warning, since the needs of a job can be estimated before its hot start works. */
 static enum status excuse_hot_start(enum status st, const struct error *err)
 {
     if (st != ST_NOINPUT && st != ST_MISMATCH) return st;
@@ -189,7 +189,8 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
     return ST_OK;
 }
 
-/* With a raised batch, a stale network costs too much quality to be advised. */
+/* Returns the assignment that makes the network stale, or NULL with a raised batch, where that costs too much
+ * quality. */
 static const char *stale_network(const struct train_cfg *t)
 {
     if (t->batch_size > t->base_batch_size) return NULL;
@@ -238,7 +239,8 @@ static void open_resumed(struct planner *p)
     p->resumed = NULL;
 }
 
-/* The leader's host is the fullest one, since it is taken to have as many servers as any. */
+/* Returns the layout of the leader's host. That is the fullest one, since it is taken to have as many servers as
+ * any. */
 static struct memory_layout first_host(const struct planner *p, size_t hosts, size_t servers, size_t server_hosts)
 {
     const size_t threads = at_most(p->args->cores, p->settings->cluster.threads);
@@ -372,7 +374,7 @@ static void advise_command(const struct planner *p, size_t hosts)
     putchar('\n');
 }
 
-/* A host needs a lane, and a core needs a block of examples. */
+/* Advises on lanes if hosts or cores would be idle. A host needs a lane, and a core needs a block of examples. */
 static void advise_lanes(const struct planner *p, size_t advised_hosts)
 {
     const struct args *a = p->args;
@@ -443,7 +445,8 @@ static enum status advise_limit(const struct planner *p, size_t hosts, struct er
     return ST_OK;
 }
 
-/* The faster settings are given up if only the job as configured fits on the hosts. */
+/* Chooses the number of hosts to advise. The faster settings are given up if only the job as configured fits on
+ * them. */
 static enum status choose_hosts(struct planner *p, struct host_advice *out, struct error *err)
 {
     const struct args *a = p->args;
@@ -496,7 +499,8 @@ static json_t *speed_json(const struct planner *p)
     return doc;
 }
 
-/* The plan itself is for one process, or for a worker and a server on each of several hosts. */
+/* Prints the memory limits under `mtps launch` and plain mpirun. The plan itself is for one process, or for a worker
+ * and a server on each of several hosts. */
 static void print_launcher_limits(const struct planner *p)
 {
     if (p->args->hosts == 1)
@@ -524,8 +528,8 @@ static void print_plan(const struct planner *p)
     whole_job_print(&p->whole);
 }
 
-/* Each thread that counts holds the states of its own groups. So counters are prepared on all the threads that a
- * host will have, even if this machine has fewer cores. */
+/* Prepares and measures the data. Each thread that counts holds the states of its own groups, so counters get all
+ * the threads that a host will have, even if this machine has fewer cores. */
 static enum status prepare(struct planner *p, struct run_start *start, struct error *err)
 {
     struct settings *s = p->settings;

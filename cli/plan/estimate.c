@@ -23,7 +23,7 @@
 #include "worker/report/decisions_file.h"
 
 enum {
-    COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
+    COUNTERS = 3 * sizeof(uint64_t), /* bytes of a row's key, last step and count */
     /* A snapshot takes so many bytes for each row, and copies the rows that training changes meanwhile,
      * up to this part of the tables (ps/table/snapshot.h). */
     SNAPSHOT_ROW = 5,
@@ -34,7 +34,7 @@ enum {
 
 /* ---- tables ---- */
 
-/* Of the tables that train.table_memory limits. */
+/* Sums over the tables that train.table_memory limits. */
 struct learnt_sums {
     uint64_t rows, memory, file;
     uint64_t trained; /* the memory of the rows that training changes */
@@ -76,7 +76,7 @@ static void add_tables_of_tasks(struct estimate *e, const struct ckpt *resumed, 
     }
 }
 
-/* At a limit, all tables are taken to shrink or to grow alike. */
+/* Sets the bytes of all tables. At train.table_memory, all are taken to shrink or to grow alike. */
 static void sum_tables(struct estimate *e, const struct learnt_sums *sums)
 {
     const uint64_t limit = e->session->spec.settings->train.table_memory;
@@ -119,7 +119,7 @@ static void add_hot_start(struct estimate *e, const struct hot_plan *hot)
     e->hot_coverage = table_ids_expected(e->session, e->ids, HOT_COVERAGE_ROWS).keys * TALLIED_KEY;
 }
 
-/* The catalogue, the histories and the record of learnt rows, as a checkpoint stores them. */
+/* The bytes of the catalogue, the histories and the record of learnt rows, as a checkpoint stores them. */
 static uint64_t remembered_bytes(const struct session *s)
 {
     struct buffer catalogue = {0}, histories = {0}, learnt = {0};

@@ -33,19 +33,19 @@ struct estimate {
     struct table_bytes bytes;
     struct table_bytes full_bytes; /* at train.table_memory; zeroed without that key */
     uint64_t file;                 /* bytes of a checkpoint, without its stale parameters */
-    /* The bytes of two parts of that: the counters' states; the catalogue, the histories and the learnt rows. */
+    /* Two parts of `file`, in bytes: the counters' states; and the catalogue, the histories and the learnt rows. */
     uint64_t counters, remembered;
     /* The leader's bytes in a hot start: for the old network, and for finding the ids that it covers. */
     uint64_t hot_dense, hot_coverage;
 };
 
-/* Reads the training rows once; call it after session_model(). The session and the origins must outlive
- * the estimate. */
+/* Makes the estimate, for which it reads the training rows once. Call it after session_model(). The session and the
+ * origins must outlive the estimate. */
 enum status estimate_make(const struct session *s, const struct row_origins *from, const struct memory_facts *facts,
                           struct estimate *out, struct error *err) MUST_USE;
 void estimate_close(struct estimate *e);
 
-/* Such as "1.5 GiB". Returns out. */
+/* The room for a size as text, such as "1.5 GiB". estimate_size_text() returns `out`. */
 enum { ESTIMATE_SIZE = 32 };
 const char *estimate_size_text(uint64_t bytes, char out[ESTIMATE_SIZE]);
 

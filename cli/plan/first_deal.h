@@ -5,10 +5,10 @@
 #include "common/base/partition.h"
 #include "common/base/status.h"
 
-/* A worker sends one *part* for each subtree of its lanes. */
+/* How the lanes are first divided among the workers. A worker sends one *part* for each subtree of its lanes. */
 struct first_deal {
     struct range lanes; /* of the busiest worker: the most lanes, then the most parts */
-    size_t parts;       /* of that worker */
+    size_t parts;       /* of the busiest worker */
     size_t all_parts;
 };
 

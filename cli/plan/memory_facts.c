@@ -68,8 +68,8 @@ static uint64_t baseline_rows(const struct session *s)
            (s->valid ? smaller(dataset_rows(s->valid), SHOWN_MOST_EARLIER) : 0);
 }
 
-/* Lists may be longer than in training, as histories are on later days. This reads some rows from all
- * over the data. Rows that cannot be read are left to the evaluation, which reports them. */
+/* Measures how many more ids a row has than in training, as histories have on later days. It reads some rows from
+ * all over the data. Rows that cannot be read are left to the evaluation, which reports them. */
 static uint64_t count_more_ids(const struct session *s, struct dataset *data)
 {
     enum { PLACES = 16, ROWS = 64 };
@@ -91,7 +91,8 @@ static uint64_t count_more_ids(const struct session *s, struct dataset *data)
     return rows && more > 0 ? (uint64_t)more / rows : 0;
 }
 
-/* `data` is NULL if the source has not been opened. */
+/* Replaces *most with the sizes of this source if it has more rows. `data` is NULL if the source has not been
+ * opened. */
 static void add_rows(const struct session *s, struct dataset *data, const struct source_cfg *source,
                      struct scored_rows *most)
 {

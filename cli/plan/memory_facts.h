@@ -15,9 +15,9 @@ struct scored_rows {
     uint64_t more_ids;
 };
 
-/* Each figure is the largest of the job's trainings. Bytes leave out the pages of files. */
+/* Measured memory needs. Each figure is the largest of the job's trainings. Bytes leave out the pages of files. */
 struct memory_facts {
-    uint64_t preparing; /* the peak so far */
+    uint64_t preparing; /* the peak bytes so far, while preparing the data */
     uint64_t kept;      /* what stays in use: the catalogue, the histories, the statistics */
     size_t threads;     /* that have prepared the data */
     bool has_mpi;       /* the bytes include MPI's own */

@@ -6,12 +6,12 @@
 #include <stddef.h>
 
 struct memory_layout {
-    /* The whole job. One process counts as a worker and a server. */
+    /* These four members describe the whole job. One process counts as a worker and a server. */
     bool is_one_process;
     size_t workers, servers;
     size_t senders; /* the workers and relays that send to the servers (common/net/topology.h) */
 
-    /* The host whose memory is asked for. */
+    /* The remaining members describe the host whose memory is asked for. */
     bool has_leader;
     size_t own_workers, own_servers, own_sleepers;
     size_t threads, server_threads; /* of each worker, and of each server */

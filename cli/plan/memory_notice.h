@@ -11,9 +11,11 @@
 /* A memory_listener (common/base/os/memory_use.h). It logs a line if the process will hold more than it has said so
  * far. That line is a warning if the host or the control group lacks the memory. */
 void memory_notice(uint64_t bytes, const char *what, const char *path);
-/* The same, but it ignores blocks without a name. In a server these are requests, which have their own limit. */
+/* Like memory_notice(), but ignores allocations without a name. In a server these are requests, which have their own
+ * limit. */
 void memory_notice_named(uint64_t bytes, const char *what, const char *path);
-/* The same for a training. Its blocks without a name are tables and buffers, which a plan covers. */
+/* Like memory_notice_named(), for a training. Its allocations without a name are tables and buffers, which a plan
+ * covers. */
 void memory_notice_in_training(uint64_t bytes, const char *what, const char *path);
 
 #endif

@@ -63,7 +63,7 @@ static uint64_t transfer_bytes(const struct job_sizes *z)
     return smaller(dense_bytes(z->e->session) + z->step.stale, TRANSFER_BYTES);
 }
 
-/* A server has a shard for each thread that a step has work for. */
+/* Counts a server's shards: one for each thread that a step has work for. */
 static size_t count_shards(const struct session *s, const struct memory_layout *l)
 {
     const struct settings *c = s->spec.settings;
@@ -122,7 +122,7 @@ static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     out[JOB_PUBLISHING] = c->follow.enabled ? out[JOB_STEPS] : always;
 }
 
-/* A followed job writes a version from a copy of the weights, while it trains and saves. */
+/* The bytes of the copy of the weights from which a followed job writes a version, while it trains and saves. */
 static uint64_t version_bytes(const struct session *s)
 {
     const struct settings *c = s->spec.settings;
@@ -136,8 +136,9 @@ static uint64_t side_growth_bytes(const struct job_sizes *z)
     return z->e->facts.sides.largest / 2;
 }
 
-/* A full version reads the side tables again, one at a time, if it has publish.with_joins or a catalogue.
- * Then the embedding rows wait for the disk at the leader, unless several servers write their own. */
+/* The leader's bytes for publishing a full version. That reads the side tables again, one at a time, if it has
+ * publish.with_joins or a catalogue. Then the embedding rows wait for the disk at the leader, unless several servers
+ * write their own. */
 static uint64_t publishing_bytes(const struct job_sizes *z, const struct table_bytes *tables)
 {
     const struct session *s = z->e->session;
@@ -147,8 +148,8 @@ static uint64_t publishing_bytes(const struct job_sizes *z, const struct table_b
     return larger(side, queued + model_n_params(s->model) * sizeof(float));
 }
 
-/* The leader is a worker that also loads and saves. A validation may begin while it still writes a
- * checkpoint. The servers free their vectors before it makes the served lists. */
+/* Gives the bytes in each phase of the leader, a worker that also loads and saves. A validation may begin while it
+ * still writes a checkpoint. The servers free their vectors before it makes the served lists. */
 static void fill_leader(const struct job_sizes *z, const struct table_bytes *tables, uint64_t out[JOB_PHASES])
 {
     const struct estimate *e = z->e;

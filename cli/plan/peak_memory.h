@@ -9,7 +9,7 @@
 #include "cli/plan/memory_layout.h"
 
 enum {
-    /* A limit also counts the programs' code, the launcher, page tables and sockets. */
+    /* The bytes that a limit adds for the programs' code, the launcher, page tables and sockets. */
     PEAK_MEMORY_HOST_MARGIN = 128 << 20,
     /* A limit adds the peak divided by this, for the estimate's error. */
     PEAK_MEMORY_MARGIN_DIVISOR = 5
@@ -26,18 +26,18 @@ enum job_phase {
     JOB_PHASES
 };
 
-/* All in bytes. */
+/* The estimated peaks of a job's memory, in bytes. */
 struct peak_memory {
     uint64_t phases[JOB_PHASES];     /* of the host; 0 for a phase that the job lacks */
-    uint64_t host;                   /* the largest of these */
+    uint64_t host;                   /* the largest of the phases */
     uint64_t leader, worker, server; /* the peak of one rank of each kind */
     uint64_t limit;                  /* for a scheduler, in whole MiB: `host` with a margin */
-    /* The same two once the tables have grown to train.table_memory; 0 without that key. */
+    /* `host` and `limit` once the tables have grown to train.table_memory; 0 without that key. */
     uint64_t full_host, full_limit;
     uint64_t stale, traffic; /* as in struct step_memory */
 };
 
-/* For the shape that the session's settings have now. */
+/* Estimates the host's peak memory for the batch settings that the session has now. */
 enum status peak_memory(const struct estimate *e, const struct memory_layout *layout, struct peak_memory *out,
                         struct error *err) MUST_USE;
 

@@ -14,7 +14,7 @@
 
 enum {
     THREAD_BYTES = 256 << 10, /* the small buffers of a scoring thread, and its stack */
-    /* Measured for an item with a short id, beside its vector, while the served lists are made. */
+    /* The measured bytes of an item with a short id, beside its vector, while the served lists are made. */
     SERVED_ITEM = 220
 };
 
@@ -33,7 +33,7 @@ static uint64_t activation_bytes(const struct model *m, bool watches)
     return THREAD_BYTES + chunk + (watches ? step_memory_rounding(chunk) : 0) + NET_CHUNK * first_layer * sizeof(float);
 }
 
-/* A scorer (worker/eval/scorer.h) that takes so many rows. Only a thread that gets a block holds a page
+/* The bytes of a scorer (worker/eval/scorer.h) that takes so many rows. Only a thread that gets a block holds a page
  * of examples, a batch with its builder, and the batch's embedding rows. */
 static uint64_t scorer_bytes(const struct scoring_sizes *z, uint64_t rows, size_t threads, bool watches)
 {
@@ -50,7 +50,8 @@ static uint64_t scorer_bytes(const struct scoring_sizes *z, uint64_t rows, size_
     return infer_in_place_bytes(m) + threads * activation_bytes(m, watches) + busy * each + pulled;
 }
 
-/* The metrics keep all scores while the scorer works. They sort one task at a time once it has closed. */
+/* The bytes for evaluating the ranking tasks. The metrics keep all scores while the scorer works. They sort one task
+ * at a time once it has closed. */
 static uint64_t ranking_bytes(const struct scoring_sizes *z, uint64_t rows, size_t outputs)
 {
     const struct settings *c = z->s->spec.settings;

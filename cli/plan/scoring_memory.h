@@ -5,7 +5,7 @@
 #include "cli/plan/memory_facts.h"
 #include "cli/plan/step_memory.h"
 
-/* In bytes. An evaluation that the job does not have takes 0. */
+/* The bytes of each kind of evaluation. One that the job does not have takes 0. */
 struct scoring_memory {
     uint64_t sample; /* that the leader scores before each checkpoint */
     uint64_t valid, test;

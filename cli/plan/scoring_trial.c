@@ -15,7 +15,7 @@ enum {
     MOST_COUNTED_KEYS = 1 << 21 /* bounds the trial's time and memory */
 };
 
-/* The first run touches fresh memory, so only the second one counts. */
+/* Times the scoring of a few blocks twice. The first run touches fresh memory, so only the second one counts. */
 static enum status time_blocks(const struct job *j, struct scorer *scorer, struct scoring_cost *out, struct error *err)
 {
     const struct dataset *d = j->session->train;

@@ -54,7 +54,8 @@ static enum status consider(const struct step_advice_spec *spec, enum step_chang
     return ST_OK;
 }
 
-/* Returns whether these hosts are efficient. If not, more of them are not either. */
+/* Adds the speed on some number of hosts, and returns whether they are efficient. If not, more of them are not
+ * either. */
 static bool add_hosts(struct step_advice *a, struct step_speed speed)
 {
     assert(a->n_by_hosts < sizeof a->by_hosts / sizeof *a->by_hosts);

@@ -9,12 +9,12 @@
 #include "cli/plan/step_model.h"
 #include "common/base/status.h"
 
-/* A shorter run loses too much quality to stale updates, so it gets no such advice. Nor does a run
+/* The fewest steps for which staleness is advised, since a shorter run loses too much quality. Nor is it advised
  * with a raised batch. */
 enum { STEP_ADVICE_MIN_STALE_STEPS = 1000 };
 
-/* In the order in which they are tried. The automatic batch brings its own wire and staleness, unless
- * the configuration names them. */
+/* The changes that may speed a job up, in the order in which they are tried. The automatic batch brings its own wire
+ * and staleness, unless the configuration names them. */
 enum step_change {
     STEP_CHANGE_NONE,
     STEP_CHANGE_SERVERS,
@@ -41,7 +41,7 @@ struct step_advice_spec {
 };
 
 struct step_speed {
-    const char *set; /* the spec's, or "" */
+    const char *set; /* the change's KEY=VALUE from the spec, or "" */
     size_t hosts;
     struct step_time time;
     double rows_per_s;
@@ -55,10 +55,11 @@ struct step_advice {
     struct step_speed options[STEP_CHANGES];
     size_t n;
     bool takes[STEP_CHANGES];
-    /* With these changes on 1, 2, 4, ... hosts, until they no longer pay, and on the spec's. */
+    /* The speeds with all of `options` on 1, 2, 4, ... hosts, until they no longer pay, and on the spec's. */
     struct step_speed by_hosts[STEP_ADVICE_MOST_DOUBLINGS + 2];
     size_t n_by_hosts;
-    /* The most of these that are 10 % faster than fewer, and keep half of each host's speed. */
+    /* The entry of `by_hosts` with the most hosts that are 10 % faster than fewer, and keep half of each host's
+     * speed. */
     struct step_speed pays;
 };
 

@@ -16,8 +16,8 @@
 
 enum {
     BATCH_KEY = 28,  /* bytes of a key in a batch, with its indices */
-    MERGED_KEY = 20, /* the same among the keys of several lanes (worker/step/lanes.c) */
-    PULLED_KEY = 28  /* the same in a pull that a server remembers (ps/pulls.c) */
+    MERGED_KEY = 20, /* bytes of a key among those of several lanes (worker/step/lanes.c) */
+    PULLED_KEY = 28  /* bytes of a key in a pull that a server remembers (ps/pulls.c) */
 };
 
 /* What the busiest worker has in a step. */
@@ -33,7 +33,8 @@ struct step_sizes {
     struct key_counts lane, own; /* of one lane, and of all its lanes */
 };
 
-/* A log that is sorted by user has fewer ids in a batch than chance would give it, which the bound shows. */
+/* Estimates the distinct keys of so many lanes. A log that is sorted by user has fewer ids in a batch than chance
+ * would give it, so the upper bound may be the lower figure. */
 static struct key_counts keys_of_lanes(const struct step_sizes *z, size_t lanes)
 {
     const struct key_counts most = table_ids_most(z->s, z->ids, lanes);
@@ -79,7 +80,8 @@ static uint64_t window_rows(const struct step_sizes *z)
     return z->lanes * (smaller(2 * window, epochs * all) + dealt);
 }
 
-/* The batches that are in use, those that are built ahead, and as much for each thread that builds one. */
+/* The bytes of the batches that are in use, of those that are built ahead, and as much for each thread that builds
+ * one. */
 static uint64_t batches_bytes(const struct step_sizes *z, uint64_t example, size_t threads)
 {
     const struct settings *c = z->s->spec.settings;
@@ -112,7 +114,8 @@ static uint64_t rounding_of_weights(const struct net *net)
     return 2 * bytes;
 }
 
-/* waves_bytes() counts all weights as packed, but those of projected inputs are not. */
+/* The bytes that waves_bytes() counts too many: it takes all weights as packed, but those of projected inputs are
+ * not. */
 static uint64_t unpacked_bytes(const struct model *m)
 {
     uint64_t rows = 0;

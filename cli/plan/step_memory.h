@@ -25,7 +25,7 @@ struct example_bytes {
     uint64_t stored, batched;
 };
 enum status step_memory_example(const struct session *s, struct example_bytes *out, struct error *err) MUST_USE;
-/* The same for an example whose lists have so many more ids. */
+/* Returns the bytes of an example whose lists have so many more ids than `example`. */
 struct example_bytes step_memory_longer(struct example_bytes example, uint64_t ids);
 
 #endif

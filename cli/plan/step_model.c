@@ -8,8 +8,8 @@
 #include "model/metrics/metric_parts.h"
 #include "ps/server.h"
 
-/* These costs are multiples of a plain copy of a byte. They are rough, and are checked
- * against tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
+/* The costs of operations, as multiples of a plain copy of a byte. They are rough, and are checked against
+ * tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
 static const double PACK_FLOAT = 4; /* packing or unpacking a float */
 static const double JOIN_FLOAT = 4; /* adding a float of one part */
 static const double JOIN_KEY = 50;  /* a key on one level of the merge */
@@ -37,7 +37,8 @@ static double serving(const struct step_setup *s)
     return fmin((double)s->servers, (double)s->hosts);
 }
 
-/* The busiest worker has `own` bytes of `all`. A message within a host takes no link. */
+/* Returns the times of a transfer in which the busiest worker has `own` bytes of `all`. A message within a host
+ * takes no link. */
 static struct transfer transfer_of(const struct step_cost *c, const struct step_setup *s, double own, double all,
                                    bool is_push)
 {
@@ -59,7 +60,7 @@ static struct transfer pushes(const struct step_cost *c, const struct step_setup
     return transfer_of(c, s, c->parts * dense + rows, c->all_parts * dense + c->shares * rows, true);
 }
 
-/* A worker without lanes gets the dense parameters too. */
+/* Returns the times of the servers' answers. A worker without lanes gets the dense parameters too. */
 static struct transfer answers(const struct step_cost *c, const struct step_setup *s)
 {
     const double dense = (s->bf16 ? CHANGE_BYTES : 4) * c->params;
@@ -72,7 +73,7 @@ static double wire_s(struct transfer t, const struct step_setup *s)
     return fmax(t.worker_link, t.server_link) + s->latency_s;
 }
 
-/* Sender, link and receiver work at the same time, as far as there are cores. */
+/* Returns the seconds of a transfer. Sender, link and receiver work at the same time, as far as there are cores. */
 static double transfer_s(struct transfer t, const struct step_setup *s)
 {
     const double ends = s->cores > 1 ? fmax(t.worker, t.server) : t.worker + t.server;
@@ -125,7 +126,7 @@ static struct step_time overlap_all(struct step_time t, const struct round *r, s
                              r->there.worker + r->back.worker,           /* the thread that moves the worker's bytes */
                              r->there.server + t.serve + r->back.server, /* the server */
                              r->there.server_link + r->back.worker_link, /* the link into a host */
-                             r->there.worker_link + r->back.server_link, /* and out of it */
+                             r->there.worker_link + r->back.server_link, /* the link out of a host */
                              (t.step + r->beside) / overlap};            /* the way from one answer to the next */
     t.step = 0;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) t.step = fmax(t.step, limits[i]);
@@ -139,7 +140,8 @@ static double idle_s(const struct step_cost *c, double trip)
     return left - fmin(c->building * left, c->build_s);
 }
 
-/* The same for a step in two halves (common/net/step_halves.h). */
+/* Turns the times of a synchronous step into those of a step in two halves, with stale rows
+ * (common/net/step_halves.h). */
 static struct step_time overlap_rows(struct step_time t, const struct step_cost *c, const struct step_setup *s)
 {
     struct step_cost of_dense = *c, of_rows = *c;
@@ -177,7 +179,8 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
 
 /* ---- scoring ---- */
 
-/* Nothing overlaps a round's pull, and its embedding rows travel as f32 with any cluster.wire. */
+/* Returns the seconds for pulling embedding rows while scoring. Nothing overlaps a round's pull, and its rows travel
+ * as f32 with any cluster.wire. */
 static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
 {
     const struct step_cost copying = {.byte_s = c->byte_s};
@@ -191,7 +194,7 @@ static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
            transfer_s(transfer_of(&copying, s, answered, hosts * answered, false), s);
 }
 
-/* To be sorted, most scores go to another host. */
+/* Returns the network's seconds for sorting the scores, most of which go to another host. */
 static double sorting_wire_s(const struct scoring_cost *c, const struct step_setup *s)
 {
     return c->scores * sizeof(struct metric_row) * (1 - 1 / (double)s->hosts) / (PAYLOAD * s->bytes_per_s);

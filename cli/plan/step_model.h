@@ -14,7 +14,7 @@ struct step_cost {
      * rows' gradients; building batches, which only the fraction `building` of the steps does. */
     double keys_s, build_s, building;
     double apply_s;          /* optimizers on one core: all dense parameters and these rows */
-    double apply_path_s;     /* the same on a host's cores */
+    double apply_path_s;     /* the time of that work on a host's cores */
     double spread;           /* standard deviation of the compute time, relative to that time */
     double byte_s;           /* copying a byte that is in no cache */
     double params;           /* dense floats */
@@ -49,7 +49,7 @@ struct scoring_cost {
     double threads, round_rows;
     double server_threads; /* all that a server starts, not only those of a step */
     double byte_s;         /* as in step_cost */
-    /* Of one row: */
+    /* The remaining members are for one row. */
     double compute_s;        /* on one core: reading, look-ups and the forward pass */
     double scores;           /* that get metrics */
     double block_keys;       /* keys that are distinct in their thread's block */

@@ -27,7 +27,8 @@ struct samples {
     double keys[MAX_STEPS], floats[MAX_STEPS];
     size_t n;
     uint64_t full_rows;
-    /* Threads build the batches of several steps at once, which the median of all steps would miss. */
+    /* The times of building batches. Threads build those of several steps at once, which the median of all steps
+     * would miss. */
     double build[MAX_STEPS];
     size_t n_builds;
     uint64_t steps, built_steps; /* all, and those up to the last of these builds */
@@ -187,8 +188,8 @@ static enum status measure(const struct step_trial_spec *spec, struct session *s
     return st;
 }
 
-/* Lanes of another size need their own model, because the forms of the first layer follow from how
- * often ids repeat in a lane. `view` is a copy of the session. */
+/* Measures a step with lanes of another size. They need their own model, because the forms of the first layer follow
+ * from how often ids repeat in a lane. `view` is a copy of the session. */
 static enum status measure_other_lanes(const struct step_trial_spec *spec, struct session view, struct step_cost *out,
                                        struct error *err)
 {

@@ -21,7 +21,7 @@ struct step_trial {
 /* Trains the lanes of the busiest host against a temporary server, with all its threads. The time of
  * a step is its critical path (worker/bench/bench_phases.h), so this machine may have fewer cores. */
 enum status step_trial(const struct step_trial_spec *spec, struct step_trial *out, struct error *err) MUST_USE;
-/* Measures byte_s. */
+/* Measures the seconds for copying a byte, which is step_cost.byte_s. */
 enum status step_trial_copies(double *byte_s, struct error *err) MUST_USE;
 
 #endif

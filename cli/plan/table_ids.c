@@ -30,7 +30,7 @@ static enum status add_keys(const struct batch *b, struct table_ids *ids, struct
     return ST_OK;
 }
 
-/* Closes the scan. */
+/* Counts the ids in the rows of a scan, and closes it. */
 static enum status count_scan(struct scan *scan, uint64_t n_rows, struct table_ids *ids, struct error *err)
 {
     const struct batch *b;
@@ -50,7 +50,7 @@ size_t table_ids_negatives(const struct session *s)
     return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
-/* The batch has the items from place `first` on. */
+/* Adds the ids of the items that can be drawn as negatives. The batch has the items from place `first` on. */
 static enum status add_drawable(const struct session *s, const struct batch *b, size_t first, struct table_ids *ids,
                                 struct error *err)
 {
@@ -69,7 +69,8 @@ static enum status add_drawable(const struct session *s, const struct batch *b, 
     return ST_OK;
 }
 
-/* An item that is drawn as a negative gets embedding rows, even if no example has it. */
+/* Counts the ids of the catalogue. An item that is drawn as a negative gets embedding rows, even if no example has
+ * it. */
 static enum status count_catalogue(const struct session *s, struct table_ids *ids, struct error *err)
 {
     const struct store *items = s->items->store;

@@ -10,7 +10,7 @@ enum { TABLE_IDS_BINS = 32 };
 /* The ids of one table of the schema. */
 struct table_ids {
     struct key_set keys;
-    uint32_t *times; /* [max_times] of each key; it stops at UINT32_MAX */
+    uint32_t *times; /* [max_times] each key's occurrences, up to UINT32_MAX */
     size_t max_times;
 
     uint64_t distinct, occurrences;
@@ -19,7 +19,7 @@ struct table_ids {
         uint64_t ids, occurrences;
     } bins[TABLE_IDS_BINS];
     uint64_t n_vectors; /* the rows of its side table, if it holds vectors */
-    /* Those of a step's negatives, which every lane has beside its examples. */
+    /* The keys and the occurrences of a step's negatives, which every lane has beside its examples. */
     uint64_t pool_keys, pool_occurrences;
 };
 
@@ -36,9 +36,9 @@ size_t table_ids_negatives(const struct session *s);
 struct key_counts {
     uint64_t keys, floats;
 };
-/* The most that so many lanes have in a step, if they share no id until they have all ids of a table. */
+/* Returns the most keys that so many lanes have in a step, if they share no id until they have all ids of a table. */
 struct key_counts table_ids_most(const struct session *s, const struct table_ids *ids, size_t lanes);
-/* The expected ones of so many examples that are drawn at random, with a step's negatives. */
+/* Returns the expected keys of so many examples that are drawn at random, with a step's negatives. */
 struct key_counts table_ids_expected(const struct session *s, const struct table_ids *ids, uint64_t examples);
 
 #endif

@@ -7,14 +7,14 @@
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 
-/* Of a larger table only some buckets are read. Keys are hashes, so these stand for all. */
+/* Limits what is read of a large table to some buckets. Keys are hashes, so these stand for all. */
 enum { MOST_READ_KEYS = 1 << 20 };
 
 /* One table of the model, with the ids that the data has for it. */
 struct counting {
     const char *name;
     const struct table_ids *ids;
-    uint64_t least_times; /* with which an id gets a row by the end of the run */
+    uint64_t least_times; /* the occurrences with which an id gets a row by the run's end */
     bool restores;        /* evict.each_epoch */
     struct table_rows fresh;
 };

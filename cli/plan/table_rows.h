@@ -13,7 +13,7 @@ struct row_origins {
     const struct session *pretraining; /* that has yet to write its checkpoint */
 };
 
-/* Of one table, before any eviction. */
+/* The numbers of rows of one table, before any eviction. */
 struct table_rows {
     uint64_t all;
     uint64_t trained; /* of these, the rows that the data has */
@@ -21,8 +21,8 @@ struct table_rows {
     uint64_t waiting; /* ids that admit.min_count leaves without a row */
 };
 
-/* Fills out[s->tables->n]. `ids` must still have their keys. A checkpoint whose rows cannot be read
- * is only a warning. */
+/* Counts the rows of each table into out[s->tables->n]. `ids` must still have their keys. A checkpoint whose rows
+ * cannot be read is only a warning. */
 enum status table_rows_count(const struct session *s, const struct table_ids *ids, const struct row_origins *from,
                              struct table_rows *out, struct error *err) MUST_USE;
 

@@ -21,7 +21,8 @@ static const double RETRIEVAL_COST = 0.5;
 
 /* ---- measuring ---- */
 
-/* Objects in a store, and the output of a command, do not come from the shared disk. */
+/* Measures the sizes of the raw files. Objects in a store, and the output of a command, do not come from the shared
+ * disk. */
 static void measure_files(struct whole_job *w, const struct data_cfg *data)
 {
     w->log_bytes = source_file_bytes(&data->train);
@@ -38,7 +39,7 @@ static uint64_t bytes_in_cache(const struct settings *s)
     return bytes;
 }
 
-/* Splits of the same files have the same data set. */
+/* The bytes of the session's prepared data sets. Splits of the same files have the same data set. */
 static uint64_t bytes_of_sets(const struct session *s)
 {
     const struct dataset *const own[] = {s->train, s->valid, s->eval};
@@ -71,7 +72,8 @@ static struct planned_training training_of(const struct session *s)
     return t;
 }
 
-/* Training skips a holdout that leaves no rows, and it reports any other fault itself. */
+/* Measures a training that comes before the run's own. Training skips a holdout that leaves no rows, and it reports
+ * any other fault itself. */
 static enum status measure_earlier(struct whole_job *w, struct settings *s, const struct settings *run, size_t hosts,
                                    struct error *err)
 {
@@ -93,7 +95,7 @@ static enum status measure_earlier(struct whole_job *w, struct settings *s, cons
     return ST_OK;
 }
 
-/* A plan may come before its test files, and it must not use up a stream. */
+/* Opens the test rows if it can. A plan may come before its test files, and it must not use up a stream. */
 static bool open_test(struct session *s)
 {
     const struct source_cfg *eval = &s->spec.settings->data.eval;
@@ -144,7 +146,8 @@ static double rows_to_score(const struct settings *s, const struct planned_train
     return s->calibration.given ? 2 * rows : rows;
 }
 
-/* A checkpoint is written before the oldest is removed, and the best one stays too. */
+/* Returns the most checkpoints on the disk at a time. One is written before the oldest is removed, and the best one
+ * stays too. */
 static uint64_t most_checkpoints(const struct settings *s, const struct planned_training *t, double seconds)
 {
     double saved = times_due(&s->checkpoint.every, t, seconds);
@@ -152,7 +155,7 @@ static uint64_t most_checkpoints(const struct settings *s, const struct planned_
     return (uint64_t)fmin(saved, fmax((double)s->checkpoint.keep, 2) + 1 + s->train.early_stop);
 }
 
-/* Of the folder, or of the nearest one above it that exists. */
+/* Returns the device of the folder, or of the nearest one above it that exists. */
 static dev_t device_of(const char *folder)
 {
     char copy[PATH_MAX], *path = copy;
@@ -163,8 +166,8 @@ static dev_t device_of(const char *folder)
     return found.st_dev;
 }
 
-/* Large files of counters are linked, so the checkpoints of a training have at most two copies of them.
- * On one file system, the first is the cache's own. */
+/* The bytes of n checkpoints. Large files of counters are linked, so the checkpoints of a training have at most two
+ * copies of them. On one file system, the first is the cache's own. */
 static uint64_t bytes_of_checkpoints(const struct whole_job *w, const struct settings *s, const struct estimate *e,
                                      uint64_t n)
 {
@@ -179,8 +182,9 @@ static void add_checkpoints(struct whole_job *w, const struct settings *s, const
     w->run_bytes += bytes_of_checkpoints(w, s, e, n);
 }
 
-/* A host keeps what it has read or written, as far as its memory reaches. So it has its own share of
- * the prepared rows from the start, and fetches no row twice if all fit. */
+/* Estimates how much of the prepared rows the hosts fetch from the shared disk. A host keeps what it has read or
+ * written, as far as its memory reaches. So it has its own share from the start, and fetches no row twice if all
+ * fit. */
 static double fetched_rows(const struct whole_job *w, double hosts, uint64_t memory)
 {
     const double bytes = (double)w->row_bytes;
@@ -193,7 +197,7 @@ static double fetched_rows(const struct whole_job *w, double hosts, uint64_t mem
     return passes * bytes * (1 - kept / hosts);
 }
 
-/* Prepared data is written once, or read once if it was there. */
+/* Estimates the job's traffic on the shared disk. Prepared data is written once, or read once if it was there. */
 static double traffic_of(const struct whole_job *w, const struct settings *s, const struct estimate *e, double hosts,
                          uint64_t memory)
 {
@@ -255,7 +259,7 @@ static double total_s(const struct whole_job *w)
     return w->prepare_s + w->pretrain_s + w->holdout_s + w->train_s + w->evaluate_s + w->disk_s;
 }
 
-/* The temporary files are gone before the first checkpoint is written. */
+/* Returns the most bytes on the disk at a time. The temporary files are gone before the first checkpoint is written. */
 static uint64_t peak_disk(const struct whole_job *w)
 {
     return w->cache_bytes + (w->temporary_bytes > w->run_bytes ? w->temporary_bytes : w->run_bytes);

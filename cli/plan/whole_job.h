@@ -18,7 +18,7 @@ struct planned_training {
 };
 
 struct whole_job {
-    /* Measured in this process. */
+    /* This group of members is measured in this process. */
     struct planned_training own, holdout, pretrain;
     struct cpu_account prepare_cpu;
     uint64_t log_bytes, side_bytes; /* of the raw files, and of the side tables */
@@ -34,7 +34,7 @@ struct whole_job {
     /* Set by the caller: the seconds in which all hosts evaluate the ranking tasks on one row. */
     double scoring_row_s;
 
-    /* Estimated by whole_job_estimate(). */
+    /* whole_job_estimate() sets this and the following members. */
     double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
     double serial_s; /* the part of prepare_s that more cores do not shorten */
     double disk_s;
@@ -49,11 +49,11 @@ struct job_hosts {
     double disk_speed; /* bytes a second, for all hosts together */
 };
 
-/* Call it before the run's data is opened. */
+/* Begins to measure the job. Call it before the run's data is opened. */
 void whole_job_begin(struct whole_job *w, const struct settings *s);
-/* Call it once the run's model is made. It prepares the data of the job's tests and earlier trainings. */
+/* Prepares and measures the data of the job's tests and earlier trainings. Call it once the run's model is made. */
 enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts, struct error *err) MUST_USE;
-/* `peak` and `speed` are those of the job as configured. */
+/* Estimates the job's times and its use of the disk. `peak` and `speed` are those of the job as configured. */
 void whole_job_estimate(struct whole_job *w, const struct settings *s, const struct estimate *e,
                         const struct peak_memory *peak, const struct step_speed *speed, struct job_hosts host);
 

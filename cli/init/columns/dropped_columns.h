@@ -11,11 +11,11 @@ struct raw_columns;
 
 /* Sets g->dropped and g->hidden. ST_USAGE if another option gives such a column a use. */
 enum status dropped_columns_take(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
-/* ST_USAGE unless all of them are among the known columns. */
+/* Gives ST_USAGE unless all dropped columns are among the known ones. */
 enum status dropped_columns_check(const struct guess *g, const struct raw_columns *known, struct error *err) MUST_USE;
 /* Removes g->hidden from the known columns. */
 void dropped_columns_hide(const struct guess *g, struct raw_columns *known);
-/* After guess_tasks(), keeps those that a label reads from becoming features. */
+/* Keeps the dropped columns that a label reads from becoming features. Call it after guess_tasks(). */
 void dropped_columns_leave_out(struct guess *g);
 
 bool guess_is_dropped(const struct guess *g, const char *name);

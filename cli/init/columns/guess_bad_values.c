@@ -50,7 +50,7 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 
-/* A block counts the bad rows, and holds the column and the text of each bad cell. */
+/* Checks the cells of one row. The block counts the bad rows, and holds the column and the text of each bad cell. */
 static enum status check_row(void *arg, const struct raw_row *row, struct row_block *b, UNUSED struct error *err)
 {
     const struct checker *k = arg;
@@ -111,7 +111,7 @@ static enum status check_source(struct checker *k, const struct source_cfg *sour
     return ST_OK;
 }
 
-/* These values are readable, and the draft limits their effect. */
+/* Warns of outliers in labels and numeric columns. They are readable, and the draft limits their effect. */
 static void warn_of_outliers(const struct guess *g)
 {
     for (size_t k = 0; k < g->n_tasks; k++)

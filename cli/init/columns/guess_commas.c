@@ -43,8 +43,8 @@ void commas_add(struct comma_profile *p, struct text cell, bool may_be_number)
     p->tails |= bit_of(comma + 1);
 }
 
-/* Numbers of several magnitudes also begin with one or two digits, as in 1,205,330. Among many numbers of one
- * magnitude, a tenth of the last parts begin with 0. */
+/* Whether cells such as 101,205,330 are lists of ids. Numbers of several magnitudes also begin with one or two
+ * digits, as in 1,205,330. Among many numbers of one magnitude, a tenth of the last parts begin with 0. */
 static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints)
 {
     enum { MANY = 100 };

@@ -9,11 +9,11 @@
 
 /* Counts of the distinct cells that have only digits and commas. */
 struct comma_profile {
-    uint64_t cells, no_numbers;     /* all; such as 12,65,60 or 03,17 */
-    uint64_t zero_led, zero_ended;  /* 12,05 and 12,60 */
-    uint64_t point_zero;            /* 12,0 */
+    uint64_t cells, no_numbers;     /* all cells; those that are no number, as 12,65,60 or 03,17 */
+    uint64_t zero_led, zero_ended;  /* cells such as 12,05, and such as 12,60 */
+    uint64_t point_zero;            /* cells such as 12,0 */
     uint64_t triples;               /* 101,205,330: all parts have three digits */
-    uint64_t widths[4];             /* of the last part: 1, 2, 3 and more digits */
+    uint64_t widths[4];             /* cells whose last part has 1, 2, 3 and more digits */
     unsigned __int128 heads, tails; /* a bit for the first two digits of the first and last part */
 };
 
@@ -22,7 +22,8 @@ enum comma_meaning { COMMAS_NONE, COMMAS_LIST, COMMAS_NUMBER, COMMAS_UNCLEAR };
 struct guess;
 struct guess_column;
 void commas_add(struct comma_profile *p, struct text cell, bool may_be_number);
-/* COMMAS_NONE unless the column has such cells, and hardly any words. */
+/* Decides whether the column's commas make lists or numbers. It gives COMMAS_NONE unless the column has cells of
+ * digits and commas, and hardly any words. */
 enum comma_meaning commas_meaning(const struct guess_column *c);
 /* Warns of a task that reads several labels of a sparse format, such as 1,3, as one value. */
 void commas_warn_of_labels(struct guess *g);

@@ -15,7 +15,7 @@ static struct text from(struct text t, size_t at)
     return (struct text){t.s + at, t.n - at};
 }
 
-/* Any way of grouping digits will do, because the value is not needed. */
+/* Whether the text looks like a number. Any way of grouping digits will do, because the value is not needed. */
 static bool looks_like_number(struct text t)
 {
     for (t = values_trim(t); t.n; t = values_trim(from(t, 1)))
@@ -23,7 +23,7 @@ static bool looks_like_number(struct text t)
     return true;
 }
 
-/* A symbol after at most two capitals, as in $ and HK$. */
+/* Whether the text is a currency symbol after at most two capitals, as in $ and HK$. */
 static bool is_currency_symbol(struct text t)
 {
     for (int i = 0; i < 2 && t.n && t.s[0] >= 'A' && t.s[0] <= 'Z'; i++) t = from(t, 1);
@@ -60,7 +60,7 @@ bool guess_has_currency(struct text t)
     /* Ids may be spelt like AUD001 or SAR-7. */
     const char last = first ? t.s[first - 1 - (first > 1 && t.s[first - 1] == '-')] : ' ';
     if (last >= 'A' && last <= 'Z' && !memchr(t.s, '.', t.n) && !memchr(t.s, ',', t.n)) return false;
-    /* As in $-5 and $.50. */
+    /* Skips a sign or a point between the symbol and the digits, as in $-5 and $.50. */
     while (before.n && before.s[before.n - 1] && strchr(".+-", before.s[before.n - 1])) before.n--;
     return (before.n ? !after.n && is_sign(before) : is_sign(after)) &&
            looks_like_number((struct text){t.s + first, end - first});

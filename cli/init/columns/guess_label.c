@@ -54,7 +54,7 @@ static void add_text(struct label_values *all, struct text t, bool eval_only)
     strcpy(all->v[all->n++], folded);
 }
 
-/* The column's values in the evaluation files, if there are such files. */
+/* Adds the label's value in one row of the evaluation files. */
 static enum status add_eval_row(void *all, const struct raw_row *row, struct error *err)
 {
     (void)err;
@@ -95,7 +95,7 @@ static bool is_stray(const struct guess_profile *p, const size_t two[2], const c
     return boolean_of(folded) == BOOLEAN_UNKNOWN;
 }
 
-/* Like add_train(), but leaves out stray values. Returns them as a list of constants. */
+/* Adds the training values as add_train() does, but without stray ones, which it returns as a list of constants. */
 static const char *add_classes(struct guess *g, const struct guess_profile *p, struct label_values *all)
 {
     size_t two[2];
@@ -144,8 +144,8 @@ static void lower(const char *text, char out[BOOLEAN_TEXT])
     out[n] = '\0';
 }
 
-/* The lower() of expressions handles only A to Z. Values with other capitals, surrounding
- * spaces or a final period are therefore also listed as they are written. */
+/* Adds values as the files write them if they have other capitals than A to Z, surrounding spaces or a final period.
+ * The lower() of expressions does not fold those. */
 static void add_spellings(struct label_values *all, bool *yes)
 {
     size_t n = all->n;
@@ -278,8 +278,8 @@ enum loss_kind guess_loss_of_column(const struct guess_profile *p)
     return guess_is_skewed(p) ? LOSS_LOG_MSE : LOSS_MSE;
 }
 
-/* Two numbers other than 0 and 1 become a comparison. Stray numbers, which would change
- * the loss or dominate it, are excluded. */
+/* Writes the label of a numeric column. Two numbers other than 0 and 1 become a comparison. Stray numbers, which
+ * would change the loss or dominate it, are excluded. */
 static void label_of_numbers(struct guess *g, const struct guess_column *c, struct guess_task *t)
 {
     const struct guess_profile *p = c->profile;

@@ -14,7 +14,7 @@
 #include "data/feature/vector_tables.h"
 #include "data/feature/values/values.h"
 
-/* A shorter vector is more likely a few measurements, each with a scale of its own. */
+/* The least width of a vector. A shorter one is more likely a few measurements, each with a scale of its own. */
 enum { LEAST_WIDTH = 8, INSPECTED_ROWS = 1000 };
 /* Scaling a vector as a whole would drown the elements that vary this many times less than others. */
 static const double MOST_SCALE_RATIO = 30;
@@ -43,7 +43,7 @@ static const char *const odd_advice[N_ODD_FORMS] = {
 /* Boyer and Moore's majority vote. A cell that is no vector has the width 0. */
 struct width_vote {
     size_t width, lead, cells;
-    size_t odd[N_ODD_FORMS];         /* cells */
+    size_t odd[N_ODD_FORMS];         /* the number of cells in each odd form */
     size_t last_bytes, last_numbers; /* of the previous cell */
 };
 
@@ -53,7 +53,8 @@ struct inspection {
     size_t n;
 };
 
-/* Whole numbers are usually ids. But a list of ids has at most one negative value, as its padding. */
+/* Whether whole numbers are an int8 vector. They are usually ids, but a list of ids has at most one negative value,
+ * as its padding. */
 static bool is_quantised(const float *v, size_t n)
 {
     float negative = 0;
@@ -66,7 +67,8 @@ static bool is_quantised(const float *v, size_t n)
     return has_several;
 }
 
-/* Readers write a binary cell with \xNN for most bytes. A hash as an id has at most 64 of them. */
+/* Whether the cell holds more raw bytes than an id would. Readers write \xNN for most bytes, and a hash has at most
+ * 64 of them. */
 static bool is_long_binary(struct text cell)
 {
     size_t escapes = 0;
@@ -74,8 +76,8 @@ static bool is_long_binary(struct text cell)
     return cell.n > 3 * escapes + 64 && 8 * escapes > cell.n;
 }
 
-/* A hash as an id is rarely longer than 64 characters. A code may be quoted, broken into lines, or
- * begin with PostgreSQL's \x. */
+/* Whether the cell is a long code, as in base64 or hex. A hash as an id is rarely longer than 64 characters. A code
+ * may be quoted, broken into lines, or begin with PostgreSQL's \x. */
 static bool is_long_code(struct text cell)
 {
     for (size_t i = 0; i < cell.n; i++)
@@ -83,7 +85,8 @@ static bool is_long_code(struct text cell)
     return cell.n > 64;
 }
 
-/* Ids are neither all within a byte, nor negative beyond their padding. */
+/* Whether whole numbers may be a quantised vector. Ids are neither all within a byte, nor negative beyond their
+ * padding. */
 static bool may_be_quantised(const float *v, size_t n)
 {
     float low = 0, high = 0;
@@ -173,7 +176,8 @@ static enum status add_votes(void *inspection, const struct raw_row *row, UNUSED
     return ST_OK;
 }
 
-/* Often only the newer items have a vector, so columns that begin empty are read to their end. */
+/* Votes on the width of each column's vectors. Often only the newer items have one, so columns that begin empty are
+ * read to their end. */
 static enum status collect_votes(const struct data_cfg *table, struct row_sample *sample, struct error *err)
 {
     const struct inspection *s = sample->arg;
@@ -224,7 +228,7 @@ static struct text without_number(const char *name)
     return (struct text){name, n};
 }
 
-/* Columns of fractions such as emb_0 to emb_383 are probably the elements of one vector. */
+/* Warns of columns of fractions such as emb_0 to emb_383, which are probably the elements of one vector. */
 static void warn_of_numbered(const char *const *names, const struct inspection *s)
 {
     enum { LEAST_COLUMNS = 16 };
@@ -337,7 +341,8 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
     return size;
 }
 
-/* Vectors after the first are numbered. Without a list, it is also the name of the table. */
+/* Returns the name of the feature that reads the vector, which without a list is also that of its table. Vectors
+ * after the first are numbered. */
 static const char *name_of(struct guess *g, const struct guess_vector *v, const char *list)
 {
     /* A ranking draft has vector features (data/feature/vector_tables.h). */

@@ -13,20 +13,20 @@ struct guess_vector {
     const struct join_cfg *join;
     const char *key; /* the column that its side table is joined on */
     size_t width;
-    double rows;      /* of that table, estimated */
-    double unlisted;  /* the share of a feed's rows whose key it lacks */
+    double rows;      /* the side table's rows, estimated */
+    double unlisted;  /* the share of a feed's rows whose key the side table lacks */
     const char *mean; /* the feature of the latest draft that pools them, or NULL */
     struct guess_vector *next;
 };
 
-/* Lists such columns in g->vectors, and warns of vectors that do not suit a table. */
+/* Lists the columns of vectors in g->vectors, and warns of vectors that do not suit a table. */
 enum status guess_vectors_find(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 void guess_vectors_leave_out(const struct guess *g, struct raw_columns *known);
 bool guess_is_vector(const struct guess *g, const char *column);
 /* Whether a cell looks like a vector in a form that is not read, such as tensor([0.1, ...]). */
 bool guess_vector_is_printed(struct text cell);
 bool guess_vector_describes(const struct guess_vector *v, const struct guess_column *key);
-/* Of all vectors that describe the values of a column, side by side. Without any, both are 0. */
+/* The size of all vectors that describe the values of a column, side by side. Without any, both members are 0. */
 struct guess_vector_size {
     size_t width;
     double rows;
@@ -36,7 +36,7 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
  * with NULL those of the row's own value. */
 struct list_cfg guess_vector_names(struct guess *g, const struct guess_column *key, const char *list);
 
-/* These append to `features` and to `tables`. A feed reads only the vectors of its items. */
+/* Append the vectors' entries to `features` and to `tables`. A feed reads only the vectors of its items. */
 void guess_vectors_write_features(struct guess *g, struct buffer *b);
 void guess_vectors_write_means(struct guess *g, const struct guess_column *key, const char *list, struct buffer *b);
 void guess_vectors_write_tables(struct guess *g, struct buffer *b);

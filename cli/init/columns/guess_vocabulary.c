@@ -49,7 +49,7 @@ static bool is_noun_with_ending(const char *text, const struct role_words *role)
     return false;
 }
 
-/* With these, a name means another user or item than that of the event. */
+/* Words with which a column's name means another user or item than that of the event. */
 WORD_LIST(other_ones, "last", "first", "previous", "prev", "next", "parent", "author", "seller", "owner", "is", "has",
           "n", "num", "per", "same", "since", "prior");
 
@@ -245,7 +245,8 @@ WORD_LIST(clicks, "click", "clicks", "clicked", "clk", "clickout", "tap", "selec
           "read", "listen", "点击");
 WORD_LIST(views, "view", "views", "viewed", "pv", "ipv", "pageview", "browse", "visit", "detail", "浏览");
 
-/* In view_cart the user only looks, and in view_item_list the item is one of many that are shown. */
+/* Returns the interest of a kind of event that has the word "view". In view_cart the user only looks, and in
+ * view_item_list the item is one of many that are shown. */
 static enum interest interest_of_view(const char *kind)
 {
     WORD_LIST(many, "list", "promotion", "promo", "collection", "category", "results", "recommendation",

@@ -10,7 +10,7 @@ enum column_role {
     ROLE_SESSION, /* or a basket */
     ROLE_TIME,
     ROLE_POSITION,
-    ROLE_EVENT, /* its kind */
+    ROLE_EVENT, /* the kind of event */
     ROLE_LIST,  /* of items that were shown together */
     N_ROLES
 };
@@ -32,7 +32,7 @@ bool name_tells_place(const char *name);
 bool name_tells_future(const char *name);
 /* Whether a date with this name may be the one on which an item or a user appeared. */
 bool name_tells_origin(const char *name);
-/* The same, but without names such as first_sale, which may tell when an outcome began. */
+/* Like name_tells_origin(), but false for names such as first_sale, which may tell when an outcome began. */
 bool name_tells_creation(const char *name);
 /* Whether a time has a bare name such as `date`, or one such as `event_time`. */
 bool name_tells_time_of_event(const char *name);
@@ -62,7 +62,7 @@ bool text_tells_failure(const char *text);
 enum id_look {
     ID_PLAIN,
     ID_SUSPECT_NUMBER, /* 0, -1 and 9999 may be real ids */
-    ID_SUSPECT_WORD,   /* so may guest_7 and talbot */
+    ID_SUSPECT_WORD,   /* guest_7 and talbot may be real ids */
     ID_PLACEHOLDER     /* guest, (not set), a UUID of zeros */
 };
 

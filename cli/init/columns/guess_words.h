@@ -13,7 +13,7 @@ struct words {
     char joined[128]; /* letters and digits of all words */
 };
 
-/* Words are made of ASCII letters or of digits. Those that do not fit are cut off. */
+/* Splits a name into words, which are made of ASCII letters or of digits. Words that do not fit are cut off. */
 void words_split(const char *name, struct words *w);
 
 /* Defines a list for word_is_one_of(). */

@@ -7,8 +7,8 @@
 
 enum { FEWEST_LISTS = 4 };
 
-/* A mark is weak if single ids, dates, addresses or prose have it too. It then separates only items such as
- * 17 and v17. A doubled mark comes before the single one. */
+/* The separators that are tried. One is weak if single ids, dates, addresses or prose have it too. It then separates
+ * only items such as 17 and v17. A doubled mark comes before the single one. */
 static const struct mark {
     const char *text;
     bool is_weak;
@@ -25,7 +25,8 @@ static bool is_numbered_item(const char *item, size_t n)
     return i < n && i + strspn(item + i, "0123456789") == n;
 }
 
-/* An item may have several words, and a weight. Prose has spaces around its marks, or Chinese punctuation. */
+/* Whether the text may be a list's item, with several words and a weight. Prose has spaces around its marks, or
+ * Chinese punctuation. */
 static bool is_named_item(const char *item, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -49,8 +50,8 @@ static size_t count_items(const char *cell, const struct mark *m)
     }
 }
 
-/* A key that joins several ids has a few parts, and the same number in every cell. Ranges, sizes and
- * names such as 18~24, 800*600 and H&M have two parts, beside cells that have one. */
+/* Whether the mark separates the items of lists. A key that joins several ids has a few parts, and the same number
+ * in every cell. Ranges, sizes and names such as 18~24, 800*600 and H&M have two parts, beside cells that have one. */
 static bool separates_items(const struct guess_profile *p, const struct mark *m)
 {
     size_t n_cells = 0, n_lists = 0, n_long = 0, n_others = 0, fewest = SIZE_MAX, most = 0;
@@ -71,7 +72,8 @@ static bool separates_items(const struct guess_profile *p, const struct mark *m)
     return most >= 5 || (n_long >= 2 && fewest < most);
 }
 
-/* The first distinct cells stand for all. c->distinct stays the number of distinct cells. */
+/* Makes the column a list, with lengths estimated from its first distinct cells. c->distinct stays the number of
+ * distinct cells. */
 static void set_list(struct guess_column *c, const struct mark *m)
 {
     const struct guess_profile *p = c->profile;

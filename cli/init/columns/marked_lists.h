@@ -4,7 +4,7 @@
 
 #include "cli/init/guess.h"
 
-/* Makes the column a list, and returns true, if its first distinct values are such lists. */
+/* Makes the column a list, and returns true, if its first distinct values have an unusual separator. */
 bool marked_lists_take(struct guess_column *c);
 
 #endif

@@ -32,7 +32,7 @@ static bool has_form(const char *cell, enum nesting form)
     return false;
 }
 
-/* Judges by the first distinct values. */
+/* Whether most of the column's first distinct values have this form. */
 static bool mostly_has_form(const struct guess_profile *p, enum nesting form)
 {
     size_t n = 0, n_fitting = 0;
@@ -40,7 +40,8 @@ static bool mostly_has_form(const struct guess_profile *p, enum nesting form)
     return n > 1 && 2 * n_fitting >= n;
 }
 
-/* Spark stores a vector as a struct, whose members become columns. `indices` is empty in its dense form. */
+/* Whether the column is the `values` of a sparse Spark vector. Spark stores a struct, whose members become columns.
+ * `indices` is empty in its dense form. */
 static bool has_values_of_sparse_vector(struct guess *g, const struct guess_column *c)
 {
     if (!raw_text_ends_with(c->name, ".values")) return false;
@@ -60,7 +61,7 @@ static enum nesting form_of(struct guess *g, const struct guess_column *c)
             form == LISTS && c->weighted && guess_few(pairs->pieces - pairs->weighted, pairs->pieces);
         if (!has_weights && mostly_has_form(p, form)) return form;
     }
-    /* guess_vectors_find() has already judged those of side tables. */
+    /* guess_vectors_find() has already judged the printed vectors of side tables. */
     const bool is_printed =
         c->kind != GUESS_LIST && !c->join && p->texts[0] && guess_vector_is_printed(raw_text_of(p->texts[0]));
     return is_printed ? PRINTED : N_NESTINGS;

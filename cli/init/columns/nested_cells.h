@@ -5,9 +5,10 @@
 
 #include "cli/init/guess.h"
 
-/* Leaves the column out, and returns true, if it is such a column. */
+/* Leaves the column out, and returns true, if it holds lists or vectors that no feature can read. */
 bool nested_cells_take(struct guess *g, struct guess_column *c);
-/* ST_DATA if the column was left out in that way. The hint ends with the `alternative` to converting it. */
+/* Gives ST_DATA if nested_cells_take() has left the column out. The hint ends with the `alternative` to converting
+ * it. */
 enum status nested_cells_refuse(const struct guess_column *c, const char *alternative, struct error *err) MUST_USE;
 
 #endif

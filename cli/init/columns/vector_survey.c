@@ -1,4 +1,4 @@
-/* The side table is read as a stream, and only its keys stay in memory. */
+/* Surveys a side table's vectors. The table is read as a stream, and only its keys stay in memory. */
 #include "cli/init/columns/vector_survey.h"
 
 #include <math.h>
@@ -75,7 +75,7 @@ static int order_falling(const void *a, const void *b)
     return (*x < *y) - (*x > *y);
 }
 
-/* Constant elements have no scale. */
+/* Returns the ratio of a large to a small standard deviation of the elements. Constant elements are left out. */
 static double scale_ratio(struct surveying *s)
 {
     size_t n = s->survey->width;

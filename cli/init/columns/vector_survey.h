@@ -9,7 +9,7 @@ struct vector_survey {
     const struct join_cfg *join;
     const char *column;
     size_t width;
-    bool reads_log; /* asks for `unlisted` */
+    bool reads_log; /* also read the log, to measure `unlisted` */
 
     /* Results. After a bad vector, the others are 0. */
     char first_bad[512]; /* FILE:ROW of a cell that a table of vectors refuses, or "" */

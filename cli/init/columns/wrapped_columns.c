@@ -13,7 +13,7 @@ struct unwrapping {
     const struct guess_request *q;
     const char **names; /* [n_columns] of the unwrapped columns; "" for the others */
     bool *is_longer;    /* [n_columns] some row has a list that cannot be unwrapped */
-    const char **read;  /* [n_read] the columns that are being searched for such lists */
+    const char **read;  /* [n_read] the columns being searched for longer lists */
     size_t n_read;
 };
 
@@ -27,7 +27,7 @@ static bool starts_with_list(const struct guess_profile *p)
     return p->texts[0] && is_bracketed(p->texts[0], strlen(p->texts[0]));
 }
 
-/* ["2026-01-05 21:10:00"] looks like an id with the weight 00. */
+/* Whether the column has wrapped times. ["2026-01-05 21:10:00"] looks like an id with the weight 00. */
 static bool has_times(const struct guess_profile *p)
 {
     static const struct values_cfg values = {.reading = READ_NORMALIZED};
@@ -97,7 +97,8 @@ static bool has_role(const struct unwrapping *u, const char *name)
 
 /* ---- the trial ---- */
 
-/* The readers unwrap the columns of a dense feature. Only typed sources have features so far. */
+/* Adds a dense feature over the chosen columns, which makes the readers unwrap them. Only typed sources have
+ * features so far. */
 static enum status add_feature(struct unwrapping *u, struct source_cfg *source, struct error *err)
 {
     const size_t n = source->n_features;
@@ -111,7 +112,8 @@ static enum status add_feature(struct unwrapping *u, struct source_cfg *source, 
     return ST_OK;
 }
 
-/* A side table that matches no row may have wrapped keys. Returns whether it has added a column. */
+/* Adds the columns that may be wrapped, and returns whether it has found one. A side table that matches no row may
+ * have wrapped keys. */
 static bool add_candidates(struct unwrapping *u)
 {
     struct guess *g = u->g;
@@ -130,7 +132,7 @@ static bool add_candidates(struct unwrapping *u)
     return has_added;
 }
 
-/* Among plain columns, lists of ids are real lists, which may grow in later files. */
+/* Stops unwrapping lists of ids if most columns are plain. They are then real lists, which may grow in later files. */
 static bool keep_lists_of_ids(struct unwrapping *u)
 {
     struct guess *g = u->g;
@@ -162,7 +164,8 @@ static enum status note_longer(void *arg, const struct raw_row *row, UNUSED stru
     return ST_OK;
 }
 
-/* One longer list would be a bad row, so a sample is not enough. Later stages report faulty files. */
+/* Searches all rows for lists of more than one value. One would be a bad row, so a sample is not enough. Later
+ * stages report faulty files. */
 static enum status find_longer(struct unwrapping *u, const struct source_cfg *source, struct error *err)
 {
     struct data_cfg data = u->g->data;

@@ -5,7 +5,7 @@
 
 #include "cli/init/guess_impl.h"
 
-/* Makes the sources unwrap these columns, and renews the profiles. It reads no row unless the
+/* Finds the wrapped columns, makes the sources unwrap them, and renews the profiles. It reads no row unless the
  * profiles show such a column. */
 enum status wrapped_columns_find(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 

@@ -206,7 +206,8 @@ static const char *label_of(struct easyrec *e, struct proto *tower, size_t place
     return easyrec_either(proto_text(tower, "label_name"), field ? field->text : NULL);
 }
 
-/* The draft's funnel begins with the click, but the conversion has the first place in EasyRec. */
+/* Adds the two tasks of ESMM. The draft's funnel begins with the click, but the conversion has the first place in
+ * EasyRec. */
 static enum status add_tasks_of_esmm(struct easyrec *e, struct error *err)
 {
     struct proto *towers[] = {proto_get(e->kind, "ctr_tower"), proto_get(e->kind, "cvr_tower")};

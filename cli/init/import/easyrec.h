@@ -51,7 +51,7 @@ struct easyrec {
     struct proto *towers[EASYREC_TASKS]; /* each task's tower message, or NULL */
 };
 
-/* These steps run in this order. The second sets e->kind, e->which and e->sides. */
+/* The stages of the import, which run in this order. easyrec_kind() sets e->kind, e->which and e->sides. */
 enum status easyrec_expand(struct easyrec *e, struct error *err) MUST_USE;
 void easyrec_kind(struct easyrec *e);
 enum status easyrec_features(struct easyrec *e, struct error *err) MUST_USE;
@@ -87,14 +87,14 @@ bool easyrec_has_fm(const struct easyrec *e);
 
 /* The first network at or below m, or NULL. The next functions take NULL too. */
 struct proto *easyrec_network(struct proto *m);
-/* Its layers as "512, 256", or NULL. */
+/* Returns the network's layers as "512, 256", or NULL. */
 const char *easyrec_layers(struct easyrec *e, struct proto *net);
-/* The same without a last layer of one unit. That layer is the output, which mtps adds itself; as a
- * hidden layer, its activation would cut off the logit. */
+/* Like easyrec_layers(), but without a last layer of one unit. That layer is the output, which mtps adds itself; as
+ * a hidden layer, its activation would cut off the logit. */
 const char *easyrec_hidden_layers(struct easyrec *e, struct proto *net);
-/* Its activation, or NULL for relu and for one that mtps lacks. */
+/* Returns the network's activation, or NULL for relu and for one that mtps lacks. */
 const char *easyrec_activation(struct proto *net);
-/* Its activation, norm and dropout as YAML, each after ", ". Nothing if it has no hidden layer. */
+/* Returns the network's activation, norm and dropout as YAML, each after ", "; nothing if it has no hidden layer. */
 const char *easyrec_network_keys(struct easyrec *e, struct proto *net, bool with_defaults);
 /* Marks the networks at or below m that have these layers and keys as imported. */
 void easyrec_mark_same(struct easyrec *e, struct proto *m, const char *layers, const char *keys);

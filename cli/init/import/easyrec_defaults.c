@@ -14,14 +14,14 @@ static const struct schema_default {
     const char *name, *value;
     const char *beside; /* a field that the message must have, or NULL */
 } defaults[] = {
-    /* Each schema has its own names for these messages. */
+    /* Both projects share these defaults, because each schema has its own names for the messages. */
     {OF_BOTH, "*.optimizer_config.adagrad_optimizer", "initial_accumulator_value", "0.1", NULL},
     {OF_BOTH, "*.optimizer_config.ftrl_optimizer", "initial_accumulator_value", "0.1", NULL},
     {OF_BOTH, "*.optimizer_config.adam*w_optimizer", "weight_decay", "1e-6", NULL},
     {OF_BOTH, "*.optimizer_config.*.manual_step_learning_rate", "initial_learning_rate", "0.002", NULL},
     {OF_BOTH, "*.cosine_decay_learning_rate", "warmup_learning_rate", "0.0002", NULL},
     {OF_BOTH, "*_optimizer.*adagrad_optimizer", "initial_accumulator_value", "0", NULL},
-    /* This is the value of FBGEMM, which updates TorchEasyRec's embeddings. */
+    /* This `eps` is the default of FBGEMM, which updates TorchEasyRec's embeddings. */
     {OF_BOTH, "*.sparse_optimizer.*adagrad_optimizer", "eps", "1e-8", NULL},
     {OF_BOTH, "*.dense_optimizer.sgd_optimizer", "momentum", "0.9", NULL},
 
@@ -30,7 +30,7 @@ static const struct schema_default {
     {OF_TORCH, "model_config.dssm*", "temperature", "1", "user_tower"},
     {OF_TORCH, "model_config.deepfm", "wide_embedding_dim", "4", NULL},
     {OF_TORCH, "model_config.wide_and_deep", "wide_embedding_dim", "4", NULL},
-    /* These three matter only in a network that has changed the setting beside them. */
+    /* The next three defaults matter only in a network that has changed the setting beside them. */
     {OF_EASYREC, "*mlp", "final_activation", "relu", "activation"},
     {OF_EASYREC, "*mlp", "use_final_bn", "true", "use_bn"},
     {OF_EASYREC, "*mlp", "use_bias", "false", "use_bn"},

@@ -52,7 +52,7 @@ static bool setting(const char *text, const char *name, double *out)
 /* A number after its normalizers. */
 struct normalized {
     const char *expr;
-    double missing;  /* what they make of the default */
+    double missing;  /* the normalized default value */
     bool is_changed; /* The expression is more than the column. */
     bool is_unknown; /* The expression lacks a normalizer. */
 };
@@ -199,7 +199,8 @@ static void put_list(struct easyrec *e, const struct easyrec_feature *f)
         import_lose(e->g, "value_dim of", f->name, "the draft reads all values of a sequence's item as one id");
 }
 
-/* A factorization machine needs one dimension, and the first plain id gives it. */
+/* Returns the feature's embedding dimension. A factorization machine needs one for all, and the first plain id gives
+ * it. */
 static const char *dim_of(struct easyrec *e, const struct easyrec_feature *f)
 {
     const char *own = easyrec_count(f->own, "embedding_dim");

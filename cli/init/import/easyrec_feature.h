@@ -22,7 +22,7 @@ struct easyrec_feature {
     enum input_stage stage;
     enum imported_form form;
 
-    /* easyrec_sequences() sets the rest. */
+    /* easyrec_sequences() sets this and the following members. */
     bool has_encoder, is_target, is_in_block;
     const char *pool;                      /* the YAML of the key `pool`, or NULL for the feature's own */
     const struct easyrec_feature *partner; /* the target whose table a sequence shares */
@@ -39,7 +39,7 @@ void easyrec_entries(struct easyrec *e);
 
 /* Whether the type's name has this word, as "raw" in RawFeature and sequence_raw_feature. */
 bool easyrec_type_has(const struct easyrec_feature *f, const char *word);
-/* TorchEasyRec writes a column as "user:age". */
+/* Returns the column without its side. TorchEasyRec writes a column as "user:age". */
 const char *easyrec_without_side(const char *expression);
 /* The number of values of one example or item, if it is written and above 1; or NULL. */
 const char *easyrec_width(const struct easyrec_feature *f);

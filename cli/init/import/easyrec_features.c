@@ -82,8 +82,8 @@ static enum imported_form form_of(const struct easyrec *e, const struct easyrec_
     return buckets && strcmp(buckets, "1") != 0 && has_range ? IMPORT_BUCKETS : IMPORT_DENSE;
 }
 
-/* TorchEasyRec wraps a feature in a message such as id_feature {...}. EasyRec has a field
- * feature_type instead. A feature without a name is known by its column. */
+/* Describes the feature of a message. TorchEasyRec wraps it in a message such as id_feature {...}. EasyRec has a
+ * field feature_type instead. A feature without a name is known by its column. */
 static struct easyrec_feature feature_of(struct easyrec *e, struct proto *m)
 {
     struct easyrec_feature f = {.own = m, .type = proto_text(m, "feature_type")};
@@ -102,7 +102,8 @@ static struct easyrec_feature feature_of(struct easyrec *e, struct proto *m)
     return f;
 }
 
-/* In the sequence_feature click_seq, the member brand is the feature click_seq__brand. */
+/* Adds the feature of a message. In the sequence_feature click_seq, the member brand is the feature
+ * click_seq__brand. */
 static enum status add_feature(struct easyrec *e, struct proto *m, struct proto *sequence, struct error *err)
 {
     struct easyrec_feature f = feature_of(e, m);
@@ -157,7 +158,8 @@ static const char *why_omitted(struct easyrec *e, const struct easyrec_feature *
     return NULL;
 }
 
-/* These fields have done their work when a generated column was written. */
+/* Marks the fields of feature generation as used, since they have done their work when a generated column was
+ * written. */
 static void mark_generation(const struct easyrec_feature *f)
 {
     static const char *const names[] = {"expression",

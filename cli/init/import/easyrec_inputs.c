@@ -13,7 +13,7 @@
 
 enum { SAMPLED_ROWS = 1000, SAMPLED_LABELS = 20000 };
 
-/* The older field fg_encoded overrides fg_mode. */
+/* Returns the stage of the inputs that the file declares. The older field fg_encoded overrides fg_mode. */
 static enum input_stage written_stage(struct easyrec *e)
 {
     if (!e->torch || easyrec_is(e->data, "fg_encoded", "false")) return INPUT_RAW;
@@ -28,8 +28,8 @@ static enum input_stage written_stage(struct easyrec *e)
 
 /* ---- columns ---- */
 
-/* Leaves `out` empty for a stream, which can be read only once, and for files that cannot be
- * read. The check of the draft reports those. */
+/* Reads the columns of the training files. It leaves `out` empty for a stream, which can be read only once, and for
+ * files that cannot be read. The check of the draft reports those. */
 static void read_header(const struct data_cfg *data, struct raw_columns *out)
 {
     struct error unheeded;
@@ -54,7 +54,7 @@ static bool has_raw_form(const struct easyrec_feature *f)
     return easyrec_type_has(f, "id") || easyrec_type_has(f, "raw") || easyrec_type_has(f, "combo");
 }
 
-/* f->column comes in as the raw column. */
+/* Chooses the column that the feature reads. f->column comes in as the raw column. */
 static void choose_column(struct easyrec *e, const struct raw_columns *header, struct easyrec_feature *f)
 {
     if (f->stage == INPUT_RAW) {
@@ -94,7 +94,7 @@ struct encoded_columns {
     size_t n;
 };
 
-/* The first number of a list stands for the list. */
+/* Counts the cell's number, and whether it names no bucket. The first number of a list stands for the list. */
 static void count_number(struct encoded_column *c, struct text cell)
 {
     char text[64];

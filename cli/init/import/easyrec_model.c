@@ -185,7 +185,7 @@ static void import_bottom(struct easyrec *e, const char *type)
     e->g->plan.bottom_keys = easyrec_network_keys(e, net, false);
 }
 
-/* The first task's tower becomes the default. A task with another tower gets its own entry. */
+/* Imports the tasks' towers. The first becomes the default, and a task with another tower gets its own entry. */
 static void import_towers(struct easyrec *e, const char *type)
 {
     struct guess_plan *p = &e->g->plan;
@@ -267,7 +267,7 @@ static void import_cross(struct easyrec *e, const char *model)
 
 /* ---- two towers ---- */
 
-/* The guess is a plain model until its entries make it this one. */
+/* Imports one tower of a two-tower model. The guess is a plain model until these entries are added. */
 static enum status import_side(struct easyrec *e, const char *side, struct proto *group, struct proto *others,
                                const char **out, struct error *err)
 {
@@ -310,8 +310,8 @@ static void mark_kept_layers(struct easyrec *e, const char *type)
     if (!strcmp(type, "fm") || !strcmp(type, "deepfm")) proto_agree(e->model, "class_name", "FM");
 }
 
-/* The draft's networks read all features. So they read more than a deep group that lacks one,
- * unless that feature belongs to the attention of a sequence. */
+/* Checks whether the draft's networks, which read all features, read more than a deep group does. A feature that
+ * belongs to the attention of a sequence does not count. */
 static void check_groups(struct easyrec *e)
 {
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g)) {

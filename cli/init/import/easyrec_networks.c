@@ -51,7 +51,7 @@ const char *easyrec_activation(struct proto *net)
     return NULL;
 }
 
-/* The first layer's rate holds for all layers. Other rates stay unread. */
+/* Returns the network's dropout. The first layer's rate holds for all layers, and other rates stay unread. */
 static double dropout_of(struct proto *net)
 {
     const struct proto *f = proto_peek(net, "dropout_ratio");

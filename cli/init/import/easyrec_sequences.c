@@ -48,7 +48,7 @@ static bool reads_group(struct proto *encoder, const char *group)
     return encoder && (!proto_peek(encoder, "input") || easyrec_is(encoder, "input", group));
 }
 
-/* An encoder stands beside its group, in `parent`, or it is a tower of the model. */
+/* Finds the encoder of a sequence group. It stands beside the group, in `parent`, or it is a tower of the model. */
 static void find_encoder(struct easyrec *e, struct proto *parent, struct sequence_group *s)
 {
     static const char *const names[] = {
@@ -166,7 +166,8 @@ static void attend_together(struct easyrec *e, struct sequence_group *s, struct 
 
 /* ---- groups ---- */
 
-/* Among paired members of a sequence_feature, a further list of ids is simply pooled. */
+/* Whether the group's sequences need a block of their own. Among paired members of a sequence_feature, a further
+ * list of ids is simply pooled. */
 static bool needs_block(const struct sequence_group *s)
 {
     if (s->kind != ENCODER_DIN) return s->kind == ENCODER_DOT;

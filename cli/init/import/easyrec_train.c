@@ -104,9 +104,9 @@ static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense
     return guess_print(e->g, "%s}", text);
 }
 
-/* Two optimizer_configs are for the embeddings and the dense parameters, but in
- * wide_and_deep for the wide part and the rest. Three are for the wide part, the
- * embeddings and the dense parameters. */
+/* Imports the optimizers. Two optimizer_configs are for the embeddings and the dense parameters, but in
+ * wide_and_deep for the wide part and the rest. Three are for the wide part, the embeddings and the dense
+ * parameters. */
 static void import_optimizers(struct easyrec *e, struct proto *train)
 {
     struct guess_plan *p = &e->g->plan;
@@ -142,8 +142,8 @@ static void set_warmup(struct easyrec *e, double steps)
     if (steps >= 1) e->g->plan.warmup_steps = guess_print(e->g, "%.0f", steps);
 }
 
-/* The rate is multiplied by decay_factor at intervals, or smoothly without `staircase`, and
- * never falls below min_learning_rate. */
+/* Imports an exponential decay: the rate is multiplied by decay_factor at intervals, or smoothly without
+ * `staircase`, and never falls below min_learning_rate. */
 static void import_exponential(struct easyrec *e, struct proto *train, struct proto *optimizer)
 {
     struct proto *m = proto_find_message(optimizer, EXPONENTIAL);
@@ -165,7 +165,7 @@ static void import_exponential(struct easyrec *e, struct proto *train, struct pr
                                       least > 0 ? guess_print(e->g, ", floor: %.6g", least) : "");
 }
 
-/* The cosine of mtps spans the training, so total_steps must agree with num_steps. */
+/* Imports a cosine schedule. That of mtps spans the training, so total_steps must agree with num_steps. */
 static void import_cosine(struct easyrec *e, struct proto *train, struct proto *m)
 {
     const char *steps = easyrec_count(train, "num_steps");
@@ -180,7 +180,7 @@ static void import_cosine(struct easyrec *e, struct proto *train, struct proto *
     e->g->plan.schedule = "cosine: {}";
 }
 
-/* mtps has one schedule. The last optimizer that has one decides, because the dense parameters
+/* Imports the schedule, of which mtps has one. The last optimizer that has one decides, because the dense parameters
  * come last in EasyRec. */
 static void import_schedule(struct easyrec *e, struct proto *train)
 {
@@ -206,7 +206,7 @@ static void import_schedule(struct easyrec *e, struct proto *train)
 
 /* ---- the rest ---- */
 
-/* embedding_regularization is an L2 penalty on the embeddings that a batch uses. */
+/* Imports embedding_regularization, an L2 penalty on the embeddings that a batch uses. */
 static void import_penalty(struct easyrec *e)
 {
     double x;

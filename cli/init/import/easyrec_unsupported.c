@@ -23,8 +23,8 @@ static const char SAME_LEVELS[] = "all levels of the draft have the experts of t
 
 static const char ONE_WIDE_WEIGHT[] = "the draft's wide part has one weight for each id";
 
-/* The first entry whose names occur consecutively in a field's path applies. An empty reason
- * hides the field: it is only a name, or has no effect in EasyRec either. */
+/* The reasons why fields are not imported. The first entry whose names occur consecutively in a field's path
+ * applies. An empty reason hides the field: it is only a name, or has no effect in EasyRec either. */
 static const struct {
     const char *path, *why;
 } reasons[] = {

@@ -9,11 +9,13 @@
 #define IMPORT_NO_DENSE_L2 "dense layers have no L2 penalty; use weight_decay in train.optimizer"
 #define IMPORT_STANDARDIZED "the draft standardizes the numbers that it does not normalize"
 #define IMPORT_STACKED_CROSS "the MLP is stacked on the cross layers, instead of standing beside them"
-/* Ends a reason. The command finds the file in an installed mtps too. */
+/* The end of a reason, which points to an example of model.blocks. The command finds the file in an installed mtps
+ * too. */
 #define IMPORT_BLOCKS_OF(name)                                                                                         \
     "; `mtps config definition configs/blocks/" name ".yaml` prints the model.blocks to adapt"
 
-/* Does what guess_unsupported() does, and remembers the part. The name may be NULL. */
+/* Lists a part as not imported, as guess_unsupported() does, and remembers it for import_tell_lost(). The name may
+ * be NULL. */
 void import_lose(struct guess *g, const char *what, const char *name, const char *why);
 
 /* Reports a setting that the importer has not read. It is lost, with two exceptions. If its

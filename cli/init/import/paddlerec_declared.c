@@ -27,10 +27,10 @@ static void take_numbers(struct guess *g, struct guess_column *c, size_t width)
     if (!is_vector || c->kind == GUESS_NUMBER) return;
     c->kind = GUESS_NUMBER;
     c->width = p->most;
-    c->log = p->low >= 0; /* They looked like ids, so they are counts that nobody has scaled. */
+    c->log = p->low >= 0; /* The values looked like ids, so they are unscaled counts. */
 }
 
-/* Returns whether the log has all declared inputs. */
+/* Gives the columns their declared kinds, and returns whether the log has all declared inputs. */
 static bool take_kinds(struct guess *g, const struct guess *declared)
 {
     bool has_all = true;

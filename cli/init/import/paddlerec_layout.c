@@ -24,7 +24,7 @@ struct reader_layout {
 
 /* The first layout whose key is present applies. */
 static const struct reader_layout layouts[] = {
-    /* bst */
+    /* The layout of the model bst. */
     {"position_emb_size", NULL, "label", "label",
      "  - {name: userid, table: users}\n"
      "  - {name: target, expr: 'coalesce(target, 0)', key: uint64, table: items}\n"
@@ -33,19 +33,19 @@ static const struct reader_layout layouts[] = {
      "  - {name: target_position, expr: 'coalesce(target_position, 0)', key: uint64, "
      "table: positions}\n" HISTORY("history", "", "items", "target") HISTORY("cate", "", "categories", "target_cate")
          HISTORY("position", "", "positions", "target_position")},
-    /* din, dien */
+    /* The layout of the models din and dien. */
     {"item_emb_size", ";", "seen_items seen_categories item category click", "click",
      "  - {name: item, table: items}\n"
      "  - {name: category, table: categories}\n" HISTORY("seen_items", "split: \" \", ", "items", "item")
          HISTORY("seen_categories", "split: \" \", ", "categories", "category")},
-    /* dpin */
+    /* The layout of the model dpin. */
     {"max_context", ";", "seen_items seen_categories seen_positions item category position click", "click",
      "  - {name: item, table: items}\n"
      "  - {name: category, table: categories}\n"
      "  - {name: position, table: positions}\n" HISTORY("seen_items", "split: \" \", ", "items", "item")
          HISTORY("seen_categories", "split: \" \", ", "categories", "category")
              HISTORY("seen_positions", "split: \" \", ", "positions", "position")},
-    /* dmr */
+    /* The layout of the model dmr. */
     {"btag_size", ",",
      "seen_action*50 seen_category*50 seen_brand*50 mask*50 match_mask*50 user cms_segid "
      "cms_group_id gender age_level pvalue_level shopping_level occupation user_class "
@@ -59,13 +59,13 @@ static const struct reader_layout layouts[] = {
      "standardize]}\n" HISTORY("seen_categories", "split: \" \",\n     expr: '$seen_category*50$',\n     ",
                                "categories", "category")
          HISTORY("seen_brands", "split: \" \",\n     expr: '$seen_brand*50$',\n     ", "brands", "brand")},
-    /* flen, on Avazu */
+    /* The layout of the model flen, on Avazu. */
     {"sparse_num_field", ",", "field*23 click", "click", "  - {names: [field1..23]}\n"},
-    /* autoint, on Criteo. The values of categorical fields are always 1 and are skipped. */
+    /* The layout of the model autoint, on Criteo. The values of categorical fields are always 1 and are skipped. */
     {"attn_layer_sizes", " ", "click id*39 value*39", "click",
      "  - {names: [id14..39]}\n"
      "  - {names: [value1..13], kind: dense, default: 0, transform: []}\n"},
-    /* ncf */
+    /* The layout of the model ncf. */
     {"num_users", ",", "user item click", "click", "  - {names: [user, item]}\n"},
 };
 

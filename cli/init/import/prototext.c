@@ -64,7 +64,7 @@ static char escaped(struct proto_reader *r)
     return *r->at ? *r->at++ : '\\';
 }
 
-/* Adjacent strings are concatenated, as in C. */
+/* Reads a quoted string. Adjacent strings are concatenated, as in C. */
 static enum status read_string(struct proto_reader *r, const char **out, struct error *err)
 {
     buffer_clear(&r->string);

@@ -27,7 +27,7 @@ enum status proto_read(struct arena *a, const char *path, struct proto **out, st
 
 /* The first field of m with this name, or NULL. Here and below, m may be NULL. */
 struct proto *proto_get(struct proto *m, const char *name);
-/* The same, without marking the field as used. */
+/* Like proto_get(), but does not mark the field as used. */
 struct proto *proto_peek(struct proto *m, const char *name);
 /* The next field with the same name, or NULL. */
 struct proto *proto_more(struct proto *field);

@@ -19,7 +19,7 @@ enum { HISTORY_ITEMS = 20, MOST_CATEGORY_VALUES = 100 };
 
 /* ---- periods ---- */
 
-/* In seconds. The first two are half-lives, and the last is a gap. */
+/* The time scales of the counters, in seconds. `brief` and `longer` are half-lives, and `memory` is a gap. */
 struct periods {
     double brief, longer, memory;
 };
@@ -34,7 +34,8 @@ static double rounded(double seconds)
     return usual[i];
 }
 
-/* An item's demand changes several times within its life. Lasting items live at least as long as the log. */
+/* Chooses the counters' time scales. An item's demand changes several times within its life. Lasting items live at
+ * least as long as the log. */
 static struct periods periods_of(const struct guess *g)
 {
     double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
@@ -55,7 +56,7 @@ static const char *duration(struct guess *g, double seconds)
 /* ---- kinds of counters ---- */
 
 struct drafted_counter {
-    const char *comment; /* for it and the following ones; may be NULL */
+    const char *comment; /* above this counter and the following ones; may be NULL */
     const char *name, *of, *keys;
     const char *feature; /* an expression, mostly between -2 and 2; NULL for the history */
 };
@@ -75,7 +76,7 @@ static const char *scalar(struct guess *g, const char *text)
     return guess_take(g, &b);
 }
 
-/* The next counters group the rows by one column or two. */
+/* Makes the next counters group the rows by one column or two. */
 static void group_by(struct counter_draft *d, const struct guess_column *first, const struct guess_column *second)
 {
     struct guess *g = d->g;
@@ -90,7 +91,7 @@ static bool has_name(const struct counter_draft *d, const char *name)
     return guess_find(d->g, name) || guess_is_dropped(d->g, name);
 }
 
-/* The feature is the counter's name between `before` and `after`. */
+/* Adds a counter. Its feature is the counter's name between `before` and `after`. */
 static void add(struct counter_draft *d, const char *name, const char *keys, const char *before, const char *after)
 {
     struct guess *g = d->g;
@@ -119,7 +120,7 @@ static const char *of_label(struct counter_draft *d, const char *kind, const str
     return guess_print(g, "%s: %s%s, %s, delay: %s", kind, scalar(g, t->label), where, period, d->delay);
 }
 
-/* Large counts are divided by a typical one, so that a busy log has the inputs of a quiet one. */
+/* Adds a count. Large ones are divided by a typical one, so that a busy log has the inputs of a quiet one. */
 static void add_count(struct counter_draft *d, const char *name, const char *keys, double typical)
 {
     if (typical < 2)
@@ -128,7 +129,7 @@ static void add_count(struct counter_draft *d, const char *name, const char *key
         add(d, name, keys, "log((1 + ", guess_print(d->g, ") / %.0f)", typical));
 }
 
-/* The prior weighs as much as the rows that have one positive. */
+/* Adds a counter of the label's rate. Its prior weighs as much as the rows that have one positive. */
 static void add_rate(struct counter_draft *d, const char *name, const struct guess_task *t, const char *period)
 {
     struct guess *g = d->g;
@@ -138,7 +139,7 @@ static void add_rate(struct counter_draft *d, const char *name, const struct gue
     add(d, name, keys, "log(", guess_print(g, " / %.2g)", rate));
 }
 
-/* A group without earlier rows counts as one that was forgotten just now. */
+/* Adds a counter of elapsed seconds. A group without earlier rows counts as one that was forgotten just now. */
 static void add_seconds(struct counter_draft *d, const char *name, const char *gives)
 {
     struct guess *g = d->g;
@@ -153,7 +154,7 @@ static bool has_rate(const struct guess_task *t)
     return t->loss == LOSS_BCE && t->sum > 0;
 }
 
-/* The task with the most positives gives the steadiest rates. NULL if no task has a rate. */
+/* Returns the task with the most positives, which gives the steadiest rates; NULL if no task has a rate. */
 static const struct guess_task *main_task(const struct guess *g)
 {
     const struct guess_task *best = NULL;
@@ -162,7 +163,7 @@ static const struct guess_task *main_task(const struct guess *g)
     return best;
 }
 
-/* The rate of the main task has the plain name. */
+/* Adds the rates of the main task, which has the plain name, and of a few other tasks. */
 static void add_rates(struct counter_draft *d, const char *name, const char *period)
 {
     struct guess *g = d->g;
@@ -186,7 +187,7 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "item_shown", fading(d, p->longer), typical);
     add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
-    /* For a lasting item, these two would only tell the age of the log. */
+    /* For a lasting item, the next two counters would only tell the age of the log. */
     if (!isfinite(d->g->survey->lifetime)) return;
     add_count(d, "item_shown_ever", lasting(d), typical);
     add_seconds(d, "item_age", "age");
@@ -224,7 +225,8 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     }
 }
 
-/* A shared embedding mostly learns the frequent labels, but a rate serves its own. */
+/* Adds counters of each label's rate. A shared embedding mostly learns the frequent labels, but a rate serves its
+ * own. */
 static void add_label_rates(struct counter_draft *d)
 {
     const struct guess *g = d->g;
@@ -338,7 +340,8 @@ static void write_number(const char *name, const char *expression, struct buffer
     text_entry(b, ", expr: ", expression, "}\n");
 }
 
-/* What an id says even if its values are new. */
+/* Appends flag features for an id column, which are of use even if its values are new, such as whether it is the
+ * shown item. */
 static void write_flags(struct guess *g, size_t column, struct buffer *b)
 {
     const struct guess_column *c = &g->columns[column];

@@ -17,15 +17,15 @@ enum drafted_counters {
     DRAFTED_HISTORY = 16 /* the items that the user chose last */
 };
 
-/* The sets that the log allows, and those that a draft without trials has. */
+/* Return the sets of counters that the log allows, and those that a draft without trials has. */
 unsigned drafted_counters_allowed(const struct guess *g);
 unsigned drafted_counters_by_rule(const struct guess *g);
-/* The counters in g->plan. */
+/* Returns the number of counters in g->plan. */
 size_t drafted_counters_count(struct guess *g);
 /* The time after which an idle user or item is forgotten, such as "7 d". It needs g->survey. */
 const char *drafted_counters_memory(struct guess *g);
 
-/* These append to `data:`, to `features:`, and to the end of the draft. */
+/* Append the counters' entries to `data:`, to `features:`, and to the end of the draft. */
 void drafted_counters_write(struct guess *g, struct buffer *b);
 void drafted_counters_write_features(struct guess *g, struct buffer *b);
 void drafted_counters_write_publish(struct guess *g, struct buffer *b);

@@ -11,8 +11,8 @@ enum { LIST_WEIGHT_WEAK = 3, LIST_WEIGHT_STRONG = 50 };
 double list_weights_by_rule(const struct guess *g);
 /* The task's weight under g->plan. */
 double list_weights_of_task(const struct guess *g, const struct guess_task *t);
-/* An amount has no loss within lists. With this factor of its `weight`, its gradients keep up with those of
- * the binary tasks. It is 1 for other tasks. */
+/* Returns the factor of a regression task's `weight`, and 1 for other tasks. It has no loss within lists, and the
+ * factor lets its gradients keep up with those of the binary tasks. */
 double list_weights_factor_of_amount(const struct guess *g, const struct guess_task *t);
 
 /* The share of the lists that g->plan needs for calibration, which may be 0. */

@@ -50,7 +50,7 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
             guess_leave_out(c->column, guess_outcome);
 }
 
-/* Without lists, the metrics group the rows by the session, or else by the user. */
+/* Chooses the metrics' group for a log without lists: the session, or else the user. */
 static void take_visitors(struct log_reading *l)
 {
     enum { FEWEST_SESSIONS = 50, MOST_ROWS = 500 };
@@ -63,7 +63,8 @@ static void take_visitors(struct log_reading *l)
         l->g->group = c->column->name;
 }
 
-/* Runs of one id may be lists, or only show how the files are sorted. */
+/* Returns 1 if the column's ids come in runs of rows, else 0. Runs may be lists, or only show how the files are
+ * sorted. */
 static double as_runs(struct log_reading *l, const struct event_column *c)
 {
     return c->column->kind == GUESS_ID && c->keys.n > EVENT_TEXTS && 2 * c->keys.n < c->present &&

@@ -4,7 +4,8 @@
 
 #include "cli/init/guess.h"
 
-/* A log has an item, lists or positions. The column of a role that it lacks is NULL. */
+/* The columns that have roles in a log of impressions, which has an item, lists or positions. A role that it lacks
+ * is NULL. */
 struct guess_impressions {
     const struct guess_column *user, *item;
     const struct guess_column *time;     /* g->when, if it can be data.time */
@@ -26,12 +27,12 @@ static inline bool has_lists(const struct guess *g)
     return g->impressions && g->impressions->has_lists;
 }
 
-/* Sets g->group and g->when for any rows with labels, and drops leaks and the ids of visits. For such a
- * log it also sets g->impressions and g->survey. ST_USAGE if an option does not fit. */
+/* Sets g->group and g->when for any rows with labels, and drops leaks and the ids of visits. For a log of
+ * impressions it also sets g->impressions and g->survey. ST_USAGE if an option does not fit. */
 enum status impressions_read(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
-/* These need g->impressions. They append data.time and data.user, append the position's entry of
- * `features`, and log the roles. */
+/* Append data.time and data.user, append the position's entry of `features`, and log the roles. All three need
+ * g->impressions. */
 void impressions_write_roles(const struct guess *g, struct buffer *b);
 void impressions_write_position(struct guess *g, struct buffer *b);
 void impressions_tell_roles(struct guess *g);

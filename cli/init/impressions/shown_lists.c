@@ -1,5 +1,5 @@
-/* The values show which column holds a part of another's items. A name or --label must agree, because
- * an item is also among a user's history, and a film's main genre among its genres. */
+/* Finds the columns of shown and chosen items. The values show which column holds a part of another's items. A name
+ * or --label must agree, because an item is also among a user's history, and a film's main genre among its genres. */
 #include "cli/init/impressions/shown_lists.h"
 
 #include <assert.h>
@@ -18,9 +18,9 @@ enum { SAMPLE_ROWS = 3000, MOST_COLUMNS = 500, FEWEST_ITEMS = 5 };
 
 struct list_column {
     const char *name;
-    size_t separators[LIST_SEPARATORS]; /* cells that contain each */
-    size_t bracketed;                   /* cells */
-    /* These count items, and follow from the list that the column was last compared with. */
+    size_t separators[LIST_SEPARATORS]; /* the cells that contain each separator */
+    size_t bracketed;                   /* the number of cells in brackets */
+    /* Counts of the column's items, from its last comparison with a list. */
     size_t items, shown, flags, marked; /* all; in that list; 0 or 1; like N1-0 */
 };
 
@@ -72,7 +72,8 @@ static enum status read_sample(struct list_sample *s, const struct data_cfg *dat
     return row_sample_read(data, &sample, err);
 }
 
-/* NULL if few cells hold several items. The blank comes late, because it may follow a comma. */
+/* Returns the column's list separator, or NULL if few cells hold several items. The blank is tried late, because it
+ * may follow a comma. */
 static const char *separator_of(const struct list_sample *s, const struct list_column *c)
 {
     for (size_t k = 0; k < LIST_SEPARATORS; k++)
@@ -183,7 +184,8 @@ static enum status check_form(const struct list_sample *s, const struct list_col
     return ST_OK;
 }
 
-/* Bought items are also among the clicked ones, so a name decides, and then the longer list. */
+/* Finds the column of the shown items. Bought items are also among the clicked ones, so a name decides, and then the
+ * longer list. */
 static enum status find_shown(struct list_sample *s, const struct list_column **best, struct error *err)
 {
     size_t most = 0;
@@ -212,7 +214,8 @@ static bool has_column(const struct list_sample *s, const char *name)
     return guess_is_dropped(s->g, name);
 }
 
-/* A side table whose key the rows lack describes the items. */
+/* Returns the name for the item's column. A side table whose key the rows lack describes the items, so that key is a
+ * candidate. */
 static const char *name_of_item(const struct list_sample *s, const struct list_column *list)
 {
     const struct data_cfg *data = &s->g->data;

@@ -4,8 +4,8 @@
 
 #include "cli/init/guess.h"
 
-/* Runs after guess_layout(). For such a log it sets `items` of the sources, so that all later stages
- * read one row for each shown item, and completes q->item and q->labels. Each list of chosen items
+/* Detects a log with one row for each list, after guess_layout(). It then sets `items` of the sources, so that all
+ * later stages read one row for each shown item, and completes q->item and q->labels. Each list of chosen items
  * becomes a column of 0 and 1 under its own name. ST_USAGE if `items` cannot read the labels. */
 enum status shown_lists_find(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
 

@@ -24,7 +24,8 @@ static bool is_passing(struct event_table *t, const struct event_column *c)
     return 2 * n_unknown > n_newer;
 }
 
-/* Small numbers are ids of many things, so the name must suggest an item too. */
+/* Whether the column's values are items too. Small numbers are ids of many things, so the name must suggest an item
+ * as well. */
 static bool is_another_item(const struct event_table *t, const struct event_column *c)
 {
     size_t n_items = 0;
@@ -47,7 +48,8 @@ static struct surveyed_column survey_column(const struct log_reading *l, struct 
     return s;
 }
 
-/* The table is grouped by the item already, so a copy with its own marks changes nothing shared. */
+/* Surveys id column i. The table is grouped by the item already, so a copy with its own marks changes nothing
+ * shared. */
 static enum status add_column(void *reading, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct log_reading *l = reading;

@@ -12,7 +12,7 @@ struct surveyed_column {
 };
 
 struct log_survey {
-    double lifetime; /* as in struct guess_log */
+    double lifetime; /* of an item, as in struct guess_log */
     bool is_short_lived;
     double span;                     /* the seconds that the log covers; above 0 */
     double item_rows;                /* the rows of a typical row's item, in the whole log */

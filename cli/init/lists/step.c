@@ -48,7 +48,7 @@ static enum status read_feed(struct step *s, struct error *err)
                      file, fault);
 }
 
-/* The server's column has a prefix if the model has taken its name. */
+/* Returns the name of a column that the server logs. It has the prefix mtps_ if the model has taken the plain name. */
 static const char *server_column(struct step *s, const char *name)
 {
     const char *prefixed = guess_print(s->g, "mtps_%s", name);
@@ -76,7 +76,7 @@ static enum status read_lists(struct step *s, struct error *err)
 
 /* ---- the text ---- */
 
-/* `include` is relative to the draft's folder. */
+/* Gives the feed's path for `include`, which is relative to the draft's folder. */
 static enum status find_include(struct step *s, const char **out, struct error *err)
 {
     char feed[PATH_MAX], folder[PATH_MAX];

@@ -9,7 +9,7 @@
 
 #include "cli/init/guess.h"
 
-/* Everything is borrowed. */
+/* The arguments of `mtps init --from-feed`. Everything is borrowed. */
 struct step_request {
     const char *feed;   /* the feed's configuration file */
     const char *output; /* where the draft will be saved; NULL: the current folder */

@@ -42,14 +42,15 @@ enum status step_count_events(struct step *s, const char *where, uint64_t *n, st
 
 /* ---- the keys ---- */
 
-/* This is the form that list_log_make_id() gives. */
+/* Whether the text has the form of the request ids that list_log_make_id() gives. */
 static bool is_request_id(const char *text)
 {
     enum { HALF = 16 };
     return strspn(text, "0123456789abcdef-") == 2 * HALF + 1 && text[HALF] == '-' && !text[2 * HALF + 1];
 }
 
-/* A key needs one name on both sides of a join, and `columns` can rename those of a CSV file. */
+/* Gives the events' request id its name in the lists. A key needs one name on both sides of a join, and `columns`
+ * can rename those of a CSV file. */
 static enum status rename_request(struct step *s, struct error *err)
 {
     struct guess *g = s->g;
@@ -82,15 +83,16 @@ static enum status find_keys(struct step *s, struct error *err)
 
 /* ---- the time ---- */
 
-/* A date alone cannot say whether an event came within minutes of its list. */
+/* Whether the column has times finer than a day. A date alone cannot say whether an event came within minutes of its
+ * list. */
 static bool is_clock(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     return 2 * (p->times[TIME_SECONDS] + p->times[TIME_MILLIS] + p->times[TIME_TEXT]) > p->present;
 }
 
-/* The user's lists may have a finer time than data.time, which is then that of the session.
- * Returns NULL if the feed has no time, or only a number that orders its events. */
+/* Returns the time of the feed's events, or NULL if it has none, or only a number that orders them. The user's lists
+ * may have a finer time than data.time, which is then that of the session. */
 static const char *time_of_feed(const struct data_cfg *data)
 {
     const char *time = data->time.text;
@@ -148,7 +150,8 @@ static bool is_choice(const char *kind)
     return interest_of(kind) > INTEREST_NONE && interest_of(kind) != INTEREST_UNKNOWN;
 }
 
-/* One sign is not enough: a column of advertising channels also has the value "display". */
+/* Returns the column that most likely holds the kind of event, or NULL. One sign is not enough: a column of
+ * advertising channels also has the value "display". */
 static const struct guess_column *likeliest_event(const struct guess *g)
 {
     const struct guess_column *best = NULL;

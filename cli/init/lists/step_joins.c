@@ -39,7 +39,7 @@ const char *step_new_name(struct step *s, const char *name)
 
 /* ---- conditions ---- */
 
-/* Either may be NULL, which is true. */
+/* Returns the conjunction of two conditions. Either may be NULL, which is true. */
 static const char *both(struct step *s, const char *a, const char *b)
 {
     if (!a || !b) return a ? a : b;
@@ -66,7 +66,7 @@ static const char *read_with(struct step *s, const struct text_cfg *condition, c
     return guess_contains(columns, n, condition->text) ? guess_quoted(s->g, condition->text) : condition->text;
 }
 
-/* At most one of these is set. */
+/* A condition of the feed, which applies to the events or to the rows. At most one member is set. */
 struct condition {
     const char *on_events, *on_rows;
 };
@@ -85,7 +85,7 @@ static enum status place_condition(struct step *s, const struct text_cfg *text, 
                        text->text, s->q->actions.files.v[0]);
 }
 
-/* A condition such as `event != "like"` was written for a log without displays. */
+/* Excludes displays from a condition such as `event != "like"`, which was written for a log without them. */
 static enum status leave_out_displays(struct step *s, const char **where, struct error *err)
 {
     uint64_t n;
@@ -102,7 +102,7 @@ static size_t most_joins(const struct settings *feed)
     return feed->n_tasks + feed->data.n_counters + 1;
 }
 
-/* Returns the flag. Equal conditions share a join. */
+/* Adds a join with the events, and returns its flag. Equal conditions share a join. */
 static const char *add_join(struct step *s, struct step_join join)
 {
     for (size_t i = 0; join.where && i < s->n_joins; i++)

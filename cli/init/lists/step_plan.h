@@ -15,24 +15,24 @@ struct step {
     const struct step_request *q;
     struct settings *feed;
     struct guess *g;          /* of the event log; its arena owns all texts and arrays below */
-    struct raw_columns lists; /* with those of the feed's side tables and counters */
+    struct raw_columns lists; /* the lists' columns, and those of side tables and counters */
     struct text_set names;    /* that the draft has added */
 
     const char *request, *position, *served_at; /* the server's columns */
     const char *row_time, *event_time;
     struct source_cfg actions; /* its `columns` may rename the request's id */
     const char *event;         /* the column of the kind, as an expression; NULL: none */
-    /* Kinds as constants with commas between them, or NULL. The second includes the first. */
+    /* Kinds of events, as constants with commas between them, or NULL. `unchosen` includes `displays`. */
     const char *displays, *unchosen;
 
-    /* The first join has every event that shows interest. It comes first because a row takes the
-     * events' other columns from the first join that has them. */
+    /* The joins with the event log. The first has every event that shows interest. It comes first because a row
+     * takes the events' other columns from the first join that has them. */
     struct step_join *joins;
     size_t n_joins;
     const char *displayed;                 /* a flag; NULL: every listed item counts as shown */
     const char *row_filter, *event_filter; /* what data.train.where becomes, or NULL */
     const char **labels;                   /* [feed->n_tasks] */
-    const char **counted;                  /* [feed->data.n_counters] their `where` */
+    const char **counted;                  /* [feed->data.n_counters] each counter's `where` */
 };
 
 /* ---- step_actions.c ---- */
@@ -44,7 +44,7 @@ enum status step_count_events(struct step *s, const char *where, uint64_t *n, st
 
 /* ---- step_joins.c ---- */
 
-/* Sets `joins` and the members after it. */
+/* Plans the joins with the event log: sets s->joins and the members after it. */
 enum status step_plan_joins(struct step *s, struct error *err) MUST_USE;
 /* Makes the name longer until neither the feed, the data nor the draft has it, and reserves it. */
 const char *step_new_name(struct step *s, const char *name);

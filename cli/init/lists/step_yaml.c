@@ -6,10 +6,11 @@
 #include "cli/init/write/guess_text.h"
 #include "common/config/seen.h"
 
-/* Each of these rates keeps a state for every pair of a user and a value. */
+/* The most rates by user and value. Each keeps a state for every such pair. */
 enum { MOST_TASTES = 3 };
 
-/* In a feed with several tasks, the first takes all events and the second is the goal. */
+/* Returns the index of the goal's task. In a feed with several tasks, the first takes all events and the second is
+ * the goal. */
 static size_t goal_of(const struct step *s)
 {
     assert(s->feed->n_tasks && !s->feed->n_ranking_tasks);
@@ -53,7 +54,7 @@ static void write_lists(const struct step *s, struct buffer *b)
     text_entry(b, "  group: ", s->request, "\n");
 }
 
-/* A join would inherit what the feed says about its old files. */
+/* Appends the format of the event log, because a join would inherit what the feed says about its old files. */
 static void write_format(const struct step *s, struct buffer *b)
 {
     const struct source_cfg *own = &s->actions, *old = &s->feed->data.train;
@@ -110,7 +111,7 @@ static void write_old_counters(const struct step *s, struct buffer *b)
     }
 }
 
-/* Returns the name. The caller ends the entry. */
+/* Begins a counter's entry, which the caller ends, and returns its name. */
 static const char *begin_counter(struct step *s, const char *name, struct list_cfg of, struct buffer *b)
 {
     name = step_new_name(s, name);
@@ -148,7 +149,8 @@ static const char *class_column(const struct step *s, const char *feature)
     return NULL;
 }
 
-/* In a draft with vectors, the side begins with a block, whose inputs lead to the sum of the embeddings. */
+/* Returns the features of the item's side. In a draft with vectors, the side begins with a block, whose inputs lead
+ * to the sum of the embeddings. */
 static const struct list_cfg *item_features(const struct settings *feed)
 {
     const struct list_cfg *of = &feed->retrieve->side[SIDE_ITEM].of;
@@ -174,7 +176,7 @@ static void write_tastes(struct step *s, struct list_cfg *rates, struct buffer *
 
 /* ---- the model ---- */
 
-/* The first rate is the goal's. Its logarithm takes its place in the list. */
+/* Appends the features of the rates. The first rate is the goal's, and its logarithm takes its place in the list. */
 static void write_features(struct step *s, struct list_cfg *rates, struct buffer *b)
 {
     static const char dense[] = ", kind: dense, transform: [standardize]}\n";
@@ -186,7 +188,7 @@ static void write_features(struct step *s, struct list_cfg *rates, struct buffer
     text_entry(b, "  - {name: ", s->position, ", kind: one_hot, training_only: true}\n");
 }
 
-/* Returns the name of the goal's ranking task. */
+/* Appends the tasks, and returns the name of the goal's ranking task. */
 static const char *write_tasks(struct step *s, struct buffer *b)
 {
     const char *name = "";

@@ -20,7 +20,7 @@ enum { BATCH = 256, FIRST_TEXTS = 16 * EVENT_TEXTS };
 
 /* The streams of a block. Each has a consumer, and column i has FIRST_COLUMN + i. */
 enum { CHOICES, ITEMS, UNSAMPLED, FIRST_COLUMN };
-/* A row without a user is sampled by its number, which only the consumers know. */
+/* Whether a row is in the sample. One without a user is sampled by its number, which only the consumers know. */
 enum choice { LEFT_OUT, SAMPLED, BY_NUMBER };
 
 struct reading {
@@ -34,7 +34,7 @@ struct reading {
 
 /* ---- cells ---- */
 
-/* Spellings of one id, such as 4 and 4.0, have one key, as they have in training. */
+/* Returns the key of an id. Its spellings, such as 4 and 4.0, have one key, as they have in training. */
 static uint64_t key_of(const struct guess *g, struct text text, bool *has_spellings)
 {
     char room[VALUES_ID];
@@ -66,7 +66,7 @@ static bool is_sampled(const struct reading *r, uint64_t key)
     return (double)hash_mix(key) <= r->share * 0x1p64;
 }
 
-/* False if the row has no value in this column. */
+/* Reads the text and the key of the row's id. Returns false if the row has no value in this column. */
 static bool read_id(const struct reading *r, const struct event_column *c, const struct raw_row *row, struct text *text,
                     uint64_t *key)
 {
@@ -77,7 +77,7 @@ static bool read_id(const struct reading *r, const struct event_column *c, const
     return true;
 }
 
-/* False if the row is skipped. */
+/* Decides whether the row is sampled. Returns false if the row is skipped. */
 static bool choose(const struct reading *r, const struct raw_row *row, struct row_block *b, uint8_t *choice)
 {
     const struct event_table *t = r->t;
@@ -279,7 +279,7 @@ static double share_of_users(const struct event_table *t, const struct event_col
     return fmax(most_rows(t) / t->g->rows, FEWEST_USERS / (double)user->keys.n);
 }
 
-/* For a table that has all rows. */
+/* Sets t->items to the keys of the item's column, for a table that has all rows. */
 static enum status copy_items(struct event_table *t, const struct event_column *item, struct error *err)
 {
     key_set_close(&t->items);

@@ -7,7 +7,7 @@
 
 /* ---- columns ---- */
 
-/* From 1980 to 2040. */
+/* Whether the number may be a Unix time from 1980 to 2040. */
 static bool is_plausible_time(double number)
 {
     double seconds;

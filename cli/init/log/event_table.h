@@ -23,7 +23,7 @@ struct event_column {
     struct guess_column *column;
     bool is_clock;                 /* its values can be read as real times, though they may be ids */
     bool is_idle;                  /* later readings leave it without codes and values */
-    bool is_position, is_numbered; /* it numbers the rows of another column; the reverse */
+    bool is_position, is_numbered; /* it numbers the rows of another column; another numbers its rows */
     uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values;    /* [keys.n] */
     struct key_set keys;           /* hashes of the values */
@@ -61,16 +61,16 @@ struct event_table {
     struct event_groups groups;
     /* event_table_read_users() passes over the rows with these keys. */
     struct key_set skipped_users, skipped_items;
-    /* After that function, these cover all other rows of the files: */
+    /* After event_table_read_users(), the number and the items of all rows of the files that it has not skipped. */
     uint64_t all_rows;
     struct key_set items;
-    /* [UNSAMPLED_USERS] with the busiest users outside the sample; NULL if it has all. */
+    /* [UNSAMPLED_USERS] The busiest users outside the sample; NULL if the sample has all users. */
     struct unsampled_user *unsampled;
 };
 
 /* Adds a column to a zeroed table with `g` set, unless it has the column already or is full. */
 void event_table_add(struct event_table *t, struct guess_column *c);
-/* NULL if the table lacks the column. */
+/* Returns the table's column for `c`, or NULL if it has none. */
 struct event_column *event_table_find(struct event_table *t, const struct guess_column *c);
 
 /* The key of a value in `keys` and `items`. */
@@ -82,7 +82,7 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows, struct e
  * sample of the users. */
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
                                    const struct event_column *item, struct error *err) MUST_USE;
-/* Has the effect of repeating that call after keys were added to the skipped ones. It reads the files
+/* Has the effect of repeating event_table_read_users() after keys were added to the skipped ones. It reads the files
  * only if the table lacks something. It may follow a reading only once. */
 enum status event_table_skip(struct event_table *t, const struct event_column *user, const struct event_column *item,
                              struct error *err) MUST_USE;
@@ -99,10 +99,10 @@ enum status event_table_merge(struct event_table *t, struct event_column *c, con
 /* Orders the rows by this column, unless it is NULL. Rows without a number come first, and equal ones keep the
  * order of the files. */
 enum status event_table_sort(struct event_table *t, const struct event_column *time, struct error *err) MUST_USE;
-/* Valid until the table is grouped by another column, sorted or read. */
+/* Groups the rows by a column. The result is valid until the table is grouped by another column, sorted or read. */
 const struct event_groups *event_table_group(struct event_table *t, const struct event_column *by);
 
-/* NaN if the row has no number in this column. */
+/* Returns the row's number in this column, or NaN if it has none. */
 static inline double event_number(const struct event_column *c, size_t row)
 {
     return c->codes[row] == NO_VALUE ? (double)NAN : c->values[c->codes[row]].number;

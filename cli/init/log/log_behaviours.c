@@ -10,15 +10,16 @@
 
 /* A behaviour with fewer rows is too rare to be learnt or to show a habit. */
 enum { ENOUGH_ROWS = 20, ENOUGH_SHARE = 2000 };
-/* From this share on, lists that leave out an item would miss too many events. */
+/* The share of repeats from which lists that leave out an item would miss too many events. */
 static const double OFTEN = 0.1;
-/* The same for a step to another behaviour, as from the cart to the purchase. It is higher, because all
- * the items that never take that step would crowd the lists. */
+/* The share of steps to another behaviour, as from the cart to the purchase, from which lists must keep an item. It
+ * exceeds OFTEN, because all the items that never take that step would crowd the lists. */
 static const double OFTEN_NEXT = 0.25;
 
 /* ---- what follows what, for one user and one item ---- */
 
-/* Kinds are codes of the event column. Without that column, all rows are of kind 0. */
+/* Counts of the kinds of events that follow each other for a user and an item. Kinds are codes of the event column.
+ * Without that column, all rows are of kind 0. */
 struct sequels {
     size_t n_kinds, rows[GUESS_BEHAVIOURS];
     size_t after[GUESS_BEHAVIOURS][GUESS_BEHAVIOURS]; /* [j][k] rows of j with an earlier k */
@@ -28,7 +29,7 @@ struct sequels {
 
 /* What the current user has done with an item. Events with one time are not each other's sequels. */
 struct item_past {
-    size_t user;              /* its code plus 1 */
+    size_t user;              /* the user's code plus 1 */
     double time;              /* of the latest event */
     unsigned earlier, latest; /* sets of kinds: before that time, and at it */
     uint32_t last_kind;
@@ -50,7 +51,7 @@ static void add_event(struct sequels *s, struct item_past *past, uint32_t kind, 
     past->time = time;
 }
 
-/* A user's rows lie far apart. This fetches the codes of a later row, and the values of a nearer one. */
+/* Prefetches the codes of a later row, and the values of a nearer one, since a user's rows lie far apart. */
 ALWAYS_INLINE void prefetch_rows(const struct log_reading *l, const struct event_groups *users, size_t i,
                                  const struct item_past *pasts)
 {
@@ -114,7 +115,8 @@ static uint32_t find_value(const struct event_column *c, const char *text)
     return NO_VALUE;
 }
 
-/* A column that is just called `event` and holds 0 and 1 says whether one happened. */
+/* Whether the column's name says that it holds the kind of event. One that is just called `event` and holds 0 and 1
+ * says whether one happened. */
 static bool is_named_event(const struct event_column *c)
 {
     const char *name = c->column->name;
@@ -192,7 +194,7 @@ static bool comes_before(const struct ranked_kinds *kinds, size_t a, size_t b)
     enum interest x = kinds->interest[a], y = kinds->interest[b];
     if (is_positive(x) != is_positive(y)) return is_positive(x);
     if (x != y) return x < y;
-    /* Of two words for the same, the commoner one has more to learn from. */
+    /* Of two kinds with the same interest, the commoner one has more to learn from. */
     if (x != INTEREST_UNKNOWN) return s->rows[a] < s->rows[b];
     if (count_followed(s, a) != count_followed(s, b)) return count_followed(s, a) < count_followed(s, b);
     return s->rows[a] > s->rows[b];
@@ -248,7 +250,7 @@ static bool is_name_taken(struct guess *g, const struct guess_retrieval *r, cons
            guess_quoted(g, name) != name;
 }
 
-/* "Add to cart" gives add_to_cart, and 4 gives event_4. */
+/* Returns the task name for a kind of event: "Add to cart" gives add_to_cart, and 4 gives event_4. */
 static const char *name_of_task(struct guess *g, const struct guess_retrieval *r, const char *value)
 {
     enum { MOST_WORDS = 4 };
@@ -276,8 +278,8 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
-/* Where users come back after every positive event, an impression or a failed payment must not
- * hide an item either. A dislike still does. */
+/* Whether the behaviour at this place makes its item seen. Where users come back after every positive event, an
+ * impression or a failed payment must not hide an item either. A dislike still does. */
 static bool makes_seen(const struct ranked_kinds *kinds, size_t place)
 {
     if (is_come_back_to(kinds, place)) return false;
@@ -293,7 +295,8 @@ static const char *test_of_values(struct log_reading *l, struct log_spellings va
                        values.constants);
 }
 
-/* Events without an item, such as the start of a session, teach a task nothing. */
+/* Estimates the log's rows of this kind that a task can learn. Events without an item, such as the start of a
+ * session, teach it nothing. */
 static double rows_to_learn(const struct log_reading *l, uint32_t kind)
 {
     const struct event_table *t = &l->table;
@@ -376,7 +379,7 @@ static enum status describe_kinds(struct log_reading *l, const struct sequels *s
     return ST_OK;
 }
 
-/* The first rows may have had fewer kinds than the whole log. */
+/* Checks the number of kinds in the event column again, since the first rows may have had fewer than the whole log. */
 static enum status check_event(struct log_reading *l, struct error *err)
 {
     const struct event_column *c = l->event.c;

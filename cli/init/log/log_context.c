@@ -5,7 +5,7 @@
 #include "cli/init/log/log_reading.h"
 #include "common/config/seen.h"
 
-/* A device may change within a visit, and an item's category now and then. */
+/* The share of rows that counts as always: a device may change within a visit, and an item's category now and then. */
 static const double NEARLY_ALWAYS = 0.9;
 
 static const struct event_column *visit_of(const struct log_reading *l)

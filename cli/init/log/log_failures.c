@@ -32,7 +32,7 @@ static const char *mark_negative(struct guess *g, struct event_column *c)
     return guess_print(g, "coalesce(%s, 0) >= 0", guess_quoted(g, c->column->name));
 }
 
-/* The lowest fifth of the scale is a dislike: 1 of 5, or 2 of 10. */
+/* Marks the lowest fifth of a rating's scale as dislikes: 1 of 5, or 2 of 10. */
 static const char *mark_low_ratings(struct guess *g, struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -62,7 +62,8 @@ static bool is_word_against(enum verdict verdict, const char *text)
     return text_tells_failure(text);
 }
 
-/* Most loans end as returned, and most subscriptions as expired. Most songs may well be skipped. */
+/* Whether most rows have this status, so that it is no failure: most loans end as returned, and most subscriptions
+ * as expired. Most songs may well be skipped. */
 static bool is_usual_end(const struct log_reading *l, const struct event_column *c, const struct event_value *v,
                          enum verdict verdict)
 {
@@ -87,7 +88,7 @@ static const char *mark_words(struct log_reading *l, struct event_column *c, enu
     return list ? log_is_none_of(g, c, list) : NULL;
 }
 
-/* A column such as cancelled_at is empty for the orders that went well. */
+/* Marks every value as a failure, for a column such as cancelled_at, which is empty for the orders that went well. */
 static const char *mark_all(struct log_reading *l, struct event_column *c)
 {
     if (2 * c->present > l->table.n_rows) return NULL;
@@ -122,8 +123,8 @@ static const char *mark_values(struct log_reading *l, struct event_column *c, en
     return mark_words(l, c, verdict);
 }
 
-/* An item's mean rating says nothing of one event, nor does the status of a user's account. The
- * latter shows only if users have several orders. */
+/* Whether the column describes single events. An item's mean rating does not, nor does the status of a user's
+ * account. The latter shows only if users have several orders. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c, enum verdict verdict)
 {
     if (pattern_dependence(&l->table, l->item.c, c) >= 0.9) return false;

@@ -11,8 +11,8 @@
 
 enum {
     FEWEST_IDS = 30, /* fewer do not show what is usual */
-    MOST_FALSE = 50, /* ids that a draft lists for each column */
-    OUTSIZED = 4,    /* times the rows of other ids */
+    MOST_FALSE = 50, /* the most false ids that a draft lists for a column */
+    OUTSIZED = 4,    /* a suspect id has so many times the rows of others */
     MANY_ROWS = 100
 };
 static const double HUGE_SHARE = 0.1;
@@ -49,7 +49,7 @@ static struct census take_census(struct log_reading *l, const struct event_colum
     return s;
 }
 
-/* The ids of the table come first, and then the users outside the sample. */
+/* Returns id k with its rows. The ids of the table come first, and then the users outside the sample. */
 static struct busy_id id_at(const struct census *s, uint32_t k)
 {
     const struct event_column *c = s->c;

@@ -16,8 +16,8 @@ static void hold_out(struct guess *g, const char *train, const char *eval, const
 
 /* ---- by time ---- */
 
-/* A tenth of the rows, but no more than the figures need: each row costs a search of the catalogue,
- * and a model that is tested for long goes stale. A rare goal needs more rows. */
+/* Returns how many rows to hold out: a tenth, but no more than the metrics need. Each row costs a search of the
+ * catalogue, and a model that is tested for long goes stale. A rare goal needs more rows. */
 static size_t rows_for_figures(const struct log_reading *l, const struct guess_retrieval *r)
 {
     enum { PLENTY_OF_ROWS = 10000, PLENTY_OF_GOALS = 2500 };
@@ -26,8 +26,8 @@ static size_t rows_for_figures(const struct log_reading *l, const struct guess_r
     return (size_t)((double)l->n_times * fmin(0.1, plenty / r->log.rows));
 }
 
-/* Returns `most`, or fewer if the items that the model knows would die during them. The middle
- * of these rows is looked at, because a few events may come very late. */
+/* Returns `most` test rows, or fewer if the items that the model knows would die during them. The middle of these
+ * rows is looked at, because a few events may come very late. */
 static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double lifetime)
 {
     enum { ENOUGH_ROWS = 500 };
@@ -50,7 +50,8 @@ static size_t find_cut(const struct log_reading *l, size_t held)
     return may_be_early ? early : may_be_late ? late : 0;
 }
 
-/* Returns the number of times that stay in training, or 0 if no time divides the rows well. */
+/* Holds out the newest rows. Returns the number of times that stay in training, or 0 if no time divides the rows
+ * well. */
 static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;
@@ -81,7 +82,7 @@ static void hold_out_tenth(struct guess *g, const char *of, const char *note)
     hold_out(g, guess_print(g, "hash(%s) %% 10 != 0", of), guess_print(g, "hash(%s) %% 10 == 0", of), note);
 }
 
-/* Returns the number of times that stay in training. */
+/* Chooses the rows to hold out, and returns the number of times that stay in training. */
 static size_t choose_rows(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;

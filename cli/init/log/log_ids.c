@@ -41,7 +41,8 @@ static bool decides(struct log_reading *l, const struct event_column *owner, con
 
 /* ---- by name ---- */
 
-/* Fitting values count for more than any name, so a mostly empty user_id gives way to a visitor's id. */
+/* Rates a column whose name suggests the role. Fitting values count for more than any name, so a mostly empty
+ * user_id gives way to a visitor's id. */
 static double merit_of_named(struct log_reading *l, const struct event_column *c, enum column_role role, unsigned hint)
 {
     int match = (int)name_says(c->column->name, role);
@@ -90,7 +91,8 @@ static bool is_candidate(const struct log_reading *l, const struct event_column 
     return !is_measure && p->bytes <= LONGEST_ID * p->values && 10 * c->keys.n <= 9 * c->present;
 }
 
-/* Of two columns that say the same, such as an id and a title, the shorter one is the id. */
+/* Whether a is a better id than b. Of two columns that say the same, such as an id and a title, the shorter one is
+ * the id. */
 static bool is_better_id(const struct event_column *a, const struct event_column *b)
 {
     uint64_t a_bytes = a->column->profile->bytes, b_bytes = b->column->profile->bytes;
@@ -110,7 +112,7 @@ static bool is_described(struct log_reading *l, const struct event_column *c)
     return false;
 }
 
-/* The candidates that nothing decides, the most varied first. */
+/* The candidate ids that no other column determines, the most varied first. */
 struct free_ids {
     struct event_column *v[EVENT_COLUMNS];
     size_t n;
@@ -193,7 +195,8 @@ static bool is_session_of(struct log_reading *l, const struct event_column *sess
     return log_numbers_sessions(l, user, session);
 }
 
-/* The start of a session belongs to it as its user does. */
+/* Whether the column is a time near that of its rows, such as the start of a session, which belongs to the session
+ * as its user does. */
 static bool runs_with_clock(const struct log_reading *l, const struct event_column *c)
 {
     size_t near = 0;
@@ -203,8 +206,8 @@ static bool runs_with_clock(const struct log_reading *l, const struct event_colu
     return 2 * near > l->table.n_rows;
 }
 
-/* What a search asks for also comes again, but it is an amount, or it limits the items. Small numbers
- * do not show whether they are days or people. */
+/* Whether the column describes a request and not its user. What a search asks for also comes again, but it is an
+ * amount, or it limits the items. Small numbers do not show whether they are days or people. */
 static bool is_of_request(struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -214,7 +217,8 @@ static bool is_of_request(struct log_reading *l, const struct event_column *c)
            pattern_is_brief(&l->table, c, l->time.c);
 }
 
-/* A region also belongs to a list or a session, but has far fewer values than there are users. */
+/* Rates the column as the user of the lists or sessions. A region also belongs to them, but has far fewer values
+ * than there are users. */
 static double as_user_of_visits(struct log_reading *l, const struct event_column *c)
 {
     const struct event_column *visit = l->list.c ? l->list.c : l->session.c;

@@ -6,7 +6,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 
-/* A minus before a digit is a sign. */
+/* Skips spaces, underscores and hyphens. A minus before a digit is a sign, and stays. */
 static const char *after_separators(const char *s)
 {
     while (*s == ' ' || *s == '_' || (*s == '-' && isalpha((unsigned char)s[1]))) s++;
@@ -45,11 +45,11 @@ bool log_has_words_of_kinds(const struct event_column *c)
 struct merging {
     const struct event_column *c;
     uint32_t into[EVENT_TEXTS]; /* the code that stands for each code's kind */
-    size_t rows[EVENT_TEXTS];   /* of a kind; 0 for a code that stands for none */
+    size_t rows[EVENT_TEXTS];   /* the rows of each kind; 0 for a code that stands for none */
     size_t n_kinds;
 };
 
-/* The commoner one gives the name. */
+/* Merges two kinds of events. The commoner one gives the name. */
 static void join(struct merging *m, uint32_t a, uint32_t b)
 {
     uint32_t stays = m->rows[a] >= m->rows[b] ? a : b, goes = a + b - stays;

@@ -9,7 +9,7 @@
 
 enum { FEWEST_LISTS = 20, LONGEST_MEAN = 2000 };
 
-/* Whole hours or days do not tell one request from the next. */
+/* Whether the log's time is fine enough to tell one request from the next. Whole hours or days are not. */
 static bool has_fine_clock(const struct log_reading *l)
 {
     for (size_t k = 0; log_has_clock(l) && k < l->time.c->keys.n; k++)

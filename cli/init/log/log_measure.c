@@ -26,7 +26,7 @@ static size_t rows_before(const struct log_reading *l, double time)
     return low;
 }
 
-/* The newest fifth of the rows, as far as their items had earlier rows. */
+/* The ages of the items in the newest fifth of the rows, as far as they had earlier rows. */
 struct item_ages {
     const struct log_reading *l;
     const struct event_groups *items;
@@ -37,8 +37,8 @@ struct item_ages {
     _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };
 
-/* A few users find an item long before the others do, so its age counts from the time by which it
- * had a tenth of its earlier rows. A sample of the users gives the same time. */
+/* Adds the ages of one item's newest rows. A few users find an item long before the others do, so its age counts
+ * from the time by which it had a tenth of its earlier rows. A sample of the users gives the same time. */
 static void add_ages(const struct log_reading *l, const uint32_t *rows, size_t n, struct item_ages *ages)
 {
     double newer = l->times[l->n_times * 4 / 5], others = 0;
@@ -116,7 +116,7 @@ static double share_had_before(struct log_reading *l, const uint32_t *rows, size
     return earlier && items ? (double)again / (double)items : (double)NAN;
 }
 
-/* NaN if no user has rows on both sides of the cut. */
+/* Returns the mean of share_had_before() over the users, or NaN if none has rows on both sides of the cut. */
 static double mean_had_before(struct log_reading *l, double cut)
 {
     const struct event_groups *users = event_table_group(&l->table, l->user.c);
@@ -132,7 +132,8 @@ static double mean_had_before(struct log_reading *l, double cut)
     return n > 0 ? sum / n : (double)NAN;
 }
 
-/* Hardly any session has rows on both sides of one moment, so each is cut by itself. */
+/* Measures the share of items that users return to. Hardly any session has rows on both sides of one moment, so each
+ * is cut by itself. */
 static double measure_returns(struct log_reading *l, const struct guess_retrieval *r)
 {
     double share = (double)NAN;

@@ -14,7 +14,8 @@ static bool is_in_most_rows(const struct log_reading *l, const struct event_colu
     return 10 * c->present >= 9 * l->table.n_rows;
 }
 
-/* A time with many gaps may be that of a payment or a delivery, unless its name is plain. */
+/* Whether enough rows have this time. One with many gaps may be that of a payment or a delivery, unless its name is
+ * plain. */
 static bool has_enough_times(const struct log_reading *l, const struct event_column *c)
 {
     return is_in_most_rows(l, c) ||
@@ -33,7 +34,8 @@ bool log_is_time(const struct event_column *c)
     return c->is_clock && (!guess_is_number(c->column->profile) || name_says(c->column->name, ROLE_TIME));
 }
 
-/* Large numbers may be ids, which they must be if the log would otherwise lack a user or an item. */
+/* Whether the column may be the log's time. Large numbers may be ids, which they must be if the log would otherwise
+ * lack a user or an item. */
 static bool may_be_clock(struct log_reading *l, const struct event_column *c)
 {
     if (!c->is_clock || is_taken(l, c) || !has_enough_times(l, c) || c->keys.n < 2) return false;
@@ -48,8 +50,8 @@ static bool is_fixed_by(struct log_reading *l, const struct log_role *owner, con
     return pattern_dependence(&l->table, owner->c, c) >= 0.99;
 }
 
-/* The day on which a user joined or an item appeared is not the time of a row. Visitors who get only
- * one list also have one time, which its name or the order of the files then shows. */
+/* Whether the time is that of the row's event, unlike the day on which a user joined or an item appeared. Visitors
+ * who get only one list also have one time, which its name or the order of the files then shows. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
     if (l->has_labels && name_tells_origin(c->column->name) &&
@@ -62,7 +64,7 @@ static bool is_of_event(struct log_reading *l, const struct event_column *c)
                              10 * pattern_falls(&l->table, c) * (double)c->present < (double)c->keys.n);
 }
 
-/* The event's own time has more values than its day or the start of its session. */
+/* Rates a column as the event's own time, which has more values than its day or the start of its session. */
 static double merit_of_time(const struct guess_column *c)
 {
     double merit = (double)(c->profile->tally.n + c->profile->tally.n_more);
@@ -145,7 +147,8 @@ static bool grows_like_clock(const struct log_reading *l, const struct event_col
            !pattern_is_contiguous(&l->table, l->user.c);
 }
 
-/* Weeks and months that begin again each year give no order, and a few periods give no test rows. */
+/* Whether the column numbers weeks or months through the log. Those that begin again each year give no order, and a
+ * few periods give no test rows. */
 static bool numbers_periods(struct log_reading *l, const struct event_column *c, bool rises)
 {
     enum { WEEKS_OF_YEAR = 53, FEWEST_PERIODS = 6 };
@@ -203,7 +206,8 @@ static const char *in_seconds(struct guess *g, const struct guess_column *c)
     return guess_print(g, "seconds(%s)", times_text(g, c));
 }
 
-/* Logs are often written session by session, so that an event's own time jumps back and forth. */
+/* Returns the start of the session if the files are sorted by it, or NULL. Logs are often written session by
+ * session, so that an event's own time jumps back and forth. */
 static const char *find_file_order(struct log_reading *l, bool user_is_session)
 {
     const double rarely = 0.01;
@@ -227,7 +231,8 @@ static bool starts_again(struct log_reading *l)
     return 2 * n > users->n;
 }
 
-/* Regular users all appear in the first days or weeks, so these can look like positions. */
+/* Whether the order is a clock that all users share. Regular users all appear in the first days or weeks, so those
+ * can look like positions. */
 static bool is_shared_by_users(struct log_reading *l)
 {
     enum { FIRST_WITH_YEAR = 190001 };
@@ -258,8 +263,8 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     }
 }
 
-/* A time with gaps may be that of a click, unless the rows of a list share it. A plain table may have
- * several dates, or large numbers that only look like times. */
+/* Whether the column is the time of rows with labels. A time with gaps may be that of a click, unless the rows of a
+ * list share it. A plain table may have several dates, or large numbers that only look like times. */
 static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
 {
     if (l->q->time || (is_in_most_rows(l, c) && pattern_dependence(&l->table, l->list.c, c) == 1)) return true;
@@ -267,14 +272,15 @@ static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
            (l->list.c || (l->item.c && (c->column->time || log_has_visits(l, l->user.c, l->item.c))));
 }
 
-/* Rows without such a time are split by any other, and first by one with a plain name. */
+/* Rates a column as the time to split by, for rows without a time of their own. One with a plain name comes first. */
 static double merit_for_split(const struct guess_column *c)
 {
     if (!c || c->kind != GUESS_TIME || !times_cover_rows(c)) return 0;
     return (c->has_parts || name_says(c->name, ROLE_TIME) == NAME_PLAIN ? 4 : 2) - 1 / merit_of_time(c);
 }
 
-/* A table of requests or sessions may hold the time of the rows, and so may one with a row for each. */
+/* Whether a side table's date describes its key and not the row. A table of requests or sessions may hold the time
+ * of the rows, and so may one with a row for each. */
 static bool is_joined_attribute(struct log_reading *l, const struct guess_column *c)
 {
     if (c->join->keys.n != 1) return false;
@@ -304,8 +310,8 @@ static bool is_creation_of_item(struct log_reading *l, const struct guess_column
     return own && is_fixed_by(l, &l->item, own);
 }
 
-/* In a log without a time, the date of an item or a user stays a feature, unless it may reveal the label.
- * That of a last visit may, and so may gaps: only buyers have the date of a first purchase. */
+/* Decides whether a further date is a feature. In a log without a time, that of an item or a user stays one, unless
+ * it may reveal the label. That of a last visit may, and so may gaps: only buyers have the date of a first purchase. */
 static void settle_other_time(struct log_reading *l, struct guess_column *c, bool has_time)
 {
     if (!has_time && !name_tells_future(c->name) && (times_cover_rows(c) || name_tells_origin(c->name)) &&

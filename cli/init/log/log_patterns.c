@@ -199,7 +199,8 @@ static double rows_around(const struct event_groups *groups, size_t k, const str
     return (double)(first_after(groups, k, time, x + reach) - first_after(groups, k, time, x - reach));
 }
 
-/* Ten minutes, but less in a short log, and no less than the clock can tell apart. */
+/* Returns the seconds that count as one visit: ten minutes, but less in a short log, and no less than the clock can
+ * tell apart. */
 static double reach_of_visit(const struct event_table *t, const struct event_column *time, double span)
 {
     double finest = span;

@@ -15,7 +15,7 @@ bool pattern_is_amount(const struct event_column *c);
  * agree as often as any two rows. All pairs of an owner's rows count, so their order does not
  * matter. It is 0 without an owner, and if chance could explain a full agreement. */
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c);
-/* That passes over empty cells. This tells whether they are few, or follow from the owner too. */
+/* Whether the empty cells of `c`, which pattern_dependence() ignores, are few or follow from `owner` too. */
 bool pattern_decides_gaps(struct event_table *t, const struct event_column *owner, const struct event_column *c);
 
 /* How a column of numbers runs through the rows of each owner. All are shares from 0 to 1. */
@@ -24,7 +24,7 @@ struct numbering {
     double consecutive; /* of the rows, those whose owner's steps are numbered without gaps */
     double rising;      /* of the changes in the table's order, those that go up */
 };
-/* A step is a value of `session`, or a row if that is NULL. */
+/* Measures how `c` numbers the steps of each owner. A step is a value of `session`, or a row if that is NULL. */
 struct numbering pattern_numbering(struct event_table *t, const struct event_column *owner,
                                    const struct event_column *session, const struct event_column *c);
 
@@ -33,7 +33,7 @@ bool pattern_is_contiguous(const struct event_table *t, const struct event_colum
 /* The share of the rows whose number is less than that of the row before in the files. */
 double pattern_falls(const struct event_table *t, const struct event_column *c);
 
-/* These two need a table that is sorted by `time`. */
+/* pattern_is_brief() and pattern_burstiness() need a table that is sorted by `time`. */
 
 /* Whether nearly all rows lie within hours of the first row with the same value. */
 bool pattern_is_brief(struct event_table *t, const struct event_column *c, const struct event_column *time);

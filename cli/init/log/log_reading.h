@@ -22,7 +22,7 @@
 
 struct log_role {
     struct event_column *c; /* NULL: no column has the role so far */
-    const char *why;        /* completes "because"; NULL for a guess that the user should check */
+    const char *why;        /* the reason for the role; NULL for a guess that the user should check */
 };
 
 /* The values of one kind of event. */
@@ -39,7 +39,8 @@ struct log_reading {
     bool user_is_session;
     bool has_labels; /* guess_tasks() and guess_kinds() have run, and lists are looked for */
     struct log_role list, position;
-    /* The list if that has no id: a value for each pair of visitor and time. Its `column` is NULL. */
+    /* The substitute for a list's id where the log has none: a value for each pair of visitor and time. Its `column`
+     * is NULL. */
     struct event_column moments;
     struct log_spellings spellings[GUESS_BEHAVIOURS]; /* by the event's code */
     /* The columns that mark dislikes and failures, apart from `event`. */
@@ -104,8 +105,8 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
 
 /* Gives the open roles of the user, the item and the session to columns with such names. */
 void log_find_named_ids(struct log_reading *l);
-/* Fills those that are still open by the values, if these are clear. The table must be sorted by
- * l->time if that is set. */
+/* Gives the roles of the user, the item and the session that are still open to columns by their values, if these are
+ * clear. The table must be sorted by l->time if that is set. */
 void log_find_other_ids(struct log_reading *l);
 /* Whether the rows of `a` come in short visits, far more than those of `b`. */
 bool log_has_visits(struct log_reading *l, const struct event_column *a, const struct event_column *b);
@@ -144,9 +145,10 @@ enum status log_merge_kinds(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_behaviours.c ---- */
 
-/* Sets l->event, unless it is set or no column holds kinds of events. */
+/* Finds the column of the kinds of events for l->event, unless that is set or no column holds them. */
 enum status log_find_event(struct log_reading *l, struct error *err) MUST_USE;
-/* Sets r->event and the members that follow from it. ST_USAGE if --event or --goal does not fit. */
+/* Describes the behaviours: sets r->event and the members that follow from it. ST_USAGE if --event or --goal does
+ * not fit. */
 enum status log_describe_behaviours(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_context.c ---- */

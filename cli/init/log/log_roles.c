@@ -69,7 +69,7 @@ static enum status take_options(struct log_reading *l, struct error *err)
     return ST_OK;
 }
 
-/* The table cannot hold all columns of a wide log, so the lowest ranks come first. */
+/* The priority of a column. The table cannot hold all columns of a wide log, so the lowest ranks come first. */
 enum column_rank { RANK_NAMED, RANK_ID, RANK_FLAG, RANK_NUMBER, RANK_NEVER };
 
 static enum column_rank rank_of(const struct guess *g, const struct guess_column *c)
@@ -83,7 +83,7 @@ static enum column_rank rank_of(const struct guess *g, const struct guess_column
     return c->profile->tally.n > 2 ? RANK_ID : RANK_FLAG;
 }
 
-/* A column that the evaluation files lack can have no role in ranking. */
+/* Adds the log's columns to the table, by rank. One that the evaluation files lack can have no role in ranking. */
 static enum status add_columns(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;
@@ -99,7 +99,7 @@ static enum status add_columns(struct log_reading *l, struct error *err)
 
 /* ---- the whole ---- */
 
-/* Guests are hidden in the columns whose names say "user", or else in all that may hold ids. */
+/* Hides the ids of guests in the columns whose names say "user", or else in all that may hold ids. */
 static enum status hide_guests(struct log_reading *l, struct error *err)
 {
     if (l->user.c) return log_hide_guests(l, l->user.c, err);

@@ -29,8 +29,8 @@ struct feed_plan {
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
     bool keeps_seen;        /* lists repeat items, unless a request forbids that */
-    bool offers_some_again; /* otherwise: some behaviours do not make their item seen */
-    const char *seen;       /* true for the rows that do; NULL: all rows */
+    bool offers_some_again; /* without keeps_seen: some behaviours do not make their item seen */
+    const char *seen;       /* an expression for the rows that make their item seen; NULL: all */
     struct feed_blend blend;
     struct feed_weights weights;
     size_t negatives;   /* 0: the default */
@@ -52,7 +52,7 @@ size_t feed_batch_for(double rows);
 void feed_write_data(struct guess *g, struct buffer *b);
 /* Appends the entries of `features` that describe the user. */
 void feed_write_features(struct guess *g, struct buffer *b);
-/* The names of those features, without the ones that only the goal reads. */
+/* Returns the names of the features that describe the user, without the ones that only the goal reads. */
 struct list_cfg feed_context(struct guess *g);
 /* Appends all that follows `features`. */
 void feed_write_model(struct guess *g, struct buffer *b);

@@ -7,8 +7,9 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* Half-lives are multiples of the log's *period*: the time that its newest tenth took, or about the
- * life of a short-lived item. The usual weights are near the middle of those fitted on public logs. */
+/* The terms for an item's demand. Half-lives are multiples of the log's *period*: the time that its newest tenth
+ * took, or about the life of a short-lived item. The usual weights are near the middle of those fitted on public
+ * logs. */
 static const struct {
     const char *name;
     double periods, weight;
@@ -23,7 +24,7 @@ static const double LEAST_RETURNS = 0.03;
 
 /* ---- the terms ---- */
 
-/* It is 0 if the log has no clock that all users share. */
+/* Returns the log's period, the unit of the half-lives. It is 0 if the log has no clock that all users share. */
 static double period_of(const struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -67,7 +68,8 @@ static void add_demand(struct guess *g, double period)
     }
 }
 
-/* Counts are missing without a user, and in a bundle without their states. */
+/* Adds a term that counts pairs of user and item, and returns the count's expression. Counts are missing without a
+ * user, and in a bundle without their states. */
 static const char *add_pair(struct guess *g, struct blend_term term)
 {
     struct blend_term *t = add_term(g, term);
@@ -77,7 +79,8 @@ static const char *add_pair(struct guess *g, struct blend_term term)
     return count;
 }
 
-/* The weakest behaviour is what remains of all rows, so it needs no term. */
+/* Adds terms for how often the user has had the item in each behaviour. The weakest is what remains of all rows, so
+ * it needs no term. */
 static void add_ways(struct guess *g, double half_life)
 {
     enum { MOST_BEHAVIOURS = 2 };
@@ -216,7 +219,7 @@ const char *blend_weight_name(struct guess *g, const char *of)
     return feed_name(g, guess_print(g, "w_%s", of));
 }
 
-/* Fills terms[1 + n_tasks]. */
+/* Fills terms[1 + n_tasks] with the terms of the model's own scores. */
 static size_t terms_of_tasks(const struct guess *g, struct blend_term *terms)
 {
     const struct feed_plan *f = g->feed;

@@ -19,7 +19,7 @@ struct blend_term {
     double half_life;  /* or 0 */
 };
 
-/* A zeroed struct has no counts. */
+/* The terms of a feed's named score. A zeroed struct has no counts. */
 struct feed_blend {
     struct blend_term terms[BLEND_MOST_TERMS];
     size_t n;
@@ -36,7 +36,7 @@ const char *blend_weight_name(struct guess *g, const char *of);
  * stays, for a bundle that grows old. */
 void blend_prune(struct feed_blend *blend);
 
-/* These append the entries of data.counters, the key retrieve.candidates, and `ranking`. */
+/* Append the blend's entries of data.counters, the key retrieve.candidates, and `ranking`. */
 void blend_write_counters(struct guess *g, struct buffer *b);
 void blend_write_candidates(struct guess *g, struct buffer *b);
 void blend_write_ranking(struct guess *g, struct buffer *b);

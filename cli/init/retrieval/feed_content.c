@@ -8,7 +8,7 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* A server has 5 bytes for each of these, and a request scans 1. */
+/* The limit of items times vector width. A server keeps 5 bytes for each number, and a request scans 1. */
 static const double MOST_SEARCHED_NUMBERS = 4e7;
 /* The predicted popularity is divided by the temperature as the cosine is, to keep their balance. */
 static const double POPULARITY_WEIGHT = 0.1, USUAL_TEMPERATURE = 0.12;
@@ -29,12 +29,13 @@ static bool is_projected(const struct guess *g)
     return size.rows * (double)size.width > MOST_SEARCHED_NUMBERS || size.width > GUESS_WIDEST_TABLE;
 }
 
-/* Of the content, beside an item's trained embedding and beside the user's means. */
+/* The lengths of the content vector, beside an item's trained embedding and beside the user's means. */
 struct lengths {
     double item, user;
 };
 
-/* The score of short-lived items is a plain dot product, without a temperature. */
+/* Chooses the lengths of the content vectors. The score of short-lived items is a plain dot product, without a
+ * temperature. */
 static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};

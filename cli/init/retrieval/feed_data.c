@@ -5,7 +5,7 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* A taste in content needs more items than a mean of trained embeddings does. */
+/* Whether the user gets a long history. A taste in content needs more items than a mean of trained embeddings does. */
 static bool has_long_history(const struct guess *g)
 {
     return g->retrieval->order && feed_has_content(g);
@@ -13,7 +13,8 @@ static bool has_long_history(const struct guess *g)
 
 /* ---- context ---- */
 
-/* Each context column is a feature for short-lived items, which have enough rows to learn from it. */
+/* Returns how many context columns are features: all for short-lived items, which have enough rows to learn from
+ * them, and else none. */
 static size_t n_context_columns(const struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -135,7 +136,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
 
 struct list_mean {
     const char *name;
-    const char *table; /* NULL: it has its own */
+    const char *table; /* the embedding table; NULL: its own */
     size_t n_last;     /* 0: it reads the whole list of its name; else so many of the history */
 };
 

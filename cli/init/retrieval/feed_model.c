@@ -40,7 +40,7 @@ static void end_item_table(const struct guess *g, const char *comma, struct buff
     buffer_puts(b, "}\n");
 }
 
-/* Other tables have the defaults of retrieval. */
+/* Appends `tables` for a feed of lasting items. Tables that it does not name have the defaults of retrieval. */
 static void write_lasting_tables(struct guess *g, struct buffer *b)
 {
     const struct feed_plan *f = g->feed;
@@ -110,7 +110,7 @@ static void write_means(struct guess *g, struct buffer *b)
     if (f->n_tasks) write_scaled(g, "goal_taste", 0.3, feed_goal_list(g), b);
 }
 
-/* The goal's task also reads the user's items of that behaviour. */
+/* Returns the inputs of the user's side. The goal's task also reads the user's items of that behaviour. */
 static struct list_cfg user_inputs(struct guess *g, bool of_goal)
 {
     enum { MOST_MEANS = 5 };
@@ -157,7 +157,8 @@ static struct sides write_blocks(struct guess *g, struct buffer *b)
 
 /* ---- tasks ---- */
 
-/* A table of vectors often lacks some items, only because nobody has encoded them. */
+/* Appends the catalogue from the items' side table. A table of vectors often lacks some items, only because nobody
+ * has encoded them. */
 static void write_catalogue(const struct guess *g, struct buffer *b)
 {
     const bool is_both = feed_has_content(g);

@@ -39,8 +39,8 @@ static size_t count_rows(const struct log_reading *l, const struct guess_log *lo
     return n;
 }
 
-/* Without a common clock, popular items merely come first in the files. Every fifth item then counts
- * as new. */
+/* Chooses the items to fit and the new ones to test on. Without a common clock, popular items merely come first in
+ * the files. Every fifth item then counts as new. */
 static enum status choose_items(struct regression *s, const struct guess_log *log, struct error *err)
 {
     const struct log_reading *l = s->l;

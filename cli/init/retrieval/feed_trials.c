@@ -16,9 +16,10 @@ enum {
     FEWEST_FITTING_ROWS = 2000
 };
 
-/* A trial learns less than the draft will, so its model is never switched off, and demand counts less. */
+/* Corrections of the fitted weights. A trial learns less than the draft will, so its model is never switched off,
+ * and demand counts less. */
 static const double LEAST_OF_MODEL = 0.1, SHARE_OF_DEMAND = 0.75;
-/* It suits a log in which the next item is easy to foresee, as in a session. */
+/* A temperature for a log in which the next item is easy to foresee, as in a session. */
 static const double LOW_TEMPERATURE = 0.07;
 static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2}, LESS_OF_NEWEST = {0.15, 0.25, 0.7};
 
@@ -49,7 +50,7 @@ static const char *split_rows(struct guess *g, struct trial_fold *fold)
     return guess_print(g, "hash(%s) %% 10000 < %.0f", user, 10000 * used);
 }
 
-/* Trials are smaller than the draft, and never see the rows that `train` is measured on. */
+/* Cuts the draft down for a trial, which is smaller, and never sees the rows that `train` is measured on. */
 static void shrink(struct guess *trial, struct trial_fold *fold)
 {
     const char *held_out = trial->data.holdout.text;
@@ -77,8 +78,8 @@ struct search {
     const char *tried; /* the other trials and their recalls, as a list */
 };
 
-/* Trials are noisy, so a change must gain a standard error. All trials have the same users, which
- * about halves the error of a difference. */
+/* Runs a trial of the plan, and keeps it if it gains a standard error, since trials are noisy. All have the same
+ * users, which about halves the error of a difference. */
 static enum status try_plan(struct search *s, struct feed_plan plan, const char *what, struct error *err)
 {
     const double best = s->of_best.recall;
@@ -128,7 +129,8 @@ static enum status choose_model(struct guess *g, struct search *s, struct error 
 
 /* ---- the blend ---- */
 
-/* Short-lived items that the model knows would die during a longer time. */
+/* Returns the share of the rows on which the blend is fitted. Short-lived items that the model knows would die
+ * during a longer time. */
 static double share_for_fitting(const struct guess *g)
 {
     const struct guess_log *log = &g->retrieval->log;
@@ -139,7 +141,7 @@ static double share_for_fitting(const struct guess *g)
     return fmax(share, 1.0 / GUESS_QUANTILES);
 }
 
-/* The rows for fitting become data.eval, not data.valid, because a bundle's counters would
+/* Holds out the rows for fitting the blend. They become data.eval, not data.valid, because a bundle's counters would
  * include validation rows. */
 static void split_for_fitting(const struct guess *g, struct search *s)
 {

@@ -7,7 +7,7 @@
 
 struct guess_role {
     struct guess_column *column; /* NULL: no column has this role */
-    const char *why;             /* completes "because"; NULL: it is a guess from the values */
+    const char *why;             /* the reason for the role; NULL: it is a guess from the values */
 };
 
 /* Columns with the same use. The guess owns the array. */
@@ -26,7 +26,7 @@ struct guess_behaviour {
     const char *label; /* for a task: true for its rows, unless they have failed */
     const char *test;  /* for a counter: `label` and guess_retrieval.usable */
     const char *name;  /* valid for a task; no column or other behaviour has it */
-    double rows;       /* of --data that pass `test` and have an item */
+    double rows;       /* the rows of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
     /* Whether lists should leave out an item after this event. It is false if users often go
      * on to a behaviour that matters more, or if items repeat. */
@@ -49,8 +49,8 @@ struct guess_log {
      * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
      * holds out do not count here. All are 0 without an order. */
     double times[GUESS_QUANTILES + 1];
-    /* The order compares the rows of different users, as a clock does. It is false for a
-     * position that starts again with each user. */
+    /* Whether the order compares the rows of different users, as a clock does. It is false for a position that
+     * starts again with each user. */
     bool is_interleaved;
     /* The share of rows whose user had the same item in an earlier row of any kind. */
     double repeat_share;
@@ -89,15 +89,15 @@ struct guess_retrieval {
     struct guess_behaviour behaviours[GUESS_BEHAVIOURS];
     size_t n_behaviours;
     const struct guess_behaviour *goal; /* matters most; NULL without `event` */
-    const char *goal_why;               /* completes "because" */
-    /* False for the rows of guests' ids, bots and placeholder items; NULL: there are none. It is
- * the `where` of the sources and of every counter, because a label must not read ids. */
+    const char *goal_why;               /* the reason why it is the goal */
+    /* An expression that is false for the rows of guests' ids, bots and placeholder items; NULL: there are none. It
+     * is the `where` of the sources and of every counter, because a label must not read ids. */
     const char *usable;
     bool has_false_users; /* `usable` leaves out users, and `seen` includes it */
     const char *label;    /* for a task: true for positive rows; NULL: all rows are */
     const char *positive; /* for a counter: `label` and `usable`; NULL if both are */
     bool repeats;         /* users come back to the same items, so nothing is seen */
-    /* True for rows that make their item seen. NULL: all rows do, or none if `repeats`. */
+    /* An expression for the rows that make their item seen. NULL: all rows do, or none if `repeats`. */
     const char *seen;
 
     /* Id columns of the log. They are GUESS_OUT, so that they are no features until the recipe
@@ -108,7 +108,7 @@ struct guess_retrieval {
 
     const struct join_cfg *items;       /* the side table of the items; NULL: none */
     struct guess_columns item_features; /* its ids and lists, which are features */
-    bool content_tells_popularity;      /* also that of held-out items */
+    bool content_tells_popularity;      /* the content predicts the popularity of held-out items */
 
     struct guess_log log;
 };

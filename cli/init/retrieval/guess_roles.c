@@ -17,7 +17,8 @@ bool guess_asks_for_retrieval(const struct guess_request *q)
     return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
-/* An `order` that is mostly 0 or 1 is a purchase, and not a position or a basket. */
+/* Whether the column has several whole numbers, as a position or a basket does. An `order` that is mostly 0 or 1 is
+ * a purchase. */
 static bool has_many_numbers(const struct guess_column *c)
 {
     enum { FEWEST_POSITIONS = 5 };
@@ -34,7 +35,8 @@ static bool has_sure_label(const struct guess *g)
         const struct guess_column *c = &g->columns[i];
         unsigned hints = guess_hints(c->name);
         if (!guess_may_be_label(c) || (is_named_log && hints & HINT_POSITION && has_many_numbers(c))) continue;
-        /* In such a log, a side table describes users or items. In any other, it may hold the label. */
+        /* In a log whose names show users and items, a side table describes those. In any other, it may hold the
+         * label. */
         if (i >= g->n_own ? !is_named_log || hints & HINT_OUTCOME : hints & (HINT_OUTCOME | HINT_AMOUNT)) return true;
     }
     return false;
@@ -143,7 +145,7 @@ static enum status take_ids(struct log_reading *l, struct guess_retrieval *r, st
     return check_id(g, r->item.column, "item", err);
 }
 
-/* Only an option or a clear name gives a role to a column that does not fit. */
+/* Warns if a column does not fit its role, which only an option or a clear name can have given it. */
 static void warn_if_unfit(const struct log_reading *l, const struct event_column *c, enum column_role role)
 {
     const char *why = log_why_unfit(l, c, role), *what = role == ROLE_USER ? "user" : "item";

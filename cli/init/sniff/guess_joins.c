@@ -64,7 +64,7 @@ static enum status inspect_table(struct guess *g, struct side_table *side, enum 
     return ST_OK;
 }
 
-/* A table needs up to three times its file size while it is being loaded. */
+/* Adds the memory that a side table needs while it is being loaded, which is up to three times its file size. */
 static void add_memory(struct guess *g, const struct side_table *side)
 {
     for (size_t i = 0; i < side->files.n; i++) {
@@ -98,7 +98,8 @@ static const char *key_in_log(const struct guess *g, const struct side_table *si
     return i == SIZE_MAX ? sides[n].key : names->v[i];
 }
 
-/* A column belongs to the first table that has it. Tables of vectors often share the name "embedding". */
+/* Warns of a side table's columns that an earlier table hides, since a column belongs to the first that has it.
+ * Tables of vectors often share the name "embedding". */
 static void warn_of_hidden_columns(const struct side_table *earlier, const struct side_table *side)
 {
     const char *first = NULL;

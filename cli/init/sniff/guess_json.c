@@ -114,8 +114,8 @@ static enum status count_object(struct json_objects *o, struct jsonin *r, size_t
     return ST_OK;
 }
 
-/* An object is a map of ids to weights when all members are numbers and a row has only a
- * few of the many names that occur. */
+/* Whether an object maps ids to weights: all members are numbers, and a row has only a few of the many names that
+ * occur. */
 static bool is_mapping(const struct object_counts *o)
 {
     enum { FEWEST = 8 };

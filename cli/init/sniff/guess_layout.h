@@ -27,8 +27,9 @@ static inline size_t guess_count_char(struct text t, char c)
     return n;
 }
 
-/* Reads the lines, converted to UTF-8, and sets source->encoding to `other` unless the text shows that it is UTF-8.
- * ST_DATA if it is not, and `other` is UTF-8 too. `name` is the file whose text is at `path`. There may be no lines. */
+/* Reads a file's first lines, converted to UTF-8, and sets source->encoding to `other` unless the text shows that it
+ * is UTF-8. ST_DATA if it is not, and `other` is UTF-8 too. `name` is the file whose text is at `path`. There may be
+ * no lines. */
 enum status guess_lines(const char *path, const char *name, enum encoding other, struct source_cfg *source,
                         struct first_lines *l, struct error *err) MUST_USE;
 

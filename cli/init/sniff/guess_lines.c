@@ -10,7 +10,7 @@ enum { MAX_BYTES = 4 << 20, MOST_ESCAPED_BYTES = 64 << 10 };
 /* Counts of the lines in the first MAX_BYTES of a file that are not ASCII. */
 struct letters {
     size_t valid, invalid;
-    uint64_t first_invalid; /* its number */
+    uint64_t first_invalid; /* the number of the first invalid line */
 };
 
 static void note_line(struct text line, uint64_t number, struct first_lines *l, struct letters *letters)
@@ -33,7 +33,7 @@ static enum status too_long(const char *path, uint64_t line, struct error *err)
     return error_hint(err, ST_DATA, "shorten the longest values, or leave out columns");
 }
 
-/* The delimiter is not known yet, so any will do. */
+/* Whether the line has nothing but delimiters. The file's own is not known yet, so any will do. */
 static bool is_empty_row(struct text line)
 {
     for (size_t d = 0; d < N_DELIMITERS; d++)
@@ -41,8 +41,8 @@ static bool is_empty_row(struct text line)
     return false;
 }
 
-/* A long comment at the top of a file would leave no room for rows in the sample. Its latest
- * lines are enough to tell where it ends. */
+/* Drops the earlier lines of a long comment at the top of a file, which would leave no room for rows in the sample.
+ * Its latest lines are enough to tell where it ends. */
 static void forget_long_comment(struct first_lines *l, struct text line, size_t *n_comments)
 {
     bool is_comment = line.s[0] == '#' && (line.n == 1 || line.s[1] == ' ' || line.s[1] == '#');
@@ -55,7 +55,7 @@ static void forget_long_comment(struct first_lines *l, struct text line, size_t 
     *n_comments = l->n + 1;
 }
 
-/* A few overlong lines are bad rows, which training reports. */
+/* Collects the first lines. A few overlong ones are bad rows, which training reports. */
 static enum status collect(struct source_lines *source, const char *path, struct first_lines *l,
                            struct letters *letters, struct error *err)
 {
@@ -87,7 +87,8 @@ static enum status collect(struct source_lines *source, const char *path, struct
     return ST_OK;
 }
 
-/* The first lines often have no accent and no quote. Reading the rows reports any damage among the later ones. */
+/* Scans later lines for accents and quotes, which the first often lack. Reading the rows reports any damage among
+ * them. */
 static enum status scan_on(struct source_lines *source, struct first_lines *l, struct letters *letters,
                            struct error *err)
 {

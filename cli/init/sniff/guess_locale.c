@@ -25,15 +25,13 @@ void guess_locale_add(struct guess_profile *p, struct text t, bool plain, bool i
     }
 }
 
-/* A column with 216 and 1.026 but never 1026 probably uses the sign to separate
- * thousands. */
+/* Whether the sign probably separates thousands, as in a column with 216 and 1.026 but never 1026. */
 static bool has_thousands(const uint64_t *forms, enum number_form open_form)
 {
     return forms[open_form] >= ENOUGH && forms[FORM_SMALL] && !forms[FORM_LARGE];
 }
 
-/* All columns of a file share one decimal sign. Unambiguous values take precedence over
- * mere hints. */
+/* Returns the decimal sign, which all columns of a file share. Unambiguous values take precedence over mere hints. */
 static enum decimal_sign decimal_of(const struct guess *g)
 {
     uint64_t commas = 0, points = 0, comma_like = 0, point_like = 0, unclear = 0;

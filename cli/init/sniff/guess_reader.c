@@ -124,7 +124,8 @@ static size_t token_length(const char *text)
     return n + (text[n] != '\0');
 }
 
-/* A label is a column or an expression, perhaps after NAME=. */
+/* Returns the label with its columns spelt as in the files. A label is a column or an expression, perhaps after
+ * NAME=. */
 static const char *respelt_label(struct guess *g, const struct list_cfg *columns, const char *text)
 {
     static const char *const operators[] = {"and", "or", "not", "in"};

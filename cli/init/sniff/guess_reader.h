@@ -9,8 +9,8 @@
 /* Init compares the header lines of at most so many files of a table. */
 enum { GUESS_MOST_HEADERS = 32 };
 
-/* For a table whose header line has source->columns. Its files are then searched for `names`.
- * Empties source->columns, and clears skip_lines if the reader skips those lines by itself. */
+/* Lets the reader find the header of a table whose header line has source->columns, by searching its files for
+ * `names`. Empties source->columns, and clears skip_lines if the reader skips those lines by itself. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source, struct list_cfg names,
                                   struct error *err) MUST_USE;
 

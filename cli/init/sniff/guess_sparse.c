@@ -15,7 +15,7 @@ enum { MAX_FIXED = 64 };
 struct slot_counts {
     const char *separator;
     size_t fixed;           /* leading plain values of each line */
-    size_t items;           /* with a colon */
+    size_t items;           /* items with a colon */
     size_t n_left, n_right; /* distinct texts before and after the colon */
     size_t ascending;       /* lines whose names are ascending integers */
 };
@@ -39,7 +39,7 @@ static bool has_cells(const char *item, const char *colon)
     return *item == '"';
 }
 
-/* A slot line has plain values first, and then only items with a colon. */
+/* Whether the line is slot text: plain values first, and then only items with a colon. */
 static bool is_slot_line(struct text line, char separator, size_t *fixed, size_t *items)
 {
     *fixed = *items = 0;
@@ -98,7 +98,7 @@ static enum status count_sides(const struct first_lines *l, struct slot_counts *
     return ok ? ST_OK : mem_error(err, "slot names", l->text.n);
 }
 
-/* At least 95%. */
+/* Whether `part` is at least 95% of `whole`. */
 static bool nearly_all(size_t part, size_t whole)
 {
     return whole && 20 * part >= 19 * whole;
@@ -254,8 +254,8 @@ static void count_items(const struct first_lines *l, struct item_counts *counts)
     }
 }
 
-/* libsvm has numbered columns with numeric values. If the values are mostly large
- * integers, they are more likely the ids of slot text. */
+/* Whether the items are libsvm's: numbered columns with numeric values. If the values are mostly large integers,
+ * they are more likely the ids of slot text. */
 static bool is_libsvm(const struct item_counts *counts)
 {
     bool enough = 2 * counts->all >= 3 * counts->lines, even = 20 * counts->odd <= counts->lines;
@@ -294,8 +294,8 @@ struct vw_namespaces {
     } v[MAX_NAMESPACES];
 };
 
-/* A namespace that is empty in these lines may have features later. But single words that
- * change from line to line are the values of a table separated by bars. */
+/* Whether the name is a namespace of Vowpal Wabbit. One that is empty in these lines may have features later. But
+ * single words that change from line to line are the values of a table separated by bars. */
 static bool is_namespace(const struct vw_namespaces *s, struct text name, size_t n_lines)
 {
     size_t index = text_set_find(&s->names, name);
@@ -334,7 +334,7 @@ static enum status count_namespaces(const struct first_lines *l, struct vw_names
     return ST_OK;
 }
 
-/* Adds the line's features to *features. At most one namespace may be unnamed. */
+/* Whether line i is in Vowpal Wabbit's format, with at most one unnamed namespace. Adds its features to *features. */
 static bool is_vw_line(const struct first_lines *l, size_t i, const struct vw_namespaces *s, size_t *features)
 {
     struct text line = l->v[i], name;
@@ -363,7 +363,7 @@ static enum status is_vw(const struct first_lines *l, bool *yes, struct error *e
 
 /* ---- Ali-CCP ---- */
 
-/* The number of plain values before the list of features, or 0 for another format. */
+/* Returns the number of plain values before the features of an Ali-CCP line, or 0 for another format. */
 static size_t aliccp_plain(struct text line)
 {
     const char *name = memchr(line.s, '\002', line.n);

@@ -13,7 +13,7 @@ enum { MAX_FIELDS = 65536 };
 
 const char *const guess_delimiters[N_DELIMITERS] = {"\t", "\001", "::", ",", "|", ";", " "};
 enum { N_OF_SHORT_ROWS = 2 };
-static const double MOST_LINES = 0.9; /* the others may be bad rows */
+static const double MOST_LINES = 0.9; /* the share of lines that must fit; others may be bad rows */
 
 /* The column for which the header line has no cell. */
 enum unnamed { UNNAMED_NONE, UNNAMED_FIRST, UNNAMED_LAST };
@@ -110,7 +110,7 @@ static struct text raw_cell(const struct raw_split *s, struct text record, size_
     return (struct text){record.s + s->cells[k].begin, s->cells[k].end - s->cells[k].begin};
 }
 
-/* For a first line that is one cell short: the rows may end with a delimiter, or begin with a
+/* Finds the unnamed column if the first line is one cell short: the rows may end with a delimiter, or begin with a
  * unique row name, as R's write.table() writes them. */
 static enum unnamed find_unnamed(const struct first_lines *l, struct raw_split *s, size_t fields)
 {
@@ -193,7 +193,8 @@ static size_t count_whole_rows(const struct first_lines *l, const struct cell_gr
     return n_whole;
 }
 
-/* Spark writes a quote inside a field as \". Backslashes are escapes if that makes more rows whole. */
+/* Like find_cells(), but takes backslashes as escapes if that makes more rows whole. Spark writes a quote inside a
+ * field as \". */
 static bool find_escaped_cells(const struct first_lines *l, struct cell_grid *grid)
 {
     struct cell_grid trial = *grid;
@@ -299,8 +300,8 @@ bool guess_request_names(const struct guess_request *q, struct text name)
            is_named(q->time, name) || is_named(q->event, name);
 }
 
-/* A header has no name for the empty column after a separator that ends every line, nor
- * for the row numbers that a data frame writes first. */
+/* Whether the header may lack a name for column k: the empty one after a separator that ends every line, or the row
+ * numbers that a data frame writes first. */
 static bool needs_no_name(const struct cell_grid *grid, size_t k)
 {
     struct value number;
@@ -318,7 +319,7 @@ static bool is_time(struct text cell)
     return values_time(NULL, cell, &seconds) != VALUES_INVALID && values_truth(cell) < 0;
 }
 
-/* Files that were joined with cat repeat their header line. */
+/* Whether record i repeats the first line, as the header does in files that were joined with cat. */
 static bool repeats_first_line(const struct cell_grid *grid, size_t i)
 {
     for (size_t k = 0; k < grid->fields; k++)
@@ -347,9 +348,8 @@ static int header_evidence(const struct cell_grid *grid, size_t k)
     return named && numbers && !others;
 }
 
-/* A header has text above a numeric column, and none of its cells occurs in the data.
- * Without a numeric column, the first line is a header if all its cells look like
- * names. */
+/* Whether the first line is a header: it has text above a numeric column, and none of its cells occurs in the data.
+ * Without a numeric column, it is one if all its cells look like names. */
 static bool has_header(const struct cell_grid *grid, const struct guess_request *q)
 {
     size_t strong = 0, against = 0, empty = 0, numbers = 0, wordy = 0, judged = 0;
@@ -472,8 +472,8 @@ static bool is_hash(struct text t)
     return n == 8 && t.n == 8;
 }
 
-/* Criteo's logs have a label, 13 integers and 26 hashes, which are known as I1..I13 and
- * C1..C26. These names are not used when --label refers to a column as col1. */
+/* Whether the table is Criteo's, with a label, 13 integers and 26 hashes, which are known as I1..I13 and C1..C26.
+ * These names are not used when --label refers to a column as col1. */
 static bool is_criteo(const struct cell_grid *grid, const struct guess_request *q)
 {
     struct value v;

@@ -9,7 +9,7 @@
 #include "cli/init/sniff/guess_layout.h"
 #include "common/base/text/raw_text.h"
 
-/* What one delimiter makes of a line. */
+/* The cells of a line when it is split at one delimiter. */
 struct shape {
     size_t cells, filled, numbers; /* all 0 if its quotes are broken */
     size_t width;                  /* cells up to the last one that is filled */
@@ -18,13 +18,13 @@ struct shape {
     bool is_prose; /* a space follows some delimiter */
 };
 
-/* What it makes of the sample. */
+/* The sampled lines when they are split at one delimiter. */
 struct table {
     struct shape line[MAX_LINES];
     size_t n;
     size_t cells;     /* of most rows; 0 if this is not the table's delimiter */
     size_t width;     /* the largest of those rows; separators may follow it */
-    bool has_numbers; /* by which a header differs from a row */
+    bool has_numbers; /* rows have numbers, unlike a header */
 };
 
 enum { CELLS_LOOKED_AT = 256, NOT_FOUND = MAX_LINES };
@@ -34,7 +34,7 @@ static bool begins_with(struct text line, const char *start)
     return line.n >= strlen(start) && !memcmp(line.s, start, strlen(start));
 }
 
-/* A spreadsheet quotes a comment that contains its delimiter. */
+/* Whether the line is a comment. A spreadsheet quotes one that contains its delimiter. */
 static bool is_comment(struct text line)
 {
     static const char *const marks[] = {"#", "\"#", "//", "-- ", "% ", "%%", "sep="};
@@ -65,7 +65,7 @@ static struct shape shape_of(const struct first_lines *l, size_t i, struct raw_s
     return shape;
 }
 
-/* A third of the later lines suffice, because others may continue a quoted cell. */
+/* Finds how many cells the rows have. A third of the later lines suffice, because others may continue a quoted cell. */
 static void find_rows(struct table *t)
 {
     size_t first = t->n / 2, most = 0;
@@ -96,13 +96,14 @@ static void read_table(const struct first_lines *l, const char *delimiter, const
     find_rows(t);
 }
 
-/* Spreadsheets pad a title with empty cells to the width of the table. */
+/* Whether the line is padded with empty cells to the width of the table, as spreadsheets pad a title. */
 static bool is_padded(const struct table *t, const struct shape *s)
 {
     return 2 * s->filled <= (s->cells < t->width ? s->cells : t->width);
 }
 
-/* A header may lack one name, as R writes it, and be longer than rows that omit cells. */
+/* Whether the line could name the table's columns. A header may lack one name, as R writes it, and be longer than
+ * rows that omit cells. */
 static bool could_be_header(const struct table *t, const struct shape *s)
 {
     return !s->is_comment && !s->numbers && s->filled > 1 && s->cells + 1 >= t->cells && !is_padded(t, s);
@@ -120,14 +121,14 @@ static size_t find_given_name(const struct table *t)
     return NOT_FOUND;
 }
 
-/* A title may happen to have as many commas as a row. */
+/* Whether line a is likelier the header than b. A title may happen to have as many commas as a row. */
 static bool is_better_header(const struct shape *a, const struct shape *b)
 {
     return a->filled != b->filled ? a->filled > b->filled : b->is_prose && !a->is_prose;
 }
 
-/* The line that has a name that --label or another option gives. Otherwise, if numbers tell rows from names, the
- * best line of names above the first row. */
+/* Finds the header: the line with a name that --label or another option gives. Otherwise, if numbers tell rows from
+ * names, it is the best line of names above the first row. */
 static size_t find_header(const struct table *t)
 {
     size_t best = find_given_name(t);
@@ -140,7 +141,7 @@ static size_t find_header(const struct table *t)
     return best;
 }
 
-/* Comments and single values are no rows. But the last comment may be the header itself, as
+/* Whether the line is a comment or a single value, and so no row. But the last comment may be the header itself, as
  * in "#user,item", and rows may begin with the mark of a comment. */
 static bool is_above_rows(const struct table *t, const struct shape *s)
 {

@@ -110,7 +110,8 @@ static enum status open_formulas(struct formula_pass *p, size_t reader, struct e
     return expr_scratch_create(&r->scratch, err);
 }
 
-/* Accepts what training accepts as a label: a number, or a word such as yes or false. */
+/* Returns the value as a number. It accepts what training accepts as a label: a number, or a word such as yes or
+ * false. */
 static double number_of(const struct values_cfg *cfg, struct value v)
 {
     double x;
@@ -120,7 +121,7 @@ static double number_of(const struct values_cfg *cfg, struct value v)
     return value_number(&v, &x) ? x : (double)NAN;
 }
 
-/* Cells that the formula refuses are passed on as a text, so that they are reported as bad. */
+/* Computes a formula for one row. Cells that it refuses are passed on as a text, so that they are reported as bad. */
 static void compute(struct formula *f, const struct raw_row *row, const struct formula_reader *r)
 {
     const size_t n = expr_n_columns(f->expr);
@@ -144,7 +145,7 @@ static void compute(struct formula *f, const struct raw_row *row, const struct f
     f->value = (struct text){f->text.text, f->text.n};
 }
 
-/* Without a block, the row goes to the visitor. */
+/* Passes a row on with the formulas' values. Without a block, it goes to the visitor. */
 static enum status put(void *arg, const struct raw_row *row, struct row_block *b, struct error *err)
 {
     struct formula_pass *p = arg;

@@ -16,7 +16,7 @@ enum unit { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, N_UNITS };
 static const struct {
     const char *words[4];
     double most;
-    const char *separator; /* before it */
+    const char *separator; /* the text before this part */
 } units[N_UNITS] = {[YEAR] = {{"year", "yr", "yyyy"}, 9999, NULL},  [MONTH] = {{"month", "mon", "mm"}, 12, "-"},
                     [DAY] = {{"day", "dd", "dayofmonth"}, 31, "-"}, [HOUR] = {{"hour", "hr", "hourofday"}, 23, " "},
                     [MINUTE] = {{"minute", "min"}, 59, ":"},        [SECOND] = {{"second", "sec"}, 60, ":"}};
@@ -62,7 +62,7 @@ bool times_are_of_day(const struct guess_column *c)
     return !is_duration && 10 * c->profile->numbers < c->profile->values && reads_after(c, NULL, "2000-01-01 ", 1);
 }
 
-/* Data frames write a date as its midnight. */
+/* Whether the column holds dates without a time of day. Data frames write a date as its midnight. */
 static bool holds_dates(const struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -96,7 +96,7 @@ static const char *stem_of(struct guess *g, const char *name, const char *const 
     return NULL;
 }
 
-/* These differ from the stems of a birth, a release or a delivery. */
+/* Whether the stem of a name speaks of the row's event, unlike those of a birth, a release or a delivery. */
 static bool is_stem_of_event(const char *stem)
 {
     WORD_LIST(stems, "", "event", "log", "order", "invoice", "transaction", "purchase", "sale", "visit", "view",
@@ -154,7 +154,8 @@ static bool add_unit(struct time_parts *t, enum unit unit)
     return false;
 }
 
-/* Names in other languages have no known ending, so the column after the date counts too. */
+/* Adds a column with the time of day to the date. Names in other languages have no known ending, so the column after
+ * the date counts too. */
 static bool add_time_of_day(struct time_parts *t)
 {
     const struct candidates *all = &t->candidates[CLOCK];
@@ -218,7 +219,7 @@ static bool has_whole_time(const struct guess *g)
     return false;
 }
 
-/* In a table that is no log, a month and an hour are better left as features. */
+/* Whether the table may be a log. In any other, a month and an hour are better left as features. */
 static bool may_be_log(const struct guess *g, const struct guess_request *q)
 {
     return guess_has_name_of(g, ROLE_USER) || guess_has_name_of(g, ROLE_ITEM) || q->user || q->item || q->group ||

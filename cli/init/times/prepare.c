@@ -23,7 +23,7 @@ struct span {
 
 struct time_census {
     struct guess_column *c;
-    /* Each value is one of these. `unlikely` times, such as those of 1975, are no usual placeholders. */
+    /* Counts of the column's values by class. `unlikely` times, such as those of 1975, are no usual placeholders. */
     uint64_t real, ambiguous, placeholders, unlikely, unreadable;
     uint64_t day_first, month_first; /* dates that prove this order */
     struct span by_day, by_month;    /* of the ambiguous dates, with each order */
@@ -162,7 +162,8 @@ static enum status scan(struct time_scan *s, const struct guess_request *q, stru
 
 /* ---- the order of day and month ---- */
 
-/* Even a log without ambiguous dates needs the order, because next month's requests will have some. */
+/* Returns the order of day and month that the dates prove. Even a log without ambiguous dates needs it, because next
+ * month's requests will have some. */
 static enum date_order proven_order(const struct time_scan *s, bool *is_mixed)
 {
     uint64_t days = 0, months = 0;
@@ -179,7 +180,8 @@ static enum date_order proven_order(const struct time_scan *s, bool *is_mixed)
     return days ? DATES_DAY_FIRST : DATES_MONTH_FIRST;
 }
 
-/* A log of neighbouring days is likelier than one with a single day of each month. */
+/* Guesses the order of day and month: a log of neighbouring days is likelier than one with a single day of each
+ * month. */
 static enum date_order likely_order(const struct time_census *k)
 {
     const double twelve_days = 12.0 * CALENDAR_DAY_S;
@@ -266,7 +268,8 @@ static bool convert_serial_dates(struct guess *g, const struct guess_request *q)
 
 /* ---- placeholders ---- */
 
-/* Dates of birth and large amounts have many unlikely values, and must stay as they are. */
+/* Whether the column has placeholders to hide. Dates of birth and large amounts have many unlikely values, and must
+ * stay as they are. */
 static bool has_placeholders(const struct time_census *k)
 {
     return k->odd_text && k->placeholders < k->real && guess_few(k->unlikely, k->real) &&

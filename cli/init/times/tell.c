@@ -45,7 +45,7 @@ static const char *obstacle(const struct guess_column *c)
     return p->words[0].text && has_digits_of_date(p->words[0].text) ? p->words[0].text : NULL;
 }
 
-/* Returns whether there was something to say. */
+/* Says why a column of times is not used, and returns whether there was something to say. */
 static bool tell_unused(const struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -70,7 +70,8 @@ static bool tell_unused(const struct guess *g, const struct guess_column *c)
     return true;
 }
 
-/* Dates of birth look the same, so this is said only of a log that has no other time. */
+/* Reports dates that are too far away to be used. Dates of birth look the same, so this is said only of a log that
+ * has no other time. */
 static bool tell_far_dates(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -83,7 +84,8 @@ static bool tell_far_dates(const struct guess_column *c)
     return true;
 }
 
-/* A number such as 93005 may be 9:30:05, seconds since midnight, or a duration. */
+/* Reports an unused column that may be a time of day. A number such as 93005 may be 9:30:05, seconds since midnight,
+ * or a duration. */
 static bool tell_unused_clock(const struct guess *g, const struct guess_column *date, const struct guess_column *c)
 {
     bool is_short_number = guess_is_number(c->profile) && c->profile->high < 240000;
@@ -95,7 +97,7 @@ static bool tell_unused_clock(const struct guess *g, const struct guess_column *
     return true;
 }
 
-/* The parts of a date were not joined, and the day alone would mix the months. */
+/* Says that the parts of a date were not joined, and that the day alone would mix the months. */
 static void tell_lone_day(const struct guess *g, const struct guess_column *day)
 {
     if (day->time != TIME_OTHER || day->profile->high > 31 || !strcasestr(day->name, "day")) return;

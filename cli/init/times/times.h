@@ -24,15 +24,15 @@ const char *times_serial_formula(struct guess *g, const struct guess_column *c);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
 
-/* During a visit, numbers[i] is the value of texts[i]: NaN if that is missing or no number, and 1
- * for a NULL text. */
+/* Expressions that are computed for each sampled row. During a visit, numbers[i] is the value of texts[i]: NaN if
+ * that is missing or no number, and 1 for a NULL text. */
 struct row_expressions {
     const char *const *texts;
     double *numbers;
     size_t n;
     bool keeps_cells; /* no formula replaces its column */
-    uint64_t n_true;  /* the result: rows in which the first one holds */
-    /* For put(), these take the place of `numbers`, and n_true is not counted. */
+    uint64_t n_true;  /* the result: rows in which texts[0] holds */
+    /* Each reader's own values, which take the place of `numbers` for put(). n_true is then not counted. */
     double *of_reader[ROW_READERS];
 };
 /* Like row_sample_read(), but a column with a formula has the formula's values. Either `more` or
@@ -42,11 +42,11 @@ enum status times_sample(const struct guess *g, const struct data_cfg *data, str
 
 /* The column's formula or its name, for use in an expression. */
 const char *times_expression(struct guess *g, const struct guess_column *c);
-/* The same as a text, for functions such as seconds(), which take a bare column for a number. */
+/* Like times_expression(), but as a text, for functions such as seconds(), which take a bare column for a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
-/* The same for a number of unknown unit, as a sum that is never read as a date. */
+/* Like times_expression(), for a number of unknown unit: gives a sum that is never read as a date. */
 const char *times_plain_number(struct guess *g, const struct guess_column *c);
-/* Whether an expression is such a sum. */
+/* Whether an expression is a sum from times_plain_number(). */
 bool times_is_plain_number(const char *expression);
 /* The column's formula or its name for a key such as data.time, which takes a name without backticks. */
 const char *times_setting(const struct guess_column *c);

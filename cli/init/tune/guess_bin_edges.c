@@ -22,7 +22,7 @@
 
 enum { MOST_ROWS = 30000, MOST_CELLS = 2 << 20, BINS = 64, TREES = 60, DEPTH = 3 };
 enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
-/* Pieces at split points: of a column, and about of all. Columns with fine pieces. */
+/* The most pieces of one column, about the most of all, and the number of columns that get fine pieces. */
 enum { COLUMN_PIECES = 8, MOST_PIECES = 96, FINE_COLUMNS = 5 };
 static const double shrinkage = 0.2, ridge = 1;
 
@@ -31,7 +31,7 @@ enum { GRADIENT, HESSIAN, ROWS };
 typedef double row_sums VECTOR_OF(4 * sizeof(double));
 
 struct tree_split {
-    size_t column, bin; /* rows whose bin is above it go right */
+    size_t column, bin; /* the split; rows whose bin is above `bin` go right */
     double gain;
 };
 
@@ -168,8 +168,8 @@ static inline void add_row(row_sums *bin, const row_sums *row)
     if (!((*row)[HESSIAN] <= 0)) *bin += *row;
 }
 
-/* A load may have to wait until the addresses of all earlier stores are known, so the bins of
- * several rows are looked up before any of them changes. */
+/* Sums the rows of a column by bin. A load may have to wait until the addresses of all earlier stores are known, so
+ * the bins of several rows are looked up before any of them changes. */
 VECTOR_CLONES static void fill_histogram(const struct booster *t, size_t column, row_sums *histogram)
 {
     enum { AT_ONCE = 8 };

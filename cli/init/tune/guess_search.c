@@ -15,7 +15,7 @@
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
 
-/* With fewer rows, scores are noise, and so are the edges of pieces. */
+/* The fewest rows for trials, and for fitting the edges of pieces. With fewer, both are noise. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Smaller data are cross-validated, because one small validation set is too noisy. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
@@ -28,7 +28,8 @@ enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 /* No change is worth a smaller gain, however exactly a trial measures it. */
 static const double smallest_gain = 0.0005;
 
-/* Rates are learnt quickly. Later epochs would use the counts to recognise single rows. */
+/* The most epochs. Counters get few: rates are learnt quickly, and later epochs would use the counts to recognise
+ * single rows. */
 enum { MOST_EPOCHS = 25, MOST_EPOCHS_WITH_COUNTERS = 5 };
 
 static bool is_large_log(const struct guess *g)
@@ -43,14 +44,14 @@ static const struct {
     const char *expert, *tower, *bottom;
 } layers[N_SIZES] = {{"16", "16", "32, 16"}, {"64", "32", "128, 64"}, {"128", "32", "256, 128"}};
 
-/* Choices that do not depend on the number of rows, so that they carry over from a sample. */
+/* The choices that trials compare. They do not depend on the number of rows, so they carry over from a sample. */
 struct recipe {
     bool screened, trend, weighs_tasks, own_dim;
     enum size size;
     /* Embeddings never restart, and a single epoch has a constant learning rate. Products
      * of embeddings need that time to grow. */
     bool is_steady;
-    double steady_rate; /* the tables' learning rate then; rare events need a higher one */
+    double steady_rate; /* the tables' rate with is_steady; rare events need a higher one */
     enum guess_pieces pieces;
     enum guess_amounts amounts;
     unsigned counters;
@@ -162,7 +163,7 @@ static double work_of_preparing(struct guess *g, double rows)
     return rows * (600 * (double)g->n_columns + 4000 * (double)drafted_counters_count(g));
 }
 
-/* Trials with the same features share their prepared rows, through one cache. */
+/* Whether two recipes have the same features. Their trials then share the prepared rows, through one cache. */
 static bool has_same_features(const struct recipe *a, const struct recipe *b)
 {
     return a->counters == b->counters && a->screened == b->screened && a->trend == b->trend && a->pieces == b->pieces &&
@@ -187,8 +188,8 @@ struct search {
     bool improved;                            /* by the latest attempt */
 };
 
-/* AUC alone would not notice overconfidence. In lists the order is what counts, and the loss
- * mostly tells how well whole lists are told apart, so it only breaks near ties. */
+/* Returns a trial's score. AUC alone would not notice overconfidence. In lists the order is what counts, and the
+ * loss mostly tells how well whole lists are told apart, so it only breaks near ties. */
 static double score_of(const struct guess *g, struct trial_result r)
 {
     return r.auc - (has_lists(g) ? 0.02 : 1) * r.loss;
@@ -211,14 +212,15 @@ static double epochs_of(struct search *t, const struct recipe *r)
     return strtod(t->g->plan.epochs, NULL);
 }
 
-/* Two trials have the same rows, which about halves the standard error of their difference. */
+/* Returns the standard error of the difference of two trials. They have the same rows, which about halves it. */
 static double error_of(struct trial_result r)
 {
     return fmax(smallest_gain, sqrt(r.variance) / 2);
 }
 
-/* A sample has too few steps, and too few rows for each item's embedding. Counters, more epochs and wider
- * layers make up for that: they gain up to 0.01 with 200 steps, where all rows gain nothing. */
+/* Returns the gain that the recipe must show to be kept. A sample has too few steps, and too few rows for each
+ * item's embedding. Counters, more epochs and wider layers make up for that: they gain up to 0.01 with 200 steps,
+ * where all rows gain nothing. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
     /* Averaging does not lose on the whole, so chance cannot select a worse model here.
@@ -242,14 +244,15 @@ struct outcome {
     double share; /* of its steps that the trial has trained */
 };
 
-/* An ensemble, or another schedule or weight decay, may be behind at first, and win in the end. */
+/* Whether the recipe can be compared with the best one midway. An ensemble, or another schedule or weight decay, may
+ * be behind at first, and win in the end. */
 static bool has_same_pace(struct search *t, const struct recipe *r)
 {
     return r->is_steady == t->best.is_steady && r->memory == t->best.memory && r->members == t->best.members &&
            epochs_of(t, r) == epochs_of(t, &t->best);
 }
 
-/* Ends a trial that is behind the best one after the same stage. */
+/* Trains a trial in stages, and ends it once it is behind the best one after the same stage. */
 static enum status train_in_stages(struct search *t, const struct recipe *r, struct outcome *o, struct error *err)
 {
     const bool is_comparable = t->n_tried && has_same_pace(t, r);
@@ -352,18 +355,18 @@ static enum status try_schedule(struct search *t, struct error *err)
 
 static enum status try_counters(struct search *t, struct error *err)
 {
-    /* In the order of enum drafted_counters. */
+    /* The names of the sets of counters, in the order of enum drafted_counters. */
     static const char *const sets[] = {"with the item's counters", "with the counters of user and item",
                                        "with the user's counters", "with each label's rates by user and item",
                                        "with the user's history"};
     unsigned untried = drafted_counters_allowed(t->g) & ~t->best.counters;
-    /* On random rows, these would gain from the labels of the other validation rows. */
+    /* On random rows, rates and histories would gain from the labels of the other validation rows. */
     if (!t->g->valid_where || t->sampled < ROWS_FOR_VALID) untried &= ~(unsigned)(DRAFTED_RATES | DRAFTED_HISTORY);
     for (size_t i = 0; i < sizeof sets / sizeof *sets; i++) {
         struct recipe r = t->best;
         r.counters |= 1U << i;
         r.most_epochs = fmin(r.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
-        /* Where items are often shown again, these gain, but by about the noise of a trial. */
+        /* Where items are often shown again, the counters of pairs gain, but by about the noise of a trial. */
         if (1U << i == DRAFTED_ITEM) r.counters |= drafted_counters_by_rule(t->g) & DRAFTED_PAIR;
         if (untried & ~t->best.counters & 1U << i) TRY(attempt(t, &r, sets[i], err));
     }
@@ -406,7 +409,7 @@ static enum status try_features(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "without pieces of the numbers", err);
 }
 
-/* Multiplies the length while that gains. Epochs are whole, so some lengths are alike. */
+/* Multiplies the training's length by `factor` while that gains. Epochs are whole, so some lengths are alike. */
 static enum status try_length(struct search *t, double factor, const char *what, struct error *err)
 {
     struct recipe r = t->best;
@@ -446,8 +449,8 @@ static enum status try_regularisation(struct search *t, struct error *err)
     return t->improved ? ST_OK : attempt(t, &r, "less weight decay and less dropout", err);
 }
 
-/* An ensemble gains less on all rows than on a sample, so only small data get one. Two
- * members show whether it gains. It has its own budget, because it is tried last. */
+/* Tries an ensemble of two members, which show whether it gains. It gains less on all rows than on a sample, so only
+ * small data get one. It has its own budget, because it is tried last. */
 static enum status try_ensemble(struct search *t, struct error *err)
 {
     struct recipe r = t->best;
@@ -461,7 +464,8 @@ static enum status try_ensemble(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* As few as a quarter of the usual epochs, but enough steps for the network to learn. */
+/* Returns the length of the first trial: as few as a quarter of the usual epochs, but enough steps for the network
+ * to learn. */
 static double first_length(struct guess *g, struct recipe r)
 {
     enum { LEAST_STEPS = 1000 };
@@ -546,7 +550,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* A list loss gives up some log loss for the order, and of the losses for numbers only mse aims at the RMSE. */
+/* Whether training minimises the loss that trials measure. A list loss gives up some log loss for the order, and of
+ * the losses for numbers only mse aims at the RMSE. */
 static bool trains_for_its_loss(const struct search *t)
 {
     for (size_t k = 0; k < t->g->n_tasks; k++)
@@ -570,7 +575,7 @@ static void compare_with_constant(const struct search *t)
                            "check the labels, or add features or rows");
 }
 
-/* The steps are ordered by their usual gain, because the budget may end before the last. */
+/* Runs the trials in the order of their usual gain, because the budget may end before the last. */
 static enum status run_trials(struct search *t, struct error *err)
 {
     TRY(take_sample(t, err));
@@ -589,7 +594,7 @@ static enum status run_trials(struct search *t, struct error *err)
     if (!t->improved) return ST_OK;
     TRY(try_counters(t, err));
     TRY(try_schedule(t, err));
-    /* These cost nothing, and may gain what more layers or epochs would. */
+    /* Changes of the tasks cost nothing, and may gain what more layers or epochs would. */
     TRY(try_tasks(t, err));
     TRY(try_lengths(t, err));
     TRY(try_sizes(t, err));

@@ -1,4 +1,4 @@
-/* Trials run as children, so that one that fails cannot harm init. */
+/* Runs the trials of init as child processes, so that one that fails cannot harm it. */
 #include "cli/init/impressions/roles.h"
 #include "cli/init/tune/guess_trial_runner.h"
 
@@ -35,7 +35,7 @@ struct fold_run {
     const char *dir; /* NULL if the fold was not reached */
     struct fork_server *server;
     bool is_staged;
-    size_t n_scores; /* that were taken from it */
+    size_t n_scores; /* the scores that have been read from this run */
 };
 
 struct trial_runner {
@@ -60,14 +60,14 @@ static enum status start_child(const struct trial_runner *r, struct fork_server 
     return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
 
-/* Kills the child when this process has got a signal. */
+/* Waits briefly for the child, and kills it if this process has got a signal. */
 static void wait_a_moment(struct fork_server *server)
 {
     if (stopped) fork_server_stop(server);
     fork_server_wait(server, 10);
 }
 
-/* Returns whether the child has succeeded. */
+/* Waits for the child to end, and returns whether it has succeeded. */
 static bool wait_for(struct fork_server *server)
 {
     while (server->is_busy) wait_a_moment(server);
@@ -96,7 +96,7 @@ static double plain_loss(const struct guess_task *t)
     return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
 }
 
-/* The same on the validation rows of this line, unless their labels are all equal. */
+/* Like plain_loss(), but on the validation rows of this line, unless their labels are all equal. */
 static double validated_plain_loss(const json_t *line, const struct guess_task *t)
 {
     const char *key = t->loss == LOSS_BCE ? "constant_logloss" : "constant_rmse";
@@ -129,7 +129,7 @@ static void read_line(void *arg, const struct run_log_line *line)
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
         double auc = metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5);
         if (has_lists(s->g)) auc = metric(metrics, t->loss == LOSS_BCE ? "list_auc" : "gxauc", auc);
-        /* This is exact for an AUC of 0.5, and near DeLong's estimate for better models. */
+        /* This variance is exact for an AUC of 0.5, and near DeLong's estimate for better models. */
         double rate = t->loss == LOSS_BCE ? t->sum / (double)t->labelled : 0.5;
         double events = fmax(1, metric(metrics, "rows", 0) * rate * (1 - rate));
         s->result.variance += auc * (1 - auc) / (3 * events * n * n);
@@ -289,7 +289,7 @@ static void put_bytes(void *buffer, const char *bytes, size_t n)
     buffer_add(buffer, bytes, n);
 }
 
-/* Writes CSV, except for slot text, whose columns can have several values. */
+/* Copies a sampled row as CSV, or as slot text if the source is that, whose columns can have several values. */
 static enum status copy_row(void *arg, const struct raw_row *row, struct error *err)
 {
     struct sample_writer *w = arg;
@@ -311,8 +311,8 @@ static enum status copy_row(void *arg, const struct raw_row *row, struct error *
     return w->text.failed ? guess_no_memory(err) : ST_OK;
 }
 
-/* The copy is one file, so it must hold what the names of folders or only later files gave.
- * A hidden column may be the key of a join. */
+/* Lists the columns of the sample's copy. That is one file, so it must hold what the names of folders or only later
+ * files gave. A hidden column may be the key of a join. */
 static enum status list_columns(struct guess *g, struct list_cfg *out, struct error *err)
 {
     struct raw_columns known;
@@ -357,8 +357,8 @@ enum status trial_runner_sample(struct trial_runner *r, const char *hash, double
 
 /* ---- opening and closing ---- */
 
-/* Standard input and the output of a command can be read only once, so children get the
- * saved copy as their standard input. */
+/* Finds the saved copy of streamed rows, which children get as their standard input. Standard input and the output
+ * of a command can be read only once. */
 static enum status find_input(struct trial_runner *r, struct error *err)
 {
     struct source_cfg unexploded = r->g->data.train;

@@ -17,19 +17,19 @@ struct trial_fold {
     const struct guess_shape *shapes; /* fitted without the validation rows */
 };
 
-/* Means over the folds and tasks, after the last epoch. NaN if a run failed. */
+/* A trial's metrics: means over the folds and tasks, after the last epoch. NaN if a run failed. */
 struct trial_result {
     double auc;  /* within the lists if there are any; XAUC for a regression task */
     double loss; /* log loss or RMSE, divided by that of always predicting the mean label */
     /* The `loss` of the best constant for these rows. Rare or drifting labels move it from 1. */
     double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
-    /* A retrieval task has these instead: its recall at 20, and the users behind it. */
+    /* A retrieval task's recall at 20, and the users behind it, in place of the other members. */
     double recall, users;
 };
 
 struct trial_runner;
-/* Gives ST_CANTCREATE when the folder cannot be created. */
+/* Creates the runner and its temporary folder. Gives ST_CANTCREATE when that folder cannot be created. */
 enum status trial_runner_open(struct guess *g, struct trial_runner **out, struct error *err) MUST_USE;
 void trial_runner_close(struct trial_runner *r);
 /* Copies about this share of the training rows to one file, which becomes the draft's data.train.
@@ -44,7 +44,7 @@ enum { TRIAL_STAGES = 3 };
 enum status trial_runner_begin(struct trial_runner *r, const struct trial_fold *fold, struct error *err) MUST_USE;
 /* Waits for the score of the next stage. Gives ST_STOPPED after Ctrl-C. */
 enum status trial_runner_next(struct trial_runner *r, struct trial_result *out, struct error *err) MUST_USE;
-/* Ends that trial, after any stage. */
+/* Ends the trial of trial_runner_begin(), after any stage. */
 void trial_runner_end(struct trial_runner *r);
 
 /* Trains the current draft, which has data.eval, and gives the result of `mtps weights` for it: a new

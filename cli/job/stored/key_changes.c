@@ -20,7 +20,7 @@ void key_changes_put(struct key_changes *c, const char *key, const char *json)
     key_changes_add(c, &set, 1);
 }
 
-/* A configuration takes ${ for a variable, and $${ for these two characters. */
+/* Appends the text in quotes. A configuration takes ${ for a variable, so these two characters become $${. */
 static void quote(struct buffer *out, const char *text)
 {
     struct buffer literal = {0};

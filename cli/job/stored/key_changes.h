@@ -16,7 +16,7 @@ struct key_changes {
 
 /* Appends assignments, which are borrowed. */
 void key_changes_add(struct key_changes *c, const char *const *sets, size_t n);
-/* These three write the value as JSON. NULL for a key or a text stands for a failed allocation. */
+/* Append an assignment with its value as JSON. NULL for a key or a text stands for a failed allocation. */
 void key_changes_put(struct key_changes *c, const char *key, const char *json);
 void key_changes_put_text(struct key_changes *c, const char *key, const char *text);
 void key_changes_put_texts(struct key_changes *c, const char *key, const char *const *texts, size_t n);
@@ -29,7 +29,7 @@ enum status key_changes_load(const struct key_changes *c, const char *file, stru
 
 /* The value that the command line gives this key last, or NULL. */
 const char *key_changes_typed(const struct common_args *args, const char *key);
-/* That value without its quotes, or NULL unless it is a scalar. `key` may be NULL. */
+/* Like key_changes_typed(), but without the value's quotes, and NULL unless it is a scalar. `key` may be NULL. */
 const char *key_changes_typed_scalar(struct arena *arena, const struct common_args *args, const char *key);
 
 /* Keeps the new model out of the old run's place to publish, from which a server may be loading.

@@ -108,7 +108,7 @@ static enum status refuse_other_path(const struct named_run *r, struct error *er
                       "configuration file; a bundle cannot be trained further");
 }
 
-/* Some runs are parts of something larger, which only its own command keeps whole. */
+/* Refuses a run that is a part of something larger, which only its own command keeps whole. */
 static enum status check_owner(const struct named_run *r, const struct common_args *typed, struct error *err)
 {
     const char *whole = run_above(r->arena, r->folder, "*/" RUN_HOLDOUT, 1);
@@ -153,7 +153,8 @@ static const char *original_of(const struct named_run *r, const struct settings 
     return path && !same_place(path, r->folder) && has_state(path) ? path : NULL;
 }
 
-/* A copy would publish over the versions of its original, or take its mirror. `s` has the command's keys too. */
+/* Refuses to let a copied run publish over the versions of its original, or take its mirror. `s` has the command's
+ * keys too. */
 static enum status check_outputs(const struct named_run *r, const struct settings *s, const struct common_args *typed,
                                  const char *original, const struct run_home *home, struct error *err)
 {
@@ -204,7 +205,8 @@ static enum status load(struct opening *o, struct error *err)
     return check_outputs(r, o->wanted, o->typed, original_of(r, o->stored, &o->home), &o->home, err);
 }
 
-/* A checkpoint refuses other files than the run's own, but a run that starts anew would take any. */
+/* Warns that the folder to train in is a guess. A checkpoint refuses other files than the run's own, but a run that
+ * starts anew would take any. */
 static void warn_of_guess(const struct opening *o)
 {
     const struct named_run *r = o->run;
@@ -216,7 +218,7 @@ static void warn_of_guess(const struct opening *o)
              files->v[0]);
 }
 
-/* The paths of the command line must keep their meaning in the run's home. */
+/* Prepares to train in the run's home folder, where the paths of the command line must keep their meaning. */
 static enum status prepare_move(struct opening *o, const char **home, struct error *err)
 {
     char here[PATH_MAX], run[PATH_MAX];

@@ -25,9 +25,9 @@
 
 struct added_task {
     const char *name, *label;
-    const char *key;        /* tasks.NAME */
-    const char *typed_loss; /* or NULL */
-    const char *loss;       /* that the run gets */
+    const char *key;        /* the task's key, tasks.NAME */
+    const char *typed_loss; /* the loss from the command line, or NULL */
+    const char *loss;       /* the loss that the run gets */
 };
 
 struct settling {
@@ -87,7 +87,7 @@ static enum status check_name(const struct settling *x, const char *name, struct
     return error_hint(err, ST_USAGE, "give the new task another name");
 }
 
-/* Only the first = divides the text, so the label may have more. */
+/* Parses an added task, NAME=LABEL or a column. Only the first = divides the text, so the label may have more. */
 static enum status read_task(struct settling *x, const char *text, struct error *err)
 {
     const size_t n = name_length(text);
@@ -234,7 +234,8 @@ static enum status settle_absent(struct settling *x, struct error *err)
 
 /* ---- losses and early stopping ---- */
 
-/* The short form of a task makes the rows choose its loss. With `tells`, this logs the choices that will stay. */
+/* Lets a sample of the rows choose the added tasks' losses, by giving the tasks their short form. With `tells`, this
+ * logs the choices that will stay. */
 static enum status ask_rows(struct settling *x, bool tells, struct settings **out, struct error *err)
 {
     struct key_changes more = {.arena = x->arena};
@@ -277,7 +278,8 @@ static enum status settle_losses(struct settling *x, struct error *err)
     return st == ST_OK ? arena_status(x->arena, "tasks", err) : st;
 }
 
-/* Early stopping follows the first new task if the old ones have no labels, or if no metric suits the mean of all. */
+/* Makes early stopping follow the first new task if the old ones have no labels, or if no metric suits the mean of
+ * all. */
 static void settle_early_stop(struct settling *x)
 {
     static const char *const of_amounts[] = {"mae", "rmse", "xauc", "gxauc"};

@@ -18,7 +18,7 @@ struct new_labels_spec {
     bool tells;
 };
 
-/* The texts are in the arena of the keys. */
+/* What the new rows mean for the old tasks. The texts are in the arena of the keys. */
 struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
     bool keeps_some;            /* another old task has labels */
@@ -26,12 +26,14 @@ struct new_labels {
     bool restarts_tables;       /* in each epoch */
 };
 
-/* Appends to `keys`, which name the source and the rows. ST_DATA if absent labels would ruin the old tasks. */
+/* Applies the rules, and appends their assignments to `keys`, which name the source and the rows. ST_DATA if absent
+ * labels would ruin the old tasks. */
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err) MUST_USE;
 /* Logs what becomes of the tasks without labels, and of the tables. */
 void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels *found);
-/* Added tasks reach the configuration as keys of --set. This makes an error in such a label name --add-task instead. */
+/* Makes an error in an added task's label name --add-task, although such tasks reach the configuration as keys of
+ * --set. */
 void new_labels_blame_option(const struct next_run *next, struct error *err);
 
 #endif

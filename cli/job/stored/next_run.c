@@ -26,7 +26,8 @@
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err)
 {
-    /* These say where and how the old job ran. With its mirror, the new run would overwrite the old one's copy. */
+    /* The keys that say where and how the old job ran, and are not inherited. With its mirror, the new run would
+     * overwrite the old one's copy. */
     static const char *const of_the_job[] = {"run_dir=null",         "hot_start=null",
                                              "follow.enabled=null",  "checkpoint.mirror=null",
                                              "cluster.servers=null", "cluster.servers_on=null"};
@@ -62,7 +63,7 @@ static bool ends_with(const char *text, size_t n, const char *end)
 /* Python stores a data frame in a file with this ending. */
 static const char FRAME[] = ".frame";
 
-/* NULL unless the name shows the format. */
+/* Returns the format that the file's name shows, or NULL. */
 static const char *format_by_name(const char *path)
 {
     static const char *const compressions[] = {".gz", ".zst", ".lz4", ".xz", ".bz2"};
@@ -86,7 +87,8 @@ static const char *common_format(const struct next_run *next)
     return first;
 }
 
-/* The source keeps its other keys. The format of a stored data frame says nothing about the new files. */
+/* Gives a source the new files, and keeps its other keys. The format of a stored data frame says nothing about the
+ * new files. */
 static void replace_files(const struct next_run *next, const char *source, const struct list_cfg *old,
                           struct key_changes *keys)
 {
@@ -131,7 +133,8 @@ static bool is_in_section(const char *set, const char *section)
     return strcspn(set, ".=") == strlen(section) && !strncmp(set, section, strlen(section));
 }
 
-/* The source's path is no part of the name, and neither are the keys that only say how a job runs. */
+/* Whether an assignment enters the hash in the run's name. The source's path does not, nor do the keys that only say
+ * how a job runs. */
 static bool tells_runs_apart(const char *set)
 {
     return !is_in_section(set, "log") && !is_in_section(set, "cluster") && !is_in_section(set, "checkpoint") &&
@@ -170,8 +173,8 @@ size_t next_run_stem(const char *name)
     return strlen(name) - (has_ending ? strlen("-from-123456") : 0);
 }
 
-/* The name NAME-from-XXXXXX has a hash of the source's checkpoint and of the command's keys. So the same command finds
- * its run again, and any other gets a new one. */
+/* Names the run NAME-from-XXXXXX, with a hash of the source's checkpoint and of the command's keys. So the same
+ * command finds its run again, and any other gets a new one. */
 static enum status put_name(const char *source, const struct settings *old, const struct common_args *typed,
                             struct key_changes *keys, struct error *err)
 {
@@ -268,7 +271,8 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     return ST_OK;
 }
 
-/* The command line may have keys for the new tasks, so it is left out unless the file needs it. */
+/* Starts from the configuration file that the user has given. The command line may have keys for the new tasks, so
+ * it is left out unless the file needs it. */
 static enum status take_own_config(struct opening *o, struct error *err)
 {
     struct key_changes keys = {.arena = o->keys.arena};

@@ -24,7 +24,8 @@ enum status next_run_check_load(struct cli_parser *p, const char *word) MUST_USE
 enum status next_run_open(const struct next_run *next, struct arena *arena, bool tells, struct common_args *args,
                           struct error *err) MUST_USE;
 
-/* ST_USAGE if the command has named a run directory whose run began from something else. `typed` is as it was parsed. */
+/* Gives ST_USAGE if the command has named a run directory whose run began from another source. `typed` is the
+ * command line as it was parsed. */
 enum status next_run_check_folder(const struct common_args *typed, const struct settings *s,
                                   struct error *err) MUST_USE;
 
@@ -33,13 +34,13 @@ size_t next_run_stem(const char *name);
 
 /* ---- the parts of next_run_open() ---- */
 
-/* The keys that turn a run's configuration into one for a new run in the current folder. `likely_home` is as in
- * run_home.h. *is_guess says that the run's relative paths may lead to other files here. */
+/* Appends the keys that turn a run's configuration into one for a new run in the current folder. `likely_home` is as
+ * in run_home.h. *is_guess says that the run's relative paths may lead to other files here. */
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err) MUST_USE;
 
-/* The keys that name the source, what is loaded, and the new rows. A source that `later` gives files is left to it.
- * `old` is read only if there are new rows. */
+/* Appends the keys that name the source, what is loaded, and the new rows. A source that `later` gives files is left
+ * to it. `old` is read only if there are new rows. */
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 

@@ -17,7 +17,7 @@ struct args {
     enum part part;
     const char *home, *caller;
     const char *known[MAX_KNOWN];
-    const char *files[MAX_FILES]; /* those of `next` */
+    const char *files[MAX_FILES]; /* the storage of next.files */
     size_t n_known;
     bool unpublished;
 };
@@ -52,7 +52,7 @@ static const struct cli_syntax command_line = {.options = options,
 struct answer {
     struct key_changes keys;
     struct new_labels found;
-    const char *unpublished; /* or NULL */
+    const char *unpublished; /* the old run's place to publish, or NULL */
 };
 
 static enum status derive(const struct args *a, const struct settings *old, struct answer *out, struct error *err)
@@ -73,7 +73,8 @@ static enum status derive(const struct args *a, const struct settings *old, stru
     return new_labels_settle(&spec, &out->keys, &out->found, err);
 }
 
-/* Each value is JSON already. Of a key that occurs twice, the later value counts. */
+/* Appends the assignments as members of a JSON object. Each value is JSON already. Of a key that occurs twice, the
+ * later value counts. */
 static void put_keys(struct buffer *out, const struct key_changes *keys)
 {
     for (size_t i = 0; i < keys->n; i++) {

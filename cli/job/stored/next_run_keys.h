@@ -3,7 +3,7 @@
 #ifndef MTPS_CLI_JOB_STORED_NEXT_RUN_KEYS_H
 #define MTPS_CLI_JOB_STORED_NEXT_RUN_KEYS_H
 
-/* argv[0] is the command's name, and the options follow. Gives the exit code. */
+/* Runs `mtps hotstart keys`, and returns its exit code. argv[0] is the command's name, and the options follow. */
 int next_run_keys_command(int argc, char **argv);
 
 #endif

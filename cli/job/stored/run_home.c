@@ -87,8 +87,8 @@ static bool try_near_run(const struct search *x, folder_test *test)
     return try_folder(x, x->likely, test) || try_above(x, x->run, test) || try_above(x, x->real_run, test);
 }
 
-/* Only relative training files tell one folder from another. Until a run has a checkpoint, that of the first
- * training of data.holdout knows them. */
+/* Opens a checkpoint that knows the training files, if their paths are relative: only those tell one folder from
+ * another. Until a run has one, that of the first training of data.holdout serves. */
 static bool open_checkpoint(struct search *x)
 {
     char first[PATH_MAX];
@@ -100,7 +100,7 @@ static bool open_checkpoint(struct search *x)
     return ckpt_peek_state(x->run, &x->ckpt, &ignored) == ST_OK || ckpt_peek_state(first, &x->ckpt, &ignored) == ST_OK;
 }
 
-/* `out` is empty if the run has not recorded its folder. */
+/* Reads the home that the run has recorded. `out` is empty if it has none. */
 static void read_recorded(const char *run, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -156,7 +156,8 @@ static bool find_run(const char *path, char run[PATH_MAX], char config[PATH_MAX]
     return file_exists(run_dir_path(config, run, RUN_CONFIG));
 }
 
-/* A merged checkpoint has no configuration file, but may have the home of its source. */
+/* Finds the home of a checkpoint's run. A merged checkpoint has no configuration file, but may have the home of its
+ * source. */
 static enum status find_for_checkpoint(const char *path, struct run_home *out, struct error *err)
 {
     char run[PATH_MAX] = "", config[PATH_MAX], recorded[PATH_MAX] = "";

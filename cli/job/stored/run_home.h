@@ -10,7 +10,7 @@
 
 struct run_home {
     char path[PATH_MAX]; /* absolute */
-    bool is_guess;       /* nothing speaks for it, except that it is the likely folder */
+    bool is_guess;       /* the path is only the likely folder, without evidence */
 };
 
 struct run_home_spec {
@@ -23,9 +23,9 @@ enum status run_home_find(const struct run_home_spec *spec, struct run_home *out
 
 /* The home of a run, or of the run that has this checkpoint. For any other path it is the current folder. */
 enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err) MUST_USE;
-/* Gives that home, if it is known, to the folder of a merged copy. */
+/* Records the checkpoint's home, if it is known, in the folder of a merged copy. */
 enum status run_home_pass_on(const char *checkpoint, const char *copy, struct error *err) MUST_USE;
-/* Makes the paths of that checkpoint's settings start there. */
+/* Makes the relative paths of a checkpoint's settings start at its home. */
 enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err) MUST_USE;
 
 /* The folder in which a followed job was started last. It is empty if the journal names none. */

@@ -25,7 +25,7 @@ struct trial {
     struct run_start start;
     bool is_skipped;
     struct memory_facts facts;   /* at the leader of a dry run */
-    struct session *pretraining; /* whose ids the run will load, or NULL */
+    struct session *pretraining; /* the pretraining whose ids the run will load, or NULL */
 };
 
 static struct trial trial_of(const struct training_options *a, const struct job *j, struct settings *s)
@@ -51,7 +51,8 @@ static void close_trial(struct trial *t)
 
 /* ---- deciding ---- */
 
-/* `found` says how the leader's search for t->start.resume has ended. */
+/* Decides what the training starts from, and tells all ranks. `found` says how the leader's search for
+ * t->start.resume has ended. */
 static enum status find_origin(struct trial *t, enum status found, struct error *err)
 {
     struct job *j = &t->job;
@@ -62,7 +63,7 @@ static enum status find_origin(struct trial *t, enum status found, struct error 
     return job_tell(j, &t->start.resume, err);
 }
 
-/* The filters of a hot start may leave no embedding row, which shows only when they are counted. */
+/* Checks that the filters of a hot start leave some embedding row, which shows only when they are counted. */
 static enum status check_loaded_rows(const struct trial *t, struct error *err)
 {
     const struct hot_start *hot = &t->start.hot;
@@ -85,7 +86,7 @@ static enum status decide(struct trial *t, struct error *err)
     return job_agree(j, check_loaded_rows(t, err), "planning the hot start", err);
 }
 
-/* A run that resumes has its first training, unless it now holds out other rows. */
+/* Decides the first training of data.holdout. A run that resumes already has it, unless it now holds out other rows. */
 static enum status decide_first(struct trial *run, bool *is_decided, struct error *err)
 {
     const struct settings *s = run->job.settings;
@@ -195,7 +196,7 @@ static enum status try_pretraining(struct trial *run, bool prints, struct error 
     return st == ST_OK ? st : error_wrap(err, st, "pretrain");
 }
 
-/* A dry run must not create the folder, or take it from a job that publishes there. */
+/* Checks the place to publish. A dry run must not create the folder, or take it from a job that publishes there. */
 static enum status check_destination(const struct settings *s, struct error *err)
 {
     enum status st = s->follow.publish ? destination_check(s->follow.publish, err) : ST_OK;

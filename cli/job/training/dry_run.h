@@ -9,8 +9,8 @@
 /* `mtps train --dry-run`: prints the job's needs and its decisions. */
 enum status dry_run_print(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
-/* For a command that would displace stored work: gives its refusal in advance. It logs nothing, and
- * leaves the job and its settings as they were. */
+/* Gives in advance the error with which training would refuse a command that displaces stored work. It logs nothing,
+ * and leaves the job and its settings as they were. */
 enum status dry_run_check(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
 #endif

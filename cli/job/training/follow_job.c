@@ -26,15 +26,15 @@
 #include "worker/report/model_file.h"
 #include "worker/session/signals.h"
 
-/* What all ranks know of a stage from its beginning, ... */
+/* What all ranks know of a stage from its beginning. */
 struct shared_plan {
     const char *checkpoint, *config;
     bool configures;
     uint64_t lanes;
 };
-/* ... and once the leader has waited for what the model is built from. */
+/* What all ranks know of a stage once the leader has waited for what the model is built from. */
 struct shared_start {
-    bool ready, postponed, over; /* none of them: not yet */
+    bool ready, postponed, over; /* if none is set, the leader is still waiting */
     bool settles;                /* it is postponed because the first file changes the settings */
     struct text_list columns;
     uint64_t pass;
@@ -67,7 +67,7 @@ struct following {
     struct arena carried_arena;
     struct ckpt *resumed;
     struct raw_columns columns;
-    /* At the leader. */
+    /* Only the leader has this and the following members. */
     struct follow_request request;
     struct postponed_change change;
     struct journal *journal;
@@ -156,7 +156,7 @@ static enum status open_carried(struct following *g, struct error *err)
     return kept_erasures_take(s, s->run_dir, g->f->hot->ckpt, g->carried, err);
 }
 
-/* For a stage that awaits its first pass. */
+/* Reports the state "idle" for a stage that awaits its first pass. */
 static void report_idle(const struct following *g, const char *why)
 {
     struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
@@ -264,7 +264,7 @@ static enum status make_model(struct following *g, struct error *err)
     return job_agree(j, st, "planning the hot start", err);
 }
 
-/* The file describes the newest stage. */
+/* Writes the file of the run's decisions, which describes the newest stage. */
 static void write_decisions(const struct following *g)
 {
     const struct settings *s = g->j->settings;
@@ -390,7 +390,7 @@ static enum status open_journal(struct following *g, struct error *err)
     return journal_add(g->journal, &start, err);
 }
 
-/* Without this record the next start only keeps its lanes. */
+/* Records an orderly stop in the journal. Without this record the next start only keeps its lanes. */
 static void record_stop(struct journal *journal)
 {
     struct error why;
@@ -398,7 +398,7 @@ static void record_stop(struct journal *journal)
         log_line(LOG_WARN, "follow", "%s", why.text);
 }
 
-/* All ranks have the same outcome so far. */
+/* Completes the mirror after an orderly end. All ranks must pass the same outcome. */
 static enum status finish_mirror(const struct following *g, enum status outcome, struct error *err)
 {
     struct error why;

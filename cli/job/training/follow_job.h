@@ -10,10 +10,10 @@
 struct follow_job {
     struct job *job; /* the leader has locked its run directory */
     const char *replay;
-    bool follows;        /* after the journal's end */
+    bool follows;        /* the job follows the log after the journal's end */
     bool requests_only;  /* as in struct follow_request */
     struct run_spec run; /* with the members that all stages share */
-    /* Each stage opens these anew. The caller closes the last ones. */
+    /* Each stage opens the report and the hot start anew. The caller closes the last ones. */
     struct report **report;
     struct hot_start *hot;
     struct settings **settings; /* of a stage that has its own; they outlive the job */
@@ -22,7 +22,7 @@ struct follow_job {
     void *arg;
 };
 
-/* The leader gets *result (a new reference), unless there has been no pass. */
+/* Runs all stages of the job. The leader gets *result (a new reference), unless there has been no pass. */
 enum status follow_job_run(const struct follow_job *f, json_t **result, struct error *err) MUST_USE;
 
 #endif

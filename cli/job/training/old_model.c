@@ -33,7 +33,8 @@ static bool can_be_read_again(const struct source_cfg *source)
     return source->command.n == 0;
 }
 
-/* With data.holdout, the first training has the test rows. */
+/* Whether the run has test or validation rows that can be read again. With data.holdout, the first training has them
+ * instead. */
 static bool has_rows(const struct settings *s)
 {
     const struct data_cfg *d = &s->data;
@@ -44,7 +45,7 @@ static bool has_rows(const struct settings *s)
     return !d->one_pass && can_be_read_again(&d->train);
 }
 
-/* Today's files, whose values are read as the old model reads them. */
+/* Returns today's source with the keys by which the old model reads values. */
 static struct source_cfg as_read_by(const struct source_cfg *then, struct source_cfg now)
 {
     now.values = then->values;
@@ -73,8 +74,8 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
             then->joins[i].source.files = now->joins[i].source.files;
 }
 
-/* Today's training files follow the old run's, so its counters go on as in a hot start of the unchanged
- * model. If the run is such a one, the cache then already has these rows. */
+/* Lets the old model's counters go on as in a hot start of the unchanged model, since today's training files follow
+ * the old run's. If the run is such a one, the cache then already has these rows. */
 static enum status continue_counters(struct measuring *m, struct error *err)
 {
     struct settings *then = m->job.settings, unchanged = *then;
@@ -110,7 +111,8 @@ static enum status prepare(struct measuring *m, const char *path, const struct s
 
 /* ---- the model ---- */
 
-/* A retrieval task scores all items, whether the rows name them or not. */
+/* Loads the old model with the embedding rows that the data needs. A retrieval task scores all items, and so gets
+ * all rows. */
 static enum status load(struct measuring *m, struct dataset *data, struct error *err)
 {
     const struct job *j = &m->job;

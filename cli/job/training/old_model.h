@@ -5,8 +5,8 @@
 
 #include "cli/job/job.h"
 
-/* Collective, between job_make_model() and job_serve(), so the servers never hold both models. The
- * leader saves the figures (worker/report/old_tasks.h). `path` is the leader's checkpoint, or NULL
+/* Measures the old model, between job_make_model() and job_serve(), so the servers never hold both models.
+ * Collective. The leader saves the figures (worker/report/old_tasks.h). `path` is the leader's checkpoint, or NULL
  * to measure nothing. It is no error if the old model cannot be loaded, or cannot read those rows. */
 enum status old_model_measure(struct job *j, const char *path, struct error *err) MUST_USE;
 

@@ -65,7 +65,8 @@ static void judge_metrics(struct publication *p, const json_t *measured)
     }
 }
 
-/* The result has the metrics of data.eval or data.holdout. Otherwise those of data.valid count. */
+/* Compares the model's metrics with a constant's: those of data.eval or data.holdout in the result, or else those of
+ * data.valid. */
 static void compare_with_constant(struct publication *p)
 {
     const struct train_run *r = p->run;
@@ -93,7 +94,7 @@ static void note_worse_task(struct publication *p, json_t *tasks, const char *ri
                      number_in(task, rival));
 }
 
-/* *findings stays NULL if no row can compare the two. */
+/* Scores the test rows with the new and the served version. *findings stays NULL if no row can compare the two. */
 static enum status score_both(const struct publication *p, json_t **findings, struct error *err)
 {
     const struct session *session = p->run->spec->session;
@@ -139,7 +140,7 @@ static bool is_judged(const struct publication *p)
     return p->run->settings->guard.models != GUARD_MODE_OFF && publisher_newest(p->place->publisher);
 }
 
-/* Leader. A version that cannot be opened is not compared. */
+/* Opens the served version at the leader. One that cannot be opened is not compared. */
 static void open_served(struct publication *p)
 {
     const struct settings *s = p->run->settings;

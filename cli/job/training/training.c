@@ -30,7 +30,8 @@ static enum status train(const struct training_options *a, struct job *j, struct
 
 /* ---- the run directory ---- */
 
-/* Leader. `own` gets --fresh only if there is something for it to do. */
+/* Checks the job and locks the run directory, at the leader. `own` keeps --fresh only if there is something for it
+ * to do. */
 static enum status lock(struct training_options *own, const struct settings *s, struct place *p, bool *displaces,
                         struct error *err)
 {
@@ -54,7 +55,7 @@ struct training {
     struct place *place;
 };
 
-/* Leader. */
+/* Carries out --fresh and opens the run directory, at the leader. */
 static enum status enter(void *training, struct error *err)
 {
     const struct training *t = training;
@@ -91,7 +92,7 @@ static enum status take_place(const struct training_options *a, struct job *j, s
 
 /* ---- the trainings before the run's own ---- */
 
-/* A whole training on the same ranks, while the run's session waits. It resumes as any other. */
+/* Runs an earlier training on the same ranks, while the run's session waits. It resumes as any other. */
 static enum status train_earlier(const struct training_options *a, struct job *j, struct settings *earlier,
                                  struct place *place, struct error *err)
 {
@@ -114,7 +115,7 @@ static enum status train_earlier(const struct training_options *a, struct job *j
     return st;
 }
 
-/* After the pretraining, the leader finds its checkpoint for the hot start. */
+/* Runs the pretraining. The leader then finds its checkpoint for the hot start. */
 static enum status pretrain(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -133,7 +134,8 @@ static enum status pretrain(const struct training_options *a, struct job *j, str
                      "opening the pretrained checkpoint", err);
 }
 
-/* Leader. The first training has to run if p->held_out stays NULL. */
+/* Looks for the stored result of the first training, at the leader. That training has to run if p->held_out stays
+ * NULL. */
 static enum status plan_holdout(void *training, struct error *err)
 {
     const struct training *t = training;
@@ -193,7 +195,8 @@ static enum status hold_out(const struct training_options *a, struct job *j, str
 
 /* ---- the run's own ---- */
 
-/* The default batch size suits large logs, and leaves a new model of a small one half trained. */
+/* Whether a new model has too few steps with the default batch size, which suits large logs and leaves the model of
+ * a small one half trained. */
 static bool has_few_steps(const struct job *j)
 {
     enum { FEW_STEPS = 50 };
@@ -216,8 +219,8 @@ static void describe(const struct job *j)
              has_few_steps(j) ? ", which may be too few; try --set train.batch_size=128" : "");
 }
 
-/* Whoever names no batch may have counted steps of the base batch. If only those come as far as
- * --until, it refers to them. */
+/* Returns the step at which --until stops. A user who names no batch may have counted steps of the base batch. If
+ * only those come as far as --until, it refers to them. */
 static uint64_t step_to_stop(const struct job *j, uint64_t until, uint64_t first_step)
 {
     const struct train_cfg *t = &j->settings->train;
@@ -232,7 +235,8 @@ static uint64_t step_to_stop(const struct job *j, uint64_t until, uint64_t first
     return step;
 }
 
-/* An embedding row stores the number of its last step, so its age counts actual steps. */
+/* Warns that publish.max_age counts steps of the automatic batch, because an embedding row stores the number of its
+ * last step. */
 static void warn_of_age(const struct settings *s)
 {
     if (!s->follow.publish || !s->publish.max_age || !shape_is_raised_unasked(s)) return;
@@ -243,7 +247,8 @@ static void warn_of_age(const struct settings *s)
              (unsigned long long)shape_steps(&s->train, s->publish.max_age));
 }
 
-/* Leader. From here on the command is no longer refused, and the run's files describe it. */
+/* Accepts the command and stores its decisions, at the leader. From here on it is no longer refused, and the run's
+ * files describe it. */
 static enum status commit(const struct job *j, struct place *p, struct error *err)
 {
     if (p->publisher) TRY(publisher_check(p->publisher, j->session, err));
@@ -255,7 +260,8 @@ static enum status commit(const struct job *j, struct place *p, struct error *er
     return report_settings(p->report, err);
 }
 
-/* Leader. The first training may have been skipped, and a damaged source may have given way to an older one. */
+/* Writes the decisions again, at the leader: the first training may have been skipped, and a damaged source may have
+ * given way to an older one. */
 static void complete_decisions(const struct job *j, const struct run_start *start)
 {
     if (start->then.keeps_settings || (!start->hot.plan && !j->settings->holdout)) return;
@@ -345,7 +351,8 @@ static enum status train(const struct training_options *a, struct job *j, struct
     return j->is_server ? ST_OK : work(a, j, p, err);
 }
 
-/* Damage in a large checkpoint shows only when its rows are read. The caller may then have another source. */
+/* Trains, and tells all ranks if the hot start could not be loaded. Damage in a large checkpoint shows only when its
+ * rows are read. The caller may then have another source. */
 static enum status train_or_give_way(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {
@@ -361,7 +368,7 @@ static enum status train_or_give_way(const struct training_options *a, struct jo
     return has_other ? ST_MISMATCH : st;
 }
 
-/* The servers leave first, so that all ranks learn of a refused version. */
+/* Trains and publishes. The servers stop serving first, so that all ranks learn of a refused version. */
 static enum status train_and_publish(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {

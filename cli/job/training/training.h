@@ -5,8 +5,8 @@
 
 #include "cli/job/place.h"
 
-/* Collective. `p` is zeroed, and place_leave() follows with job_outcome() of the result. After a
- * refusal, the job can run another training. */
+/* Runs a whole training. Collective. `p` is zeroed, and place_leave() follows with job_outcome() of the result.
+ * After a refusal, the job can run another training. */
 enum status training_run(const struct training_options *a, struct job *j, struct place *p, struct error *err) MUST_USE;
 
 #endif

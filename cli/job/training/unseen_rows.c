@@ -20,7 +20,8 @@ static bool precedes(const char *path, const struct mtps_model *version)
                                                 : a.st_mtim.tv_nsec <= b.st_mtim.tv_nsec;
 }
 
-/* False if the version's checkpoint is gone, or if a later run has taken its place. */
+/* Reads the record of the rows that the served version has learnt. Returns false if its checkpoint is gone, or if a
+ * later run has taken its place. */
 static bool read_record(const struct mtps_model *served, struct learnt *into)
 {
     char path[PATH_MAX];

@@ -11,13 +11,15 @@
 
 struct unseen_rows {
     struct row_times times; /* of data.eval */
-    bool is_new_to_served;  /* it has learnt none of them */
+    bool is_new_to_served;  /* the served version has learnt no row of data.eval */
 };
 
-/* Collective, while s->eval is open. Only the leader has the served version, which may be NULL, and gets the result. */
+/* Surveys the times of the test rows, and whether the served version has learnt any. Collective, while s->eval is
+ * open. Only the leader has that version, which may be NULL, and gets the result. */
 enum status unseen_rows_survey(struct session *s, const struct mtps_model *served, struct unseen_rows *out,
                                struct error *err) MUST_USE;
-/* Leader. Whether there may be such rows. They are those after *old_until, or all rows if that is NaN. */
+/* Whether there may be test rows that neither model knows. They are those after *old_until, or all rows if that is
+ * NaN. Only the leader calls it. */
 bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, const struct mtps_model *candidate,
                       const struct mtps_model *served, double *old_until);
 

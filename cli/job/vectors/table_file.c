@@ -71,7 +71,7 @@ static size_t want_column(struct reading *r, const char *name, enum column_use u
     return r->want.n++;
 }
 
-/* Wants the column of this name in any case, if there is one. */
+/* Adds the column of this name, in any case, to those that are read, if there is one. */
 static size_t want_named(struct reading *r, const char *name, enum column_use use)
 {
     for (size_t i = 0; i < r->names.n; i++)
@@ -93,7 +93,7 @@ static enum status want_ids(struct reading *r)
         "name the columns id and vector, or id, w0, w1 and so on; an index of pandas may need reset_index()");
 }
 
-/* pandas writes its row numbers under these names. */
+/* Whether pandas writes its row numbers under this name. */
 static bool is_row_number(const char *name)
 {
     return !strncmp(name, "Unnamed: ", strlen("Unnamed: ")) || !strncmp(name, "__index_", strlen("__index_"));
@@ -104,7 +104,7 @@ static bool is_numbered_weight(const char *name)
     return *name == 'w' && name[1] && !name[1 + strspn(name + 1, "0123456789")];
 }
 
-/* Programs that sort columns by name put w10 before w2. */
+/* Selects the columns w0, w1, ... by their numbers, because programs that sort columns by name put w10 before w2. */
 static enum status want_numbered(struct reading *r, size_t n)
 {
     const size_t first = raw_names_find(&r->names, raw_text_of("w0")) == SIZE_MAX;
@@ -168,7 +168,7 @@ static enum status want_weights(struct reading *r)
     return error_set(r->err, ST_DATA, "%s: has no column for embedding values, such as 'vector' or 'w0'", r->file.path);
 }
 
-/* No text of an id counts as missing, since a vocabulary may well have both NA and null. */
+/* Opens the file's reader. No text of an id counts as missing, since a vocabulary may well have both NA and null. */
 static enum status open_reader(struct reading *r)
 {
     static const struct list_cfg no_markers;
@@ -241,7 +241,7 @@ static enum status read_key(const struct reading *r, uint64_t *key)
                                            : "a valid key, which is a whole number below 2^64");
 }
 
-/* A weight never has separators of thousands, so a comma in it is a decimal sign. */
+/* Parses a weight. It never has separators of thousands, so a comma in it is a decimal sign. */
 static bool parse_number(struct text t, struct value *out)
 {
     char copy[64];
@@ -254,7 +254,7 @@ static bool parse_number(struct text t, struct value *out)
     return text_number((struct text){copy, t.n}, out);
 }
 
-/* NaN if the field has no number. Unlike features, weights keep the sign of a zero. */
+/* Returns the field's number, or NaN if it has none. Unlike features, weights keep the sign of a zero. */
 static double number_in(const struct raw_field *f)
 {
     const struct datum *d = f->n ? f->typed : NULL;
@@ -268,7 +268,7 @@ static double number_in(const struct raw_field *f)
     return x == 0 && t.s && *t.s == '-' ? -0.0 : x;
 }
 
-/* A row that was appended to a dump has no count. */
+/* Reads a whole number, or 0 if it is missing, as the count of a row that was appended to a dump is. */
 static enum status read_whole(const struct reading *r, size_t column, uint64_t *out)
 {
     *out = 0;
@@ -360,7 +360,8 @@ static enum status refuse_repeat(const struct reading *r, size_t first, size_t s
     return error_hint(r->err, ST_DATA, "keep one row for each; ids such as 7 and 7.0 may count as the same");
 }
 
-/* An id that the file has itself keeps its own vector, so a normalized key gives way. */
+/* Sorts the rows by key, and refuses repeated ids. An id that the file has itself keeps its own vector, so a
+ * normalized key gives way. */
 static enum status sort_rows(struct reading *r, struct keyed_rows *t)
 {
     if (!keyed_rows_sort(t)) return mem_error(r->err, r->file.path, t->n_places * sizeof *t->places);

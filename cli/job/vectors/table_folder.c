@@ -106,7 +106,7 @@ enum status table_folder_add(struct table_folder *f, struct table_file file, str
 
 static enum status list_folder(struct table_folder *f, const char *folder, const char *prefix, struct error *err);
 
-/* `prefix` is the beginning of the table's name, such as "wide/". */
+/* Adds the tables of one entry of a folder. `prefix` is the beginning of their names, such as "wide/". */
 static enum status list_entry(struct table_folder *f, const char *path, const char *prefix, const char *name,
                               struct error *err)
 {

@@ -9,7 +9,7 @@
 
 #include "cli/job/vectors/table_file.h"
 
-/* Zeroed, it is empty. Close it also after a failure. */
+/* The files of a folder of vectors. A zeroed struct is empty. Close it also after a failure. */
 struct table_folder {
     struct table_file *files; /* [n] */
     size_t n, capacity;
@@ -19,9 +19,10 @@ struct table_folder {
     struct arena arena;
 };
 
-/* Whether the path has such files, and is neither a run nor a checkpoint. */
+/* Whether the path has files of tables, and is neither a run nor a checkpoint. */
 bool table_folder_is(const char *path);
-/* ST_NOINPUT if there is no table, and ST_DATA if one has two files, or if all files are foreign. */
+/* Lists the files of the tables. ST_NOINPUT if there is no table, and ST_DATA if one has two files, or if all files
+ * are foreign. */
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
 /* Gives ST_DATA for f->foreign. */
 enum status table_folder_refuse_foreign(const struct table_folder *f, struct error *err) MUST_USE;

@@ -69,7 +69,8 @@ static enum status refuse_name(const struct table_file *file, const char *meant,
                       schema->n_tables ? schema->table_names[0] : "user_id");
 }
 
-/* A folder may have more tables than the model. But a misnamed file would leave a table untrained. */
+/* Checks the files' names against the model's tables. A folder may have more tables than the model, but a misnamed
+ * file would leave a table untrained. */
 static enum status check_names(const struct table_folder *f, const struct schema *schema, struct error *err)
 {
     const struct settings *s = schema->settings;

@@ -16,7 +16,7 @@ static bool is_mpirun(void)
     return orte_init || prte_init;
 }
 
-/* Ranks must not load this library, which is the last of the list. */
+/* Removes this library, the last of the list, from the preloaded ones, because ranks must not load it. */
 __attribute__((constructor)) static void hide_from_ranks(void)
 {
     char *list = getenv("LD_PRELOAD");
@@ -28,7 +28,8 @@ __attribute__((constructor)) static void hide_from_ranks(void)
         unsetenv("LD_PRELOAD");
 }
 
-/* Before Linux 5.7, only root may bind a socket to a device. The job then runs with an open port. */
+/* Binds the socket to the loopback device, and listens. Before Linux 5.7, only root may do so, and the job then runs
+ * with an open port. */
 int listen(int fd, int n)
 {
     static const char device[] = "lo";
