@@ -194,7 +194,7 @@ static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
            transfer_s(transfer_of(&copying, s, answered, hosts * answered, false), s);
 }
 
-/* Returns the network's seconds for sorting the scores, most of which go to another host. */
+/* Returns the network's seconds for sorting one row's scores, most of which go to another host. */
 static double sorting_wire_s(const struct scoring_cost *c, const struct step_setup *s)
 {
     return c->scores * sizeof(struct metric_row) * (1 - 1 / (double)s->hosts) / (PAYLOAD * s->bytes_per_s);

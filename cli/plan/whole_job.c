@@ -182,7 +182,7 @@ static void add_checkpoints(struct whole_job *w, const struct settings *s, const
     w->run_bytes += bytes_of_checkpoints(w, s, e, n);
 }
 
-/* Estimates how much of the prepared rows the hosts fetch from the shared disk. A host keeps what it has read or
+/* Estimates the bytes of prepared rows that the hosts fetch from the shared disk. A host keeps what it has read or
  * written, as far as its memory reaches. So it has its own share from the start, and fetches no row twice if all
  * fit. */
 static double fetched_rows(const struct whole_job *w, double hosts, uint64_t memory)

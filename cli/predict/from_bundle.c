@@ -57,7 +57,7 @@ static bool same_pairs(const struct pairs_cfg *a, const struct pairs_cfg *b)
     return same;
 }
 
-/* Other named scores may read other inputs, so the model is opened again. */
+/* Gives the model the command's named scores. They may read other inputs, so the model is opened again. */
 static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, struct mtps_model **model,
                                  struct error *err)
 {
@@ -168,8 +168,8 @@ static bool has_label(const struct scored_block *b, size_t tasks)
     return false;
 }
 
-/* The scores of a row, of its tasks and then conditional ones, as `predict --ckpt` has
- * them, and their labels. */
+/* Computes a row's scores and their labels: those of its tasks and then conditional ones, as `predict --ckpt` has
+ * them. */
 static void make_scores(struct predicting *p, const struct scored_block *b, size_t row)
 {
     const struct settings *s = p->spec->settings;
@@ -318,7 +318,7 @@ static bool is_stored_command(const struct source_cfg *source, const char *bundl
     return source->command.n && from && !strcmp(from, bundle);
 }
 
-/* A bundle may be anybody's: a command that it names itself is not run. */
+/* Refuses a source's command that the bundle itself names, since a bundle may be anybody's. */
 static enum status check_command(const struct source_cfg *source, const char *bundle, struct error *err)
 {
     if (!is_stored_command(source, bundle)) return ST_OK;
@@ -348,7 +348,8 @@ enum status from_bundle_check_commands(const struct mtps_model *model, const str
     return ST_OK;
 }
 
-/* Requests take their counters from the states. Other rows are counted, and go on from them. */
+/* Lets the counters of the scored rows go on from the bundle's states. Requests take theirs from the states without
+ * being counted. */
 static enum status continue_counters(const struct from_bundle_spec *spec, struct settings *settings, struct error *err)
 {
     const struct data_cfg *data = &settings->data;

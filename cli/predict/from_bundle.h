@@ -11,12 +11,12 @@
 /* Is this a bundle, or a folder of versions? An unreadable version counts, so that opening it gives the reason. */
 bool from_bundle_exists(const char *path);
 
-/* The model, and its configuration with -c and --set applied: ST_MISMATCH when they
- * change the model. flags: of mtps_open. */
+/* Opens the model, and gives its configuration with -c and --set applied. ST_MISMATCH when they change the model.
+ * `flags` are those of mtps_open(). */
 enum status from_bundle_open(const char *path, unsigned flags, const struct common_args *common,
                              struct mtps_model **model, struct settings **settings, struct error *err) MUST_USE;
 
-/* ST_USAGE if the source or a side table would be read by a command that the bundle names. */
+/* Gives ST_USAGE if the source or a side table would be read by a command that the bundle names. */
 enum status from_bundle_check_commands(const struct mtps_model *model, const struct settings *settings,
                                        const struct source_cfg *source, struct error *err) MUST_USE;
 
@@ -26,7 +26,7 @@ struct from_bundle_spec {
     const struct source_cfg *source;
     const char *what; /* names the rows in warnings */
     bool labels_optional;
-    bool as_requests, joins_files;      /* score_rows.h */
+    bool as_requests, joins_files;      /* options of score_rows.h */
     const struct score_file_spec *file; /* NULL: only the metrics are wanted */
 };
 
@@ -35,7 +35,7 @@ struct from_bundle_spec {
 enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *rows, struct metric_result **metrics,
                               struct error *err) MUST_USE;
 
-/* For a command that was given no files. If the bundle's run had data.holdout in place of data.eval,
+/* Gives test rows to a command that was given no files: if the bundle's run had data.holdout in place of data.eval,
  * these rows become data.eval, with a warning. The settings then borrow from the model. */
 void from_bundle_use_test_rows(const struct mtps_model *model, struct settings *settings);
 

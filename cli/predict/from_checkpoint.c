@@ -12,9 +12,9 @@
 #include "worker/eval/named_scores.h"
 
 enum {
-    STRIPE_VALUES = 1 << 18, /* about 3 MB of text */
+    STRIPE_VALUES = 1 << 18, /* scores in a stripe: about 3 MB of text */
     MOST_STRIPE_BLOCKS = 64,
-    LEAST_THREAD_BLOCKS = 4 /* repay opening a scan */
+    LEAST_THREAD_BLOCKS = 4 /* a thread's fewest blocks, which repay opening a scan */
 };
 
 /* What the rounds so far have cost, in processor time of the main thread. */
@@ -49,8 +49,8 @@ struct formatter {
     struct named_scores named;
 };
 
-/* Rows that cannot be scored have a line, too, with empty scores; not where
- * rows are selected, since nobody knows whether they would have been. */
+/* Returns the number of rows that cannot be scored, and get a line with empty scores. None does where rows are
+ * selected, since nobody knows whether they would have been. */
 static size_t n_skipped_lines(const struct prediction *p)
 {
     return p->spec->every_row ? dataset_skipped(p->scoring->data) : 0;
@@ -70,7 +70,7 @@ static enum status put_skipped(struct formatter *f, size_t end, struct error *er
     return ST_OK;
 }
 
-/* An unreadable row belongs to the block of the next readable one. */
+/* Formats the rows of a batch. An unreadable row belongs to the block of the next readable one. */
 static enum status put_rows(struct formatter *f, const struct batch *b, const float *values, struct error *err)
 {
     const struct prediction *p = f->prediction;
@@ -90,7 +90,7 @@ static enum status put_rows(struct formatter *f, const struct batch *b, const fl
     return ST_OK;
 }
 
-/* The last block has fewer than SCORE_BLOCK readable rows, and the unreadable ones behind them. */
+/* Ends the last block, which has fewer than SCORE_BLOCK readable rows, and the unreadable ones behind them. */
 static enum status end_last_block(struct formatter *f, struct error *err)
 {
     TRY(put_skipped(f, n_skipped_lines(f->prediction), err));
@@ -117,7 +117,7 @@ static enum status format_block(void *formatter, uint64_t block, const struct ba
     return block + 1 == scorer_n_blocks(scoring->data) ? end_last_block(f, err) : ST_OK;
 }
 
-/* Data without rows has one empty stripe. */
+/* Scores and formats `length` blocks from `first` on. Data without rows has one empty stripe. */
 static enum status make_stripe(struct prediction *p, size_t first, size_t length, struct error *err)
 {
     const size_t n_blocks = scorer_n_blocks(p->scoring->data);
@@ -130,7 +130,7 @@ static enum status make_stripe(struct prediction *p, size_t first, size_t length
     return ST_OK;
 }
 
-/* Large enough to keep all threads busy, and small enough to give every worker a stripe. */
+/* Returns the blocks of a stripe: enough to keep all threads busy, and few enough to give every worker a stripe. */
 static size_t choose_stripe_blocks(const struct prediction *p)
 {
     const struct scorer_spec *scorer = p->scoring;

@@ -6,8 +6,8 @@
 #include "cli/predict/score_file.h"
 #include "worker/eval/scorer.h"
 
-/* Collective over the workers. Each scores and formats its own rows, in memory that does not
- * grow with the data. */
+/* Scores the rows, and writes the file. Collective over the workers. Each scores and formats its own rows, in memory
+ * that does not grow with the data. */
 enum status from_checkpoint_write(const struct scorer_spec *scorer, const struct score_file_spec *file,
                                   struct error *err) MUST_USE;
 

@@ -13,7 +13,7 @@
 #include "data/raw/raw.h"
 #include "serve/score/score_columns.h"
 
-/* NULL if the bundle names none. */
+/* Returns the folder in which the bundle's run began, or NULL if the bundle names none. */
 static const char *home_of(const struct mtps_model *m)
 {
     const char *home;

@@ -55,7 +55,8 @@ static bool is_neutral(const char *word)
     return *word == '-' || is_number || strchr(word, '=') || is_among(word, wrappers);
 }
 
-/* `line` is what the launcher has started, up to the name of mtps's command. */
+/* Whether the launcher starts mtps alike on all ranks. `line` is what it has started, up to the name of mtps's
+ * command. */
 static bool starts_only_mtps(char *line)
 {
     char *rest;
@@ -93,7 +94,7 @@ struct copies_of_command one_rank_find_copies(int argc, char **argv)
     return copies;
 }
 
-/* A pattern or a new file is on the file system of its folder. */
+/* Whether the path is on a network file system. For a pattern or a new file, its folder decides. */
 static bool is_on_shared_disk(const char *path)
 {
     enum { NFS = 0x6969, LUSTRE = 0x0bd00bd0, GPFS = 0x47504653, BEEGFS = 0x19830326, CEPH = 0x00c36400 };
@@ -121,7 +122,7 @@ static void warn(const char *effect)
     log_line(LOG_WARN, "job", "this command works in one process, so %s; start it without mpirun or srun", effect);
 }
 
-/* mpirun passes its standard input only to the first rank. */
+/* Whether an input is the standard input from mpirun, which passes that only to the first rank. */
 static bool reads_input_of_mpirun(const char *const *inputs, size_t n_inputs)
 {
     for (size_t i = 0; i < n_inputs; i++)

@@ -16,7 +16,7 @@ struct copies_of_command {
     uint64_t work;                 /* from work_claim_identify() */
 };
 
-/* Call this before cli_parse(), which changes the words. */
+/* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes the words. */
 struct copies_of_command one_rank_find_copies(int argc, char **argv);
 /* Whether this process writes the output, which is a path or "-". `inputs` are the files on the command line.
  * The first of several ranks warns. */

@@ -17,7 +17,7 @@ struct score_file {
     const struct score_file_spec *spec;
     const struct team *team;
     size_t n_fields, field_width; /* a field is a score, or a task's vector */
-    size_t first_task;            /* of the vectors */
+    size_t first_task;            /* the task of the first vector */
     struct row_column *columns;   /* the kept ones, then the fields */
     struct row_table table;
     float *no_values;          /* [width] NaN */
@@ -47,7 +47,7 @@ static const char *field_name(const struct score_file *f, size_t k)
     return f->spec->vectors ? s->tasks[f->first_task + k].name : score_name(s, k);
 }
 
-/* TASK_0 up to its vector's width. */
+/* Whether the name is that of a column of the task's vector, from TASK_0 up to its width. */
 static bool is_column_of(const char *name, const char *task, size_t width)
 {
     size_t n = strlen(task);
@@ -82,8 +82,8 @@ enum status score_file_check_kept(const struct score_file_spec *spec, struct err
     return ST_OK;
 }
 
-/* Scores always have their own names, so a kept column with such a name, usually the label, is
- * the one that gets a suffix. */
+/* Names the output's columns. Scores always have their own names, so a kept column with such a name, usually the
+ * label, is the one that gets a suffix. */
 static enum status name_columns(struct score_file *f, struct error *err)
 {
     const struct score_file_spec *spec = f->spec;
@@ -145,7 +145,7 @@ static void write_bytes(struct score_file *f, struct text bytes)
     if (f->written == ST_OK) f->written = row_file_write(f->output, bytes, &f->write_error);
 }
 
-/* Collective. */
+/* Makes all members of the team agree on one status. Collective. */
 static enum status agree(struct score_file *f, enum status mine, struct error *err)
 {
     for (size_t i = 0; mine == ST_OK && i < f->n_threads; i++)
@@ -162,7 +162,7 @@ static struct text bytes_of(const struct score_lines *l)
     return (struct text){l->encoder.bytes.text, l->encoder.bytes.n};
 }
 
-/* A member sends one message, so the first thread gets the bytes of all. */
+/* Moves all threads' bytes to the first thread, because a member sends one message. */
 static void join_threads(struct score_file *f)
 {
     for (size_t i = 1; i < f->n_threads; i++) {

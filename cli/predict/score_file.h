@@ -23,7 +23,7 @@ struct score_file_spec {
     bool every_row;                 /* rows that cannot be scored have a line, too */
 };
 
-/* ST_USAGE if a column is kept twice. */
+/* Gives ST_USAGE if a column is kept twice. */
 enum status score_file_check_kept(const struct score_file_spec *spec, struct error *err) MUST_USE;
 
 struct score_file;
@@ -31,14 +31,14 @@ struct score_file;
 struct score_source {
     const struct model *model;
     const struct team *team; /* the processes that share the rows; NULL: this one alone */
-    /* Gives all rows with the functions below. All members of the team return the same status. */
+    /* Passes all rows to the file, with the score_lines functions. All members of the team return the same status. */
     enum status (*give_rows)(void *arg, struct score_file *file, struct error *err);
     void *arg;
     size_t n_threads; /* that give rows at the same time; at least 1 */
 };
 
-/* Collective over the team, whose leader writes. After a failure, an earlier file of this name
- * is left as it was. */
+/* Writes the whole file. Collective over the team, whose leader writes. After a failure, an earlier file of this
+ * name is left as it was. */
 enum status score_file_make(const struct score_file_spec *spec, const struct score_source *source,
                             struct error *err) MUST_USE;
 
@@ -49,11 +49,11 @@ size_t score_file_width(const struct score_file *f);
 /* The lines that one thread has given since the last write. */
 struct score_lines;
 struct score_lines *score_file_lines(struct score_file *f, size_t thread);
-/* A row is the text of each kept column in turn, then its values[width]. A row that cannot be scored
- * has NULL for them. */
+/* Append a row: the text of each kept column in turn, then its values[width]. A row that cannot be scored has NULL
+ * for them. */
 void score_lines_put_kept(struct score_lines *l, struct text text);
 void score_lines_put_values(struct score_lines *l, const float *values);
-/* Rows are compressed block by block. A source ends its blocks at rows that do not depend on the
+/* Ends a block of rows, which is compressed by itself. A source ends its blocks at rows that do not depend on the
  * number of processes or threads, so that the file's bytes do not either. */
 void score_lines_end_block(struct score_lines *l);
 /* Collective. Writes the blocks that have ended, in the order of the team's members and of their threads.

@@ -1,4 +1,5 @@
-/* A claim is a symbolic link whose name is the work, and whose target is the rank. */
+/* Lets ranks claim work (work_claim.h). A claim is a symbolic link whose name is the work, and whose target is the
+ * rank. */
 #include "cli/predict/work_claim.h"
 
 #include <glob.h>
@@ -21,7 +22,7 @@ static bool is_file(const char *path, const struct stat *file)
     return stat(path, &found) == 0 && found.st_dev == file->st_dev && found.st_ino == file->st_ino;
 }
 
-/* `descriptors` is a pattern for their numbers. */
+/* Whether the process has the file open. `descriptors` is a pattern for the numbers to look at. */
 static bool has_open(long pid, const char *descriptors, const struct stat *file)
 {
     char pattern[64];
@@ -34,7 +35,7 @@ static bool has_open(long pid, const char *descriptors, const struct stat *file)
     return has;
 }
 
-/* mpirun collects a rank's output through a terminal or a pipe. */
+/* Whether our output goes to mpirun, which collects it through a terminal or a pipe. */
 static bool prints_to_mpirun(struct launcher_ancestors a)
 {
     struct stat out;
@@ -52,7 +53,8 @@ bool work_claim_has_own_input(void)
     return !is_file("/dev/null", &in) && !has_open(launcher_ancestors().daemon, "*", &in);
 }
 
-/* Each rank may see another file under one name, as with /dev/fd/3 or in its own container. */
+/* Hashes a word and the file that it names. Each rank may see another file under one name, as with /dev/fd/3 or in
+ * its own container. */
 static uint64_t add_word(uint64_t hash, const char *word)
 {
     struct stat file;
@@ -72,8 +74,8 @@ static bool has_key(const char *text, const char *key)
     return false;
 }
 
-/* A source's command may choose its rows by the rank. The settings would tell, but only after every rank
- * had loaded the bundle. */
+/* Whether the word may give a source a command, which may choose its rows by the rank. The settings would tell, but
+ * only after every rank had loaded the bundle. */
 static bool may_give_command(const char *word)
 {
     enum { MOST_BYTES = 1 << 20 };

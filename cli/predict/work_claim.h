@@ -13,7 +13,7 @@ uint64_t work_claim_identify(int argc, char **argv);
 /* Whether the standard input is known not to be the one that mpirun has given to this rank. */
 bool work_claim_has_own_input(void);
 
-/* False if another rank has claimed this work. A rank may repeat its own work. */
+/* Claims the work for this rank. Returns false if another rank has claimed it. A rank may repeat its own work. */
 bool work_claim_take(uint64_t work);
 
 #endif

@@ -33,7 +33,7 @@ struct args {
 
 #define INPUT_FILES AS_LIST(input, n_input, "input files")
 
-/* The first word is the model, unless an option has named it. */
+/* Stores a word of the command line. The first is the model, unless an option has named it. */
 static enum status read_word(struct cli_parser *p, char *value)
 {
     struct args *a = p->args;
@@ -171,7 +171,7 @@ static enum status open_bundle(struct args *a, struct settings **settings, struc
     return ST_OK;
 }
 
-/* *path (mem_free) is that of the checkpoint, or NULL for a bundle. */
+/* Opens a bundle or a checkpoint. *path (mem_free) is that of the checkpoint, or NULL for a bundle. */
 static enum status open_model(struct args *a, char **path, struct settings **settings, struct error *err)
 {
     if (a->bundle) return open_bundle(a, settings, err);
@@ -188,7 +188,8 @@ static enum status open_model(struct args *a, char **path, struct settings **set
 
 /* ---- the lists ---- */
 
-/* Without data.user, a user is known by the inputs of the user's side. */
+/* Chooses the columns that identify a row in the output, unless some were named. Without data.user, a user is known
+ * by the inputs of the user's side. */
 static enum status choose_kept(struct args *a, struct error *err)
 {
     const struct mtps_model *m = a->file.model;

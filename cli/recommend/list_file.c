@@ -27,12 +27,12 @@ struct user_slice {
 struct recommending_thread {
     struct mtps_scorer *scorer;
     struct mtps_value *row;  /* [n_wide] */
-    struct mtps_value *item; /* the same, for related items */
+    struct mtps_value *item; /* [n_wide] the item's inputs, for related items */
 };
 
 struct listing {
     const struct list_file_spec *spec;
-    const char *item_name; /* of its column */
+    const char *item_name; /* the name of the item's column */
     struct row_table table;
     struct recommending_thread threads[MAX_SLICES];
     size_t n_threads;
@@ -99,8 +99,8 @@ static void put_list(const struct listing *l, const struct text *kept, const str
 
 /* ---- users ---- */
 
-/* The file may be a log, whose rows describe both a user and an item. False if the row has nothing
- * of an item. */
+/* Divides a row into the user's inputs and the item's, since the file may be a log, whose rows describe both.
+ * Returns false if the row has nothing of an item. */
 static bool divide_row(const struct listing *l, size_t row, struct recommending_thread *t)
 {
     const struct mtps_model *m = l->spec->model;
@@ -193,7 +193,8 @@ static void warn(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "data", "%s", text);
 }
 
-/* The user's side needs its columns. Those that only ranking reads may be absent, unless the export has left them out. */
+/* Checks that the file has the columns of the user's side. Those that only ranking reads may be absent, unless the
+ * export has left them out. */
 static enum status check_context(const struct listing *l, struct error *err)
 {
     const struct mtps_model *m = l->spec->model;
@@ -221,7 +222,7 @@ static void warn_of_stale_counters(const struct listing *l)
     if (warning) warn(NULL, warning);
 }
 
-/* An empty list shows what is wrong with the query before any user is read. */
+/* Asks for an empty list, which shows what is wrong with the query before any user is read. */
 static enum status check_query(const struct listing *l, struct error *err)
 {
     struct mtps_query query = l->spec->query;

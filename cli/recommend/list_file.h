@@ -26,7 +26,7 @@ struct list_counts {
     uint64_t short_lists;
 };
 
-/* After a failure, an earlier file of this name is left as it was. */
+/* Writes the lists of all users. After a failure, an earlier file of this name is left as it was. */
 enum status list_file_write(const struct list_file_spec *spec, struct list_counts *counts, struct error *err) MUST_USE;
 
 #endif

@@ -16,7 +16,7 @@ struct args {
     const char *runs[MAX_WORDS];
     size_t n_runs;
     const char *out;
-    const char *by[MAX_WORDS]; /* expressions */
+    const char *by[MAX_WORDS]; /* the expressions of --by */
     size_t n_by;
 };
 

@@ -79,8 +79,8 @@ static bool is_done(const char *run_dir)
     return done;
 }
 
-/* A page that is missing may be too costly to make. A new page would lose the further runs or the
- * slices of `mtps report`, and all of a page that the user has written. */
+/* Whether report.html may be written again. A page that is missing may be too costly to make. A new page would lose
+ * the further runs or the slices of `mtps report`, and all of a page that the user has written. */
 static bool may_renew(const char *page)
 {
     static const char mark[] = "id=\"data\">";

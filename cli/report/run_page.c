@@ -11,8 +11,8 @@
 #include "common/kinds/metric.h"
 #include "common/store/output.h"
 
-/* A "</script>" in the data would end the script element. In JSON, '<' occurs only inside
- * strings, where \u003c means the same. */
+/* Writes the JSON with each '<' as \u003c, since a "</script>" in the data would end the script element. In JSON,
+ * '<' occurs only inside strings, where both mean the same. */
 static void put_data(FILE *f, const char *json)
 {
     for (const char *less; (less = strchr(json, '<')); json = less + 1) {
@@ -22,7 +22,7 @@ static void put_data(FILE *f, const char *json)
     fputs(json, f);
 }
 
-/* The page explains the metrics, and marks the best value of each. */
+/* Returns the table of metrics as JSON, with which the page explains them, and marks the best value of each. */
 static json_t *metric_entries_json(void)
 {
     json_t *all = json_array();

@@ -1,4 +1,5 @@
-/* A run may be unfinished or may have crashed, so every file here is optional. */
+/* Summarises a run directory for the report. The run may be unfinished or may have crashed, so every file is
+ * optional. */
 #include "cli/report/run_summary.h"
 
 #include <stdio.h>
@@ -17,7 +18,7 @@ enum { MAX_LOG_LINE = 4096 };
 
 /* ---- warnings ---- */
 
-/* Ranks and restarts repeat a warning, so equal texts share one entry with a count. */
+/* Adds a warning. Ranks and restarts repeat warnings, so equal texts share one entry with a count. */
 static void add_warning(json_t *warnings, const char *level, const char *text)
 {
     json_t *message = codec_text(text), *entry;
@@ -34,7 +35,7 @@ static void add_warning(json_t *warnings, const char *level, const char *text)
     json_decref(message);
 }
 
-/* Lines as common/base/log.h writes them: "12:04:31.950 W s00 table    text". */
+/* Collects the warnings of a log, whose lines are as common/base/log.h writes them: "12:04:31.950 W s00 table text". */
 static void read_log(const char *path, json_t *warnings)
 {
     char line[MAX_LOG_LINE];
@@ -69,7 +70,7 @@ static enum status read_logs(const char *run_dir, json_t *warnings, struct error
 
 /* ---- files ---- */
 
-/* Gives JSON null for a missing file, and also, with a warning, for a damaged one. */
+/* Reads a JSON file of the run. Gives JSON null for a missing file, and also, with a warning, for a damaged one. */
 static json_t *read_object(const char *run_dir, const char *name, json_t *warnings)
 {
     char path[PATH_MAX], text[PATH_MAX + 256];
@@ -151,7 +152,8 @@ static void mix(json_t *into, const json_t *from, double share)
     }
 }
 
-/* A training line averages the steps since the previous line, so merging weights by steps. */
+/* Merges the previous training line into this one. Each averages the steps since the line before it, so they are
+ * weighted by steps. */
 static void merge_lines(json_t *line, const json_t *before, double first_step)
 {
     double own = number_at(line, "step") - number_at(before, "step");
@@ -201,7 +203,7 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
     return st;
 }
 
-/* Only the first training of data.holdout has measured the held-out rows. */
+/* Reads the metrics of the held-out rows, which only the first training of data.holdout has measured. */
 static enum status read_held_out(const char *run_dir, json_t *summary, struct error *err)
 {
     char dir[PATH_MAX];
@@ -222,7 +224,7 @@ static bool has_finding(const json_t *pass)
     return json_object_get(pass, "why") || json_object_get(pass, "model_why");
 }
 
-/* The findings are taken before the lines are thinned. */
+/* Reads the lines of the passes, and takes the guard's findings before the lines are thinned. */
 static enum status read_passes(const char *run_dir, json_t *passes, json_t *findings, struct error *err)
 {
     json_t *found, *line;

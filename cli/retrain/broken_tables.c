@@ -35,10 +35,10 @@ void broken_tables_describe(const struct dataset *test, json_t *description)
 struct shares {
     struct point tonight;
     struct series earlier;
-    float last; /* of the earlier ones, or 0 */
+    float last; /* the share in the last earlier test, or 0 */
 };
 
-/* `last` is 1 after a test that has stored no shares. */
+/* Collects the shares of one table or feature from all tests. `last` is 1 after a test that has stored no shares. */
 static struct shares shares_of(const json_t *tests, const char *kind, const char *name)
 {
     const size_t n_tests = json_array_size(tests);
@@ -60,7 +60,8 @@ static bool has_fallen(const struct shares *s)
     return side_watch_may_be_cut((uint64_t)(s->last * s->tonight.n), (uint64_t)(s->tonight.value * s->tonight.n));
 }
 
-/* Refused nights are among the earlier tests, so not all of those must agree. */
+/* Whether most earlier shares are like the last. Refused retrainings are among the earlier tests, so not all must
+ * agree. */
 static bool is_steady(const struct shares *s)
 {
     size_t n_alike = 0;
@@ -75,7 +76,8 @@ static bool is_sparse(const struct shares *s)
     return 2 * n_complete < s->earlier.n && !(s->last > MOST && is_steady(s));
 }
 
-/* A table of members is sparse too, since guests have no row. But its share is steady, or mostly above a half. */
+/* Whether the side table is sparse and unsteady, so that it may shrink on any day. A table of members is sparse too,
+ * since guests have no row. But its share is steady, or mostly above a half. */
 static bool may_shrink(const struct shares *matched)
 {
     size_t n_most = 0;
@@ -112,7 +114,8 @@ static json_t *of_tonight(const json_t *tests, const char *kind)
     return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
 }
 
-/* A sparse column may vary too. But if it has no value at all, a sparse table must have lost that many matches. */
+/* Whether a feature's share of filled rows may fall, as that of a sparse column may. But if it has no value at all,
+ * a sparse table must have lost that many matches. */
 static bool may_vary(const struct shares *filled, const json_t *tests)
 {
     const char *name;

@@ -15,7 +15,8 @@
 
 /* Adds to a test's description (survey.h) which shares of its rows the side tables have matched and filled. */
 void broken_tables_describe(const struct dataset *test, json_t *description);
-/* Tonight's description is the last of `tests`, and `versions` is the served folder. *why describes a fault. */
+/* Whether a side table looks broken, which *why then describes. The current test's description is the last of
+ * `tests`, and `versions` is the served folder. */
 bool broken_tables_find(const struct settings *s, const json_t *tests, const char *versions, struct error *why);
 
 #endif

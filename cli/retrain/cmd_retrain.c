@@ -26,9 +26,9 @@ struct retraining {
     struct common_args run_args;
     struct settings *settings; /* of the current run */
     struct promotion promotion;
-    bool is_final;        /* the choice of the run; see runs_choose() */
-    bool is_from_scratch; /* in spite of --hot */
-    uint64_t reissue;     /* the version, or 0 */
+    bool is_final;        /* the run is chosen for good; see runs_choose() */
+    bool is_from_scratch; /* it trains from scratch in spite of --hot */
+    uint64_t reissue;     /* the reissued version, or 0 */
     struct buffer typed;  /* the command line without --hot */
 };
 
@@ -134,7 +134,8 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
     return st;
 }
 
-/* A hot start that is called off has stored nothing, so the other training takes its run. */
+/* Trains the current run. If its hot start is called off, which stores nothing, a training from scratch takes the
+ * same run. */
 static enum status train_current(struct retraining *r, struct error *err)
 {
     bool is_skipped = false;
@@ -151,7 +152,7 @@ static enum status choose_run(void *retraining, struct error *err)
     return runs_choose(&r->runs, &r->is_final, err);
 }
 
-/* The last run resumes, unless it refuses today's files. */
+/* Chooses a run, and trains it. The last run resumes, unless it refuses today's files. */
 static enum status train(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
@@ -166,7 +167,8 @@ static enum status train(struct retraining *r, struct error *err)
     return train_current(r, err);
 }
 
-/* The servers have left. */
+/* Trains again from scratch if the hot start's model was worse and that may help. The servers must have stopped
+ * serving. */
 static enum status retry_if_due(struct retraining *r, struct error *err)
 {
     struct job *j = &r->job;
@@ -238,8 +240,8 @@ static void print_text(const struct retraining *r)
     if (p->outcome == PROMOTION_PUBLISHED) printf("%s is published in %s.\n", r->runs.current, p->options->publish);
 }
 
-/* Each hot start after a refusal shuffles the refused days among the later ones. In their order, the last day would set
- * the level of the scores. */
+/* Returns a hint to try data.shuffle=false, or "". Each hot start after a refusal shuffles the refused days among
+ * the later ones. In their order, the last day would set the level of the scores. */
 static const char *hint_about_order(const struct retraining *r)
 {
     if (!r->config.options.hot || !r->settings->data.shuffle || runs_since_source(&r->runs) < 2) return "";
@@ -259,7 +261,7 @@ static void print_result(const struct retraining *r)
             r->runs.current, hint_about_order(r));
 }
 
-/* The servers leave first, so that all ranks learn how the test has ended. */
+/* Trains, tests and publishes. The servers stop serving first, so that all ranks learn how the test has ended. */
 static enum status retrain(struct retraining *r, bool *is_worse, struct error *err)
 {
     struct job *j = &r->job;

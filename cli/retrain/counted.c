@@ -1,5 +1,5 @@
-/* The i-th file is RUN/counted/i/NAME, since its name may tell its format. The copy of side table j is in
- * RUN/counted/table-j, as a followed job would keep it. */
+/* Keeps copies of the counted test files. The i-th is RUN/counted/i/NAME, since its name may tell its format. The
+ * copy of side table j is in RUN/counted/table-j, as a followed job would keep it. */
 #include "cli/retrain/counted.h"
 
 #include <stdio.h>
@@ -32,7 +32,8 @@ static enum status keep_file(const char *run, size_t i, const char *file, struct
     return candidate_copy_file(file, runs_path(copy, folder, slash ? slash + 1 : file), err);
 }
 
-/* The checkpoint has the statistics of lists, and a log of events is too large to be copied. */
+/* Copies side table j into the run. Lists need no copy, as the checkpoint has their statistics, and a log of events
+ * is too large for one. */
 static enum status keep_table(const struct settings *s, size_t j, struct error *err)
 {
     const struct source_cfg *source = &s->data.joins[j].source;

@@ -10,7 +10,8 @@
 #include "worker/counters/counted_files.h"
 #include "worker/hot/plan/hot_changes.h"
 
-/* A row whose first label was corrected looks like one that is gone. */
+/* The share of learnt rows that may seem missing, since a row whose first label was corrected looks like one that is
+ * gone. */
 static const double MOST_MISSING = 0.05;
 
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
@@ -23,7 +24,7 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
     return f->holds_rows && f->files.is_complete ? SCRATCH_IS_DUE : SCRATCH_WOULD_FORGET;
 }
 
-/* Rows are estimated from the samples. */
+/* How many of the learnt rows are still in the files, as estimated from the samples. */
 struct found_rows {
     double n_learnt, n_found;
     double n_unknown;                 /* rows from the learnt time that are not learnt */
@@ -99,7 +100,8 @@ static enum status find_rows(const struct session *session, bool only_trained, s
     return st;
 }
 
-/* Rows that are still in the files are lost all the same if `where` no longer selects them. */
+/* Whether the record can tell which learnt rows the files still give. Rows that are in the files are lost all the
+ * same if `where` no longer selects them. */
 static bool can_tell(const struct learnt *l, const char *where)
 {
     for (size_t i = 0; where && i < l->n_splits; i++)
@@ -109,7 +111,8 @@ static bool can_tell(const struct learnt *l, const char *where)
     return !l->may_lack_rows;
 }
 
-/* A frozen part would stay as it is initialised. Only a side table's vectors need no training. */
+/* Whether all parts of the model learn. A frozen one would stay as it is initialised. Only a side table's vectors
+ * need no training. */
 static bool trains_all_parts(const struct schema *s)
 {
     for (size_t k = 0; k < s->settings->n_tasks; k++)
@@ -119,7 +122,8 @@ static bool trains_all_parts(const struct schema *s)
     return s->settings->train.optimizer.lr != 0;
 }
 
-/* Without times, labels are counted by row number. So if rows have moved, a loss is only a guess. */
+/* Checks whether the files still hold the learnt labels. Without times, labels are counted by row number. So if rows
+ * have moved, a loss is only a guess. */
 static enum status survey_labels(const struct session *s, bool have_moved, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -168,7 +172,8 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     return survey_labels(s, rows.n_inserted > 2 * n_missing, f, err);
 }
 
-/* A changed model fits the old rows best from scratch, so those rows count as repeated even if they are skipped. */
+/* Finds how far the hot start repeats learnt rows. A changed model fits the old rows best from scratch, so those
+ * count as repeated even if they are skipped. */
 static enum status find_repeats(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct decision *decided = decisions_find(s->spec.settings, "rows.skipped");
@@ -204,7 +209,8 @@ static void advise_relearning(const struct session *s)
                  feature);
 }
 
-/* The rows are read only while the answer depends on them. */
+/* Gathers the facts, and decides whether to train from scratch. The rows are read only while the answer depends on
+ * them. */
 static enum status find_verdict(const struct session *s, struct scratch_facts f, bool *out, struct error *err)
 {
     const struct settings *settings = s->spec.settings;

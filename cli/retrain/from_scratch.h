@@ -17,20 +17,20 @@ struct scratch_facts {
     /* The number of runs since the source, with tonight's; 0 if the run must stay a hot start. */
     uint64_t n_unpublished;
     bool follows_scratch; /* the previous run trained from scratch and was refused */
-    bool is_refused;      /* otherwise tonight's hot start has not trained yet */
+    bool is_refused;      /* the current hot start was refused; else it has not trained yet */
 
     struct file_decision files;
     bool repeats_most; /* it trains on more learnt rows than it skips */
     bool repeats_some; /* it trains on more than a few */
-    /* data.train has the learnt rows and labels, and all parts would learn. */
+    /* Whether data.train has the learnt rows and labels, and all parts would learn. */
     bool holds_rows;
 };
 
 enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE };
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f);
 
-/* Leader, once a hot start has chosen its rows. `f` has its first three members, and the session gives the others.
- * It tells the user of the verdict. */
+/* Decides whether to train from scratch, and tells the user. The leader calls it once a hot start has chosen its
+ * rows. `f` has its first three members, and the session gives the others. */
 enum status from_scratch_is_due(const struct session *s, struct scratch_facts f, bool *out, struct error *err) MUST_USE;
 
 #endif

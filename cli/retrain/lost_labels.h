@@ -13,16 +13,16 @@
 struct label_rates {
     bool is_binary;
     struct point tonight;
-    struct series tests; /* the earlier ones */
+    struct series tests; /* the rates of the earlier tests */
     struct point newest; /* the end of the log, as large as the test */
 };
 
-/* A rate that has fallen, but not collapsed, only gets a warning. */
+/* How far a task has lost its labels. A rate that has fallen, but not collapsed, only gets a warning. */
 enum label_loss { LABELS_SOUND, LABELS_FALLEN, LABELS_COLLAPSED, LABELS_ALL_EQUAL };
 
 #define LOST_LABELS_HINT "repair these rows; if they are right, use --force, or add the task to guard.ignore"
 
-/* Unless the labels are sound, *usual gets their earlier rate. */
+/* Judges whether a task has lost its labels. Unless they are sound, *usual gets their earlier rate. */
 enum label_loss lost_labels_find(const struct label_rates *r, double *usual);
 
 #endif

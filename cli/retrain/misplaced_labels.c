@@ -24,7 +24,7 @@ json_t *misplaced_labels_describe(const struct settings *s, const struct label_s
     return bounds;
 }
 
-/* NaN if no test has signals. One that lacks the task counts as 0. */
+/* Returns the task's least signal in the tests, or NaN if none has signals. One that lacks the task counts as 0. */
 static double least_signal(const json_t *tests, const char *task)
 {
     double least = NAN;

@@ -12,13 +12,13 @@
 
 #define MISPLACED_LABELS_KEY "signal" /* in the description of a test (survey.h) */
 
-/* `usual` is the least signal of the recent tests. */
+/* Whether the current test's signal shows misplaced labels. `usual` is the least signal of the recent tests. */
 bool misplaced_labels_show(struct label_signal tonight, double usual);
 
-/* signals[FACTS_TASKS] are from the comparison. Gives the value of that key, or NULL without memory. */
+/* Returns the value of MISPLACED_LABELS_KEY for the comparison's signals[FACTS_TASKS], or NULL without memory. */
 json_t *misplaced_labels_describe(const struct settings *s, const struct label_signal *signals);
 
-/* Describes the fault in *why. */
+/* Whether some task's labels seem misplaced, which *why then describes. */
 bool misplaced_labels_find(const struct settings *s, const json_t *tests, const struct label_signal *signals,
                            struct error *why);
 

@@ -14,7 +14,7 @@
 #include "common/upgrade/state.h"
 #include "worker/hot/plan/hot_source.h"
 
-/* The run that --hot has started it from, or NULL. */
+/* Returns the run from which --hot has started the run with these settings, or NULL. */
 static const char *source_of(const struct settings *then, const struct retrain_config *c)
 {
     const char *from = then->hot_start.from, *written = c->written->hot_start.from;
@@ -23,7 +23,7 @@ static const char *source_of(const struct settings *then, const struct retrain_c
 
 struct differences {
     size_t in_outcome;
-    size_t in_path_text; /* these include the paths that are only spelt differently */
+    size_t in_path_text; /* differences, including paths that are only spelt differently */
 };
 
 static bool is_respelt(const char *had, const char *wanted)
@@ -46,7 +46,8 @@ static enum status count_other_paths(const struct settings *then, const struct s
     return ST_OK;
 }
 
-/* What the file leaves open is taken from the run, as in a resume. */
+/* Counts the differences between the run's settings and today's. What the file leaves open is taken from the run, as
+ * in a resume. */
 static enum status count_differences(const char *run_dir, const struct ckpt_meta *meta, struct retrain_config *c,
                                      struct differences *out, struct error *err)
 {

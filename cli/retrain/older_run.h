@@ -8,7 +8,7 @@
 /* Whether another build has trained this run, with the settings that it would get today. False
  * if that cannot be told. */
 bool older_run_has_settings(const char *run_dir, struct retrain_config *c);
-/* Whether a run of any release has these settings, but spells one of their paths differently. */
+/* Whether a run of any release has the settings of `c`, but spells one of their paths differently. */
 bool older_run_differs_in_spelling(const char *run_dir, struct retrain_config *c);
 
 /* The settings of the run's newest checkpoint, for settings_destroy(); or NULL. */

@@ -36,20 +36,20 @@ struct work {
     struct test_facts facts;
     struct label_signal *signals; /* [FACTS_TASKS] at the leader, from the comparison */
     struct publisher *publisher;  /* at the leader */
-    bool fails_alone;             /* the other workers do not know of this one's failure */
+    bool fails_alone;             /* the other workers do not know of this worker's failure */
 };
 
-/* Collective. */
+/* Makes all workers agree on one status. Collective. */
 static enum status agree(const struct work *w, enum status mine, struct error *err)
 {
     return mine == ST_PEER ? mine : team_agree(w->session->team, mine, err);
 }
 
-/* Collective. A request to stop takes effect here. */
+/* Begins a phase of the promotion. Collective. A request to stop takes effect here. */
 static enum status begin_phase(const struct work *w, const char *what, struct error *err)
 {
 #ifdef __GLIBC__
-    /* Otherwise what the last phase has freed would add to the peak of the next. */
+    /* Returns freed memory to the system, or it would add to the peak of the next phase. */
     malloc_trim(0);
 #endif
     const bool stops = signals_stopping();
@@ -61,7 +61,7 @@ static enum status begin_phase(const struct work *w, const char *what, struct er
     return ST_OK;
 }
 
-/* Closes the buffer. */
+/* Writes the buffer to a file of the run directory, and closes the buffer. */
 static enum status write_file(const struct work *w, const char *name, struct buffer *b, struct error *err)
 {
     char path[PATH_MAX], *text;
@@ -74,8 +74,8 @@ static enum status write_file(const struct work *w, const char *name, struct buf
 
 /* ---- whether anything is new ---- */
 
-/* After files were only deleted, renamed or compressed, a hot start has nothing to publish. With joins,
- * what is new may be in a side table. */
+/* Whether the run has nothing new to publish, as a hot start after files were only deleted, renamed or compressed.
+ * With joins, what is new may be in a side table. */
 static bool repeats_served_run(const struct work *w)
 {
     const struct run_series *runs = w->p->runs;
@@ -84,7 +84,7 @@ static bool repeats_served_run(const struct work *w)
     return w->p->options->hot && !has_learnt && !w->settings->data.n_joins && runs_served_is_unchanged(runs);
 }
 
-/* Leader. */
+/* Finds the served version, and whether the run only repeats it. Only the leader calls it. */
 static enum status look_at_served(const struct work *w, struct error *err)
 {
     struct served_version served;
@@ -98,8 +98,8 @@ static enum status look_at_served(const struct work *w, struct error *err)
 
 /* ---- the test ---- */
 
-/* The test rows are data.eval only for a while. Neither the checkpoint nor the compared version may
- * depend on them. */
+/* Makes the test rows data.eval, but only for a while. Neither the checkpoint nor the compared version may depend on
+ * them. */
 static void attach_test(const struct work *w, bool is_for_export)
 {
     w->settings->data.eval = w->test;
@@ -115,14 +115,15 @@ static void detach_test(const struct work *w)
     w->settings->data.eval_counters = w->trained.eval_counters;
 }
 
-/* A late label may come as a row of its own, which repeats the view that it belongs to. */
+/* Whether the model has learnt a few test rows, at most a tenth. A late label may come as a row of its own, which
+ * repeats the view that it belongs to. */
 static bool has_learnt_few(struct learnt_share test)
 {
     enum { FEW_ONE_IN = 10 };
     return test.learnt && FEW_ONE_IN * test.learnt <= test.rows;
 }
 
-/* Leader. */
+/* Surveys the test rows (survey.h), at the leader. */
 static enum status survey(struct work *w, struct error *err)
 {
     const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
@@ -178,7 +179,7 @@ static enum status test(struct work *w, struct error *err)
     return st;
 }
 
-/* Collective. The seen items and the catalogue get the test rows here, and the other counters in stage(). */
+/* Adds the test rows to the seen items and the catalogue. The other counters get them in stage(). Collective. */
 static enum status collect_test_rows(const struct work *w, struct error *err)
 {
     struct session *s = w->session;
@@ -209,7 +210,8 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
     return st;
 }
 
-/* Counters that had the test rows would know their outcomes, so only --force adds them at once. */
+/* Stages the version to be compared. Counters that had the test rows would know their outcomes, so only --force adds
+ * them at once. */
 static enum status stage_first(void *work, struct error *err)
 {
     struct work *w = work;
@@ -224,7 +226,7 @@ static enum status stage_first(void *work, struct error *err)
     return stage(w, o->counts_test && o->force, err);
 }
 
-/* The verdict stands even if there is no room for this copy. */
+/* Keeps a copy of the refused version in the run. The verdict stands even if there is no room for it. */
 static void keep_for_inspection(const struct work *w)
 {
     char path[PATH_MAX];
@@ -234,7 +236,8 @@ static void keep_for_inspection(const struct work *w)
         log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
 }
 
-/* The version with the test rows' counts is published without a test of its own, so these rows must look sound. */
+/* Whether the test rows look sound, as they must, since the version with their counts is published without a test of
+ * its own. */
 static bool trusts_test_rows(const struct work *w)
 {
     const char *task = findings_doubted_task(w->p->comparison);
@@ -273,14 +276,14 @@ struct folders {
     bool is_shared; /* all workers compare */
 };
 
-/* Each worker that compares reads most of both versions, which takes longer than scoring a sample of rows. But each
- * list of a retrieval task searches the whole catalogue. */
+/* Whether all workers should share the comparison. Each that compares reads most of both versions, which takes
+ * longer than scoring a sample of rows. But each list of a retrieval task searches the whole catalogue. */
 static bool is_worth_sharing(const struct mtps_model *version)
 {
     return version->info.bytes <= BUNDLE_SMALL || version->settings->retrieve;
 }
 
-/* The versions are mapped, so only the pages that the rows need are read. */
+/* The new version, opened for the comparison. Versions are mapped, so only the pages that the rows need are read. */
 struct candidate {
     struct mtps_model *model;
     struct settings *settings;
@@ -292,7 +295,7 @@ static enum status open_candidate(const struct work *w, const struct folders *f,
     return from_bundle_open(f->candidate, MTPS_MMAP, w->p->run_args, &c->model, &c->settings, err);
 }
 
-/* Collective over `team`. */
+/* Compares the new version with the served one. Collective over `team`. */
 static enum status compare_in(const struct work *w, const struct folders *f, struct candidate *c,
                               const struct team *team, struct error *err)
 {
@@ -309,7 +312,7 @@ static enum status compare_in(const struct work *w, const struct folders *f, str
     return against_compare(&spec, &w->p->comparison, err);
 }
 
-/* The folder of versions may be on the leader's own disk. It then compares alone too. */
+/* Decides whether all workers compare, or the leader alone, as it must if the folder of versions is on its own disk. */
 static enum status choose_workers(const struct work *w, struct folders *f, struct error *err)
 {
     TRY(crew_tell(w->run->spec->crew, f, sizeof *f, "the new version", err));
@@ -345,7 +348,8 @@ static enum status compare_with(const struct work *w, const char *stand_in, stru
     return st;
 }
 
-/* A served version that has counted today's test would know its outcomes. */
+/* Runs the comparison. A served version that has counted today's test would know its outcomes, so a copy without
+ * those rows takes its place. */
 static enum status compare(const struct work *w, struct error *err)
 {
     char copy[PATH_MAX];
@@ -360,7 +364,8 @@ static enum status compare(const struct work *w, struct error *err)
     return st;
 }
 
-/* With other settings, the scoring itself warns that the counters start at zero. */
+/* Warns that the comparison lacks the counters' states. With other settings, the scoring itself warns that the
+ * counters start at zero. */
 static void warn_of_missing_states(const struct work *w)
 {
     const struct settings *s = w->settings;
@@ -371,7 +376,7 @@ static void warn_of_missing_states(const struct work *w)
                  "of data.train; if these lack earlier days, remove publish.with_counters");
 }
 
-/* Leader. `compared` is the outcome of compare(). */
+/* Stores the comparison's verdict, at the leader. `compared` is the outcome of compare(). */
 static enum status store_verdict(struct work *w, enum status compared, struct error *err)
 {
     struct buffer text = {0};
@@ -400,7 +405,8 @@ static enum status share_outcome(const struct work *w, enum status mine, struct 
     return crew_tell(w->run->spec->crew, &w->p->outcome, sizeof w->p->outcome, "the verdict", err);
 }
 
-/* Collective. `counts_test` is what the leader's `work` gives stage(), since the others read the same files. */
+/* Runs the leader's staging `work`. Collective. `counts_test` is what that gives stage(), since the other workers
+ * read the same files. */
 static enum status lead_staging(struct work *w, packing_work *work, bool counts_test, struct error *err)
 {
     const bool attaches = counts_test && !leads(w->run);

@@ -18,13 +18,13 @@
 enum promotion_outcome { PROMOTION_PUBLISHED, PROMOTION_UNCHANGED, PROMOTION_WORSE };
 
 struct promotion {
-    /* These are borrowed. */
+    /* `options`, `run_args`, `job` and `runs` are borrowed. */
     const struct retrain_options *options;
     const struct common_args *run_args; /* that gave the job its settings */
     struct job *job;
     struct run_series *runs;      /* open at the leader */
     struct scratch_facts scratch; /* at the leader */
-    /* It replaces the training's listener, because no plan covers the comparison. */
+    /* The listener that replaces the training's, because no memory plan covers the comparison. */
     memory_listener *memory_listener;
 
     /* A failure that all workers know of. It does not make the training a failed one. */

@@ -17,7 +17,7 @@
 
 struct reissue {
     const struct run_series *runs;
-    const char *run; /* that is exported */
+    const char *run; /* the run that is exported */
     struct ckpt *ckpt;
     struct erasure_model model;
     struct catalogue *catalogue; /* NULL without a retrieval task */
@@ -41,7 +41,7 @@ static enum status take_tables(struct reissue *g, const struct mtps_model *versi
     return served_tables_make(&spec, &g->tables, err);
 }
 
-/* A model without side tables needs nothing from its version, so that may be damaged. */
+/* Opens the served version. A model without side tables needs nothing from it, so it may then be damaged. */
 static enum status open_served(struct reissue *g, bool removes, struct error *err)
 {
     const enum status st = from_bundle_open(g->runs->options->publish, MTPS_MMAP, &(struct common_args){0}, &g->served,
@@ -52,7 +52,7 @@ static enum status open_served(struct reissue *g, bool removes, struct error *er
     return take_tables(g, g->served, removes, err);
 }
 
-/* Only a reissue names an erasure. */
+/* Returns the mark of the erasure that the version has, or 0. Only a reissue names one. */
 static uint64_t erasure_of(const struct mtps_model *version)
 {
     uint64_t mark;
@@ -119,7 +119,7 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     return collect_counted(g, test, err);
 }
 
-/* The removals matter more than the newest counts. */
+/* Exports the run with its counted test rows, or else without them: the removals matter more than the newest counts. */
 static enum status export_with_counted(struct reissue *g, const struct export_spec *plain, struct export_result *out,
                                        struct error *err)
 {

@@ -6,12 +6,12 @@
 
 #include "cli/retrain/runs.h"
 
-/* Leader, once the folder of versions is free. *version is the new one, or 0 if none was due.
- * A broken table of items is an error, but the erasures are published all the same. */
+/* Publishes a reissue if one is due. The leader calls it once the folder of versions is free. *version is the new
+ * one, or 0 if none was due. A broken table of items is an error, but the erasures are published all the same. */
 enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct error *err) MUST_USE;
 
-/* Leader, once this command has published the version `newest`. The earlier versions that have erased ids are reissued
- * under their own numbers, so that a rollback still finds them. Those whose runs are gone are deleted. */
+/* Reissues the earlier versions that have erased ids, under their own numbers, so that a rollback still finds them.
+ * Those whose runs are gone are deleted. The leader calls it once this command has published the version `newest`. */
 void reissue_earlier(const struct run_series *r, uint64_t newest);
 
 /* Leader. Exports the served run into `dir` without the rows of --count-test. This copy stands in for the

@@ -78,7 +78,7 @@ static enum status begin_sets(struct retrain_config *c, struct common_args *out,
     return ST_OK;
 }
 
-/* A NULL text is a failed allocation, which the arena remembers. */
+/* Appends the assignment of a text to a key. A NULL text is a failed allocation, which the arena remembers. */
 static void add_text(struct arena *a, struct common_args *to, const char *key, const char *text)
 {
     char *set = text ? arena_take(a, settings_assign_bytes(key, text), 1) : NULL;
@@ -87,7 +87,8 @@ static void add_text(struct arena *a, struct common_args *to, const char *key, c
     to->sets[to->n_sets++] = set;
 }
 
-/* The keys under hot_start may be meant for the later days, and are refused without a source. */
+/* Loads the user's configuration. Its keys under hot_start may be meant for the later days, and would be refused
+ * without a source. */
 static enum status load_written(struct retrain_config *c, struct error *err)
 {
     struct common_args args;
@@ -126,7 +127,8 @@ void retrain_config_close(struct retrain_config *c)
     arena_close(&c->arena);
 }
 
-/* A mode that stands beside a source of its own says how the first day loads that source. */
+/* Makes the run a hot start from the served one. A mode that stands beside a source of its own says only how the
+ * first day loads that source. */
 static void start_from_served(struct retrain_config *c, const char *served, struct common_args *args)
 {
     const struct settings *s = c->written;

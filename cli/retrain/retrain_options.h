@@ -5,8 +5,8 @@
 #include "cli/cli.h"
 #include "common/base/mem.h"
 
-/* mpirun ends with 1 when it fails itself. So a caller that may start the job through mpirun passes this
- * option, and a worse model then gives the second code. */
+/* The option that makes a worse model give RETRAIN_EXIT_WORSE_LAUNCHED. A caller that may start the job through
+ * mpirun passes it, because mpirun ends with 1 when it fails itself. */
 #define RETRAIN_LAUNCHED_OPTION "launched"
 enum { RETRAIN_EXIT_WORSE = 1, RETRAIN_EXIT_WORSE_LAUNCHED = 79 };
 
@@ -27,13 +27,13 @@ static inline int retrain_exit_worse(const struct retrain_options *o)
 struct retrain_config {
     struct retrain_options options;
     struct settings *written;
-    /* The file follows a log until it is idle. An ordinary training on those files takes its place. */
+    /* Whether the file follows a log until it is idle. An ordinary training on those files then takes its place. */
     bool replaces_following;
     bool lacks_source; /* it has keys under hot_start, but nothing to start from */
     struct arena arena;
 };
 
-/* Reads no data. Close *out also after a failure. */
+/* Parses the command line and loads the configuration, but reads no data. Close *out also after a failure. */
 enum status retrain_config_read(int argc, char **argv, struct retrain_config *out, struct error *err) MUST_USE;
 void retrain_config_close(struct retrain_config *c);
 

@@ -8,7 +8,7 @@
 #include "common/base/status.h"
 
 enum status run_note_write(const char *dir, const char *name, const char *text, struct error *err) MUST_USE;
-/* NULL if the note cannot be read. The caller frees it. */
+/* Returns the text of a note, which the caller frees, or NULL if it cannot be read. */
 char *run_note_read(const char *dir, const char *name);
 bool run_note_begins_with(const char *dir, const char *name, const char *text);
 

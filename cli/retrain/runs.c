@@ -66,7 +66,7 @@ static bool is_own_run(const char *run)
     return is_own;
 }
 
-/* The rename comes first, because a run that has lost only its notes would stay for ever. */
+/* Removes a run. It is renamed first, because a run that has lost only its notes would stay for ever. */
 static enum status remove_run(const struct run_series *r, const char *run, struct error *err)
 {
     char aside[PATH_MAX];
@@ -101,7 +101,7 @@ static enum status link_to_current(const struct run_series *r, const char *name,
     return file_fsync(r->options->runs, err);
 }
 
-/* `out` is empty if there is no such link. */
+/* Gives the run that a link leads to. `out` is empty if there is no such link. */
 static void follow_link(const struct run_series *r, const char *name, char out[PATH_MAX])
 {
     char path[PATH_MAX], target[LONGEST_NAME] = "";
@@ -245,7 +245,8 @@ static const char *name_reissue(char out[NOTE_SIZE], uint64_t version)
     return out;
 }
 
-/* After a rollback, an export may take the number of a reissue. */
+/* Whether the version has another id than the run's reissue of that number. After a rollback, an export may take the
+ * number of a reissue. */
 static bool has_other_id(const char *run, const struct served_version *v)
 {
     char name[NOTE_SIZE];
@@ -349,7 +350,7 @@ static enum status find_live(struct run_series *r, const struct served_version *
     return ST_OK;
 }
 
-/* The source becomes the newest published run before it that is whole, if there is one. */
+/* Replaces a damaged source by the newest published run before it that is whole, if there is one. */
 static enum status avoid_damaged(struct run_series *r, struct error *err)
 {
     r->is_unverified = false;
@@ -396,7 +397,8 @@ static enum status check_erasures(struct run_series *r, struct error *err)
     return st;
 }
 
-/* Without the run of the served version, the source is the newest run that was published before it, if there is one. */
+/* Makes the newest run that was published before the served version the source, if there is one. It is for a version
+ * whose own run is gone. */
 static enum status find_ancestor(struct run_series *r, struct error *err)
 {
     for (uint64_t number = UINT64_MAX;;) {
@@ -408,8 +410,8 @@ static enum status find_ancestor(struct run_series *r, struct error *err)
     }
 }
 
-/* Users roll back by removing the newest version, and its run must then not live on in later
- * models. The link `served` stays, so that the same files do not publish that run again. */
+/* Chooses the run that a new one starts from. Users roll back by removing the newest version, and its run must then
+ * not live on in later models. The link `served` stays, so that the same files do not publish that run again. */
 static enum status choose_source(struct run_series *r, struct error *err)
 {
     struct served_version newest;
@@ -463,7 +465,8 @@ static void warn_of_source(const struct run_series *r)
 
 /* ---- opening ---- */
 
-/* Some ways of copying, such as `scp -r`, replace a link by the folder that it leads to. */
+/* Checks that a link is still a link. Some ways of copying, such as `scp -r`, replace it by the folder that it leads
+ * to. */
 static enum status check_link(const struct run_series *r, const char *name, struct error *err)
 {
     char path[PATH_MAX];
@@ -477,8 +480,8 @@ static enum status check_link(const struct run_series *r, const char *name, stru
         "if a copy has replaced the links `current` and `served`, remove both; otherwise use another --runs");
 }
 
-/* Two commands at a time would both continue from the same model. The file is the one that earlier
- * releases lock, so that they are kept out too. */
+/* Locks the folder, since two commands at a time would both continue from the same model. The file is the one that
+ * earlier releases lock, so that they are kept out too. */
 static enum status take_lock(struct run_series *r, struct error *err)
 {
     TRY(file_mkdirs(r->options->runs, err));
@@ -490,8 +493,8 @@ static enum status take_lock(struct run_series *r, struct error *err)
     return error_hint(err, st, "wait for it to finish");
 }
 
-/* A log that has grown is recognised without preparing it for the last run. Objects count as empty, and
- * the training reports missing files. */
+/* Notes the size and the number of the training files, which show that a log has grown without preparing it for the
+ * last run. Objects count as empty, and the training reports missing files. */
 static void measure_files(struct run_series *r, const struct source_cfg *source)
 {
     const char **files = NULL;
@@ -504,7 +507,7 @@ static void measure_files(struct run_series *r, const struct source_cfg *source)
     snprintf(r->train_bytes, sizeof r->train_bytes, "%" PRIu64 " in %zu\n", sum, n);
 }
 
-/* The files are known by their first bytes. The test reports any that cannot be read. */
+/* Sets r->test_name to a hash of the test files' first bytes. The test reports any file that cannot be read. */
 static void name_test(struct run_series *r, struct settings *s)
 {
     const char *pattern = r->options->test, **files = NULL;
@@ -530,7 +533,7 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
     return run_note_write(run, "settings", r->settings, err);
 }
 
-/* After an upgrade, the same command must still find the newest run and the served one. */
+/* Renews the notes of the newest run and the served one, so that the same command still finds them after an upgrade. */
 static enum status renew_notes(const struct run_series *r, struct retrain_config *c, struct error *err)
 {
     char newest[PATH_MAX];
@@ -583,7 +586,7 @@ static bool is_exported(const struct destination *d, uint64_t version)
     return presence_is_found(sums, "remove this old version yourself");
 }
 
-/* Only its id tells whose a version is, so one at an address is fetched. */
+/* Removes a version if this run has published it. Only its id tells that, so one at an address is fetched. */
 static enum status remove_if_of_run(const struct run_series *r, struct destination *d, uint64_t version,
                                     const char *run, struct error *err)
 {
@@ -594,7 +597,8 @@ static enum status remove_if_of_run(const struct run_series *r, struct destinati
     return is_own ? destination_remove(d, version, err) : ST_OK;
 }
 
-/* publish.keep spares exported versions, and these may have users who are erased later. */
+/* Removes the run's reissued versions. publish.keep spares exported versions, and these may have users who are
+ * erased later. */
 static enum status remove_reissues(const struct run_series *r, const char *run, struct error *err)
 {
     struct destination d;
@@ -629,7 +633,7 @@ const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX])
     return NULL;
 }
 
-/* The run that is about to begin counts among those that are kept. */
+/* Removes the runs beyond --keep. The run that is about to begin counts among those that are kept. */
 static enum status remove_old(const struct run_series *r, struct error *err)
 {
     char run[PATH_MAX], path[PATH_MAX], room[PATH_MAX];
@@ -741,7 +745,8 @@ static bool has_other_source(const struct run_series *r)
     return !is_same;
 }
 
-/* A damaged run cannot resume. One that was stopped before an erasure would go on to learn those ids again. */
+/* Whether the current run must not resume: it is damaged, or it was stopped before an erasure, and would learn those
+ * ids again. */
 static bool cannot_go_on(const struct run_series *r)
 {
     char result[PATH_MAX], *path;
@@ -765,7 +770,8 @@ static bool seems_to_be_todays(const struct run_series *r)
             (is_published_here(r, r->current) && older_run_differs_in_spelling(r->current, r->config)));
 }
 
-/* An unfinished run will store today's spelling of its paths in its checkpoints, so its note gets today's hash. */
+/* Prepares the current run to resume. An unfinished one will store today's spelling of its paths in its checkpoints,
+ * so its note gets today's hash. */
 static enum status resume_current(const struct run_series *r, struct error *err)
 {
     char result[PATH_MAX];
@@ -781,7 +787,7 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
         TRY(step_back(r, &r->number, err));
         path_of_run(r->current, r, r->number);
         const bool is_todays = seems_to_be_todays(r);
-        /* A run that resumes does not load its source, and may have begun from a stand-in. */
+        /* A run that resumes does not load its source, and may have begun from a substitute for a damaged one. */
         if (is_todays) TRY(verify_source(r, err));
         if (is_todays && !has_other_source(r) && !cannot_go_on(r)) return resume_current(r, err);
         if (!r->number || !is_abandoned(r)) break;
@@ -794,7 +800,7 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
 
 /* ---- for other commands ---- */
 
-/* `series` gets the folder above the run. */
+/* Whether the run is one of a series of `mtps retrain`. `series` gets the folder above the run. */
 static bool is_in_series(const char *run, char series[PATH_MAX])
 {
     char path[PATH_MAX];

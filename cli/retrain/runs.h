@@ -32,24 +32,24 @@
 #define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
 #define RUNS_UNCOUNTED "uncounted" /* in a run, while it is compared: see reissue_without_test() */
 
-/* Callers may read the first five members, and `number`. */
+/* The opened folder of runs. Callers may read the first five members, and `number`. */
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
-    char served[PATH_MAX];  /* likewise; empty if no run has been published */
-    /* The run of the newest version, or empty. If that is damaged, `source` stands in for it. */
+    char served[PATH_MAX];  /* the served run's directory; empty if none has been published */
+    /* The run of the newest version, or empty. If that is damaged, `source` takes its place. */
     char live[PATH_MAX];
-    /* What a new run takes its erasures from, and with --hot its model. It is an earlier run than
-     * `served` after a rollback, or if that is damaged. */
+    /* The run that a new one takes its erasures from, and with --hot its model. It is an earlier run than `served`
+     * after a rollback, or if that is damaged. */
     char source[PATH_MAX];
-    uint64_t version; /* the newest at --publish */
+    uint64_t version; /* the newest version at --publish */
 
     const struct retrain_options *options;                        /* borrowed */
     struct retrain_config *config;                                /* borrowed */
     uint64_t number;                                              /* of the current run */
-    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's contents of those files */
+    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's contents of these files of a run */
     char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
     bool is_unverified;     /* the source's embedding rows are left to the hot start */
-    bool has_lost_source;   /* that has found them damaged */
+    bool has_lost_source;   /* the hot start has found the source's rows damaged */
     bool is_new;            /* this command has begun the current run */
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char *own_source; /* the model that the configuration names for the first day, or "" */
@@ -57,8 +57,8 @@ struct run_series {
     struct lock *lock; /* or NULL */
 };
 
-/* ST_BUSY if another command has the folder. Without --force, ST_NOINPUT if the run with the erasures cannot be read.
- * *r is zeroed before, and is closed also after a failure. */
+/* Opens and locks the folder of runs. ST_BUSY if another command has it. Without --force, ST_NOINPUT if the run with
+ * the erasures cannot be read. *r is zeroed before, and is closed also after a failure. */
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
@@ -66,7 +66,8 @@ void runs_close(struct run_series *r);
  * another. Only the training can tell for sure whether the run resumes, or whether its source is whole. So unless
  * the choice is final, runs_begin() follows if the training refuses with ST_MISMATCH. */
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err) MUST_USE;
-/* For a training that has failed on a file. Returns whether the source is damaged, and has given way to another. */
+/* Replaces the source if it is damaged, after a training has failed on a file. Returns whether it has given way to
+ * another. */
 bool runs_replace_damaged_source(struct run_series *r);
 /* Begins the next run. If that would be refused just as the last one was, it returns ST_MISMATCH and leaves the
  * training's error in *err. */
@@ -78,7 +79,8 @@ enum status runs_begin_another(struct run_series *r, struct error *err) MUST_USE
 /* Whether --hot has trained the run with this number from scratch (from_scratch.h), which its decisions say. */
 #define RUNS_FROM_SCRATCH "retrain.from_scratch"
 bool runs_is_from_scratch(const struct run_series *r, uint64_t number);
-/* False if its test or its input was broken, or if it was rolled back, which says nothing about its model. */
+/* Whether the run's model was refused as worse. False if its test or its input was broken, or if it was rolled back,
+ * which says nothing about its model. */
 bool runs_was_worse(const struct run_series *r, uint64_t number);
 /* The number of runs after the source, with the current one. */
 uint64_t runs_since_source(const struct run_series *r);
@@ -92,7 +94,7 @@ bool runs_served_is_unchanged(const struct run_series *r);
 /* The newest version at --publish. Its number is 0 if there is none, and at an address it has no id. */
 enum status runs_find_version(const struct run_series *r, struct served_version *out, struct error *err) MUST_USE;
 
-/* These come before and after the current run's version is published. */
+/* Record the publication of the current run's version: runs_announce() before it, and runs_mark_served() after it. */
 enum status runs_announce(const struct run_series *r, const struct served_version *version, struct error *err) MUST_USE;
 enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
 
@@ -100,14 +102,14 @@ enum status runs_mark_served(const struct run_series *r, struct error *err) MUST
 uint64_t runs_next_reissue(const struct run_series *r);
 /* Notes that a version is a reissue of the run, before it is written. */
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
-/* Adds its id, once it is written. */
+/* Notes the id of a reissued version, once it is written. */
 enum status runs_note_reissue(const char *run, uint64_t version, const char *id, struct error *err) MUST_USE;
 /* Finds the run that has published or reissued a version of --publish, which `d` has fetched. */
 struct destination;
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 
-/* An erasure also covers the rows that were only tested before it, which a later night will learn. These
- * note the time of the current run's latest test row, and give the latest of all runs, or NaN. */
+/* Note the time of the current run's latest test row, and give the latest of all runs, or NaN. An erasure also
+ * covers the rows that were only tested before it, which a later retraining will learn. */
 enum status runs_note_test(const struct run_series *r, double last, struct error *err) MUST_USE;
 double runs_tested_until(const struct run_series *r);
 /* Whether today's test files seem to be those of an earlier run, so that they have not joined the log yet; and
@@ -126,7 +128,7 @@ enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *a
 /* Removes the prepared data that this command has not used. Trouble is a warning. */
 void runs_trim_cache(const struct run_series *r);
 
-/* Gives `out`. The path fits if `dir` is one of the folders above. */
+/* Writes dir/name to `out`, and returns that. The path fits if `dir` is the folder of runs or one of its runs. */
 const char *runs_path(char out[PATH_MAX], const char *dir, const char *name);
 
 #endif

@@ -16,7 +16,7 @@ struct table_work {
     bool lists_items;
     struct raw_join *listed; /* today's keys; NULL if the files cannot be read */
     bool is_whole;
-    struct raw_join *unfiltered; /* the same without `where`, or NULL */
+    struct raw_join *unfiltered; /* today's keys without `where`, or NULL */
     size_t n_hidden;             /* served keys that only `where` drops */
     struct key_set viewed;       /* items that stay in the catalogue without a row */
 };
@@ -44,7 +44,7 @@ static bool is_hidden(const struct table_work *t, uint64_t key)
     return has_key(t->unfiltered, key) && !has_key(t->listed, key);
 }
 
-/* If `where` hides most keys, its column is probably broken. */
+/* Counts the served keys that only `where` drops. If it hides most, its column is probably broken. */
 static void find_hidden(struct table_work *t)
 {
     const struct lookup_keys *keys = &t->served->keys;
@@ -67,13 +67,14 @@ static size_t count_unlisted(const struct table_work *t)
     return n;
 }
 
-/* A tiny table may always lose one key. */
+/* Whether a table has lost so many keys that it may be cut off. A tiny table may always lose one. */
 static bool has_shrunk(size_t before, size_t now)
 {
     return now + 1 < before && side_watch_may_be_cut(before, now);
 }
 
-/* Short-lived items leave in great numbers, but others take their places. If most leave, their spelling has changed. */
+/* Gives ST_DATA if the table of items looks broken. Short-lived items leave in great numbers, but others take their
+ * places. If most leave, their spelling has changed. */
 static enum status check_whole(const struct table_work *t, struct error *err)
 {
     const struct lookup_keys *keys = &t->served->keys;
@@ -103,7 +104,8 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
-/* A version has only the hash of a key of several columns, which cannot tell whether it has an erased id. */
+/* Warns that the rows kept of a broken table may have erased ids. A version has only the hash of a key of several
+ * columns, which cannot tell. */
 static void warn_of_kept_rows(const struct table_work *t)
 {
     const size_t n = count_unlisted(t) - t->n_hidden;
@@ -188,7 +190,7 @@ static enum status take_table(const struct served_tables_spec *spec, size_t join
     return st;
 }
 
-/* A run that stands in for a damaged one may have other joins than the version. */
+/* Whether the version has this side table. A run that replaces a damaged one may have other joins than the version. */
 static bool has_table(const struct mtps_model *m, size_t join, const struct join_cfg *cfg)
 {
     const struct data_cfg *data = &m->settings->data;

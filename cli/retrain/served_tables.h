@@ -23,9 +23,9 @@ struct served_tables_spec {
     const struct mtps_model *served;
     const struct data_cfg *data; /* of the run that is exported */
     bool removes;                /* otherwise no file is read */
-    struct erased_ids erased;    /* since that run was trained */
+    struct erased_ids erased;    /* the ids erased since that run was trained */
 };
-/* Close out->arena also after a failure. */
+/* Makes the side tables of a reissue. Close out->arena also after a failure. */
 enum status served_tables_make(const struct served_tables_spec *spec, struct served_tables *out,
                                struct error *err) MUST_USE;
 

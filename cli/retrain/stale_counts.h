@@ -1,4 +1,4 @@
-/* With --count-test, the test files are an input of the served version too (counted.h). */
+/* Detects changed test files, which with --count-test are an input of the served version too (counted.h). */
 #ifndef MTPS_CLI_RETRAIN_STALE_COUNTS_H
 #define MTPS_CLI_RETRAIN_STALE_COUNTS_H
 

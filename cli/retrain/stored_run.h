@@ -6,16 +6,16 @@
 
 #include "common/base/status.h"
 
-/* False only if the run is known to have no checkpoint. */
+/* Whether the run may have a checkpoint. False only if it is known to have none. */
 bool stored_run_may_have_checkpoint(const char *run_dir);
-/* Whether it has a usable checkpoint. The training reports any other failure, which may pass. */
+/* Whether the run has a usable checkpoint. The training reports any other failure, which may pass. */
 bool stored_run_is_whole(const char *run);
 /* Whether all but the embedding rows of a run are whole. A run that may be exported again for a removal (reissue.h)
  * does not count, because that also happens after a night that has loaded nothing. */
 bool stored_run_leaves_only_rows_to_verify(const char *run);
 bool stored_run_has_erased_ids(const char *run);
-/* ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does a whole one beside
- * other checkpoints that cannot be read. */
+/* Gives ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does a whole one
+ * beside other checkpoints that cannot be read. */
 enum status stored_run_check_readable(const char *run, struct error *err) MUST_USE;
 
 #endif

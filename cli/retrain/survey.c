@@ -36,13 +36,13 @@ struct sample {
     double stride, negative_weight; /* a row stands for so many */
     double *times, *weights;        /* [n] */
     float *labels;                  /* [n, n_tasks]; NaN if there is none */
-    float *row_weights;             /* NULL, or likewise for the rows that are read */
-    double *sorted;                 /* [n_timed] */
+    float *row_weights;             /* NULL, or [n, n_tasks] for the rows that are read */
+    double *sorted;                 /* [n_timed] the finite times */
     size_t n_timed;
     struct row_expr time;
 };
 
-/* The row's labels are in place. */
+/* Completes the sample's next row, whose labels are in place, with its time and weight. */
 static void finish_row(struct sample *to, double time)
 {
     const struct negatives_cfg *negatives = &to->session->spec.settings->data.negatives;
@@ -120,7 +120,7 @@ struct label_sums {
     double n, weight, labels, nonzero;
 };
 
-/* Of those rows that lie in the period. */
+/* Sums a task's labels over those of the rows that lie in the period. */
 static struct label_sums sum_labels(const struct sample *s, size_t task, struct range rows, struct time_span period)
 {
     struct label_sums sums = {0};
@@ -135,14 +135,15 @@ static struct label_sums sum_labels(const struct sample *s, size_t task, struct 
     return sums;
 }
 
-/* NaN if the rows are too few. */
+/* Returns a task's mean label over the rows in the period, or NaN if they are too few. */
 static double mean_label(const struct sample *s, size_t task, struct range rows, struct time_span period)
 {
     const struct label_sums sums = sum_labels(s, task, rows, period);
     return sums.n >= EVIDENCE_LEAST_ROWS ? sums.labels / sums.weight : (double)NAN;
 }
 
-/* As in struct label_arrival. */
+/* Returns the task's boost, as struct label_arrival defines it: the mean row_weight of the labels, over that of the
+ * rows whose label is 0. */
 static double boost_of(const struct sample *s, size_t task, struct range rows)
 {
     double labels = 0, weighted_labels = 0, n_zeros = 0, weighted_zeros = 0;
@@ -164,12 +165,12 @@ static double boost_of(const struct sample *s, size_t task, struct range rows)
 struct survey {
     const struct settings *settings;
     struct sample log, test;
-    struct time_span period; /* of most test rows */
-    json_t *tests;           /* the earlier ones, the oldest first */
+    struct time_span period; /* the period of most test rows */
+    json_t *tests;           /* the earlier tests, the oldest first */
 };
 
-/* Devices whose clocks are ahead put a thin tail of rows into the test's period. The log really goes on into a part
- * of that period only if it has half as many rows there as the test. */
+/* Returns the time at which the log really ends. Devices whose clocks are ahead put a thin tail of rows into the
+ * test's period. The log goes on into a part of that period only if it has half as many rows there as the test. */
 static double find_log_end(const struct survey *v)
 {
     const struct sample *log = &v->log, *test = &v->test;
@@ -199,7 +200,7 @@ static struct time_span period_of(const json_t *test)
 
 enum task_names { NAMES_OF_TONIGHT, NAMES_OF_SERVED };
 
-/* `values` has a number for each task. Copies that of each renamed task to its other name. */
+/* Copies the number of each renamed task in `values` to the task's other name. */
 static void copy_to_other_names(json_t *values, const struct settings *s, const struct settings *served,
                                 enum task_names to)
 {
@@ -248,7 +249,8 @@ static bool is_same_test(const json_t *a, const json_t *b)
                                        : json_equal(json_object_get(a, "labels"), json_object_get(b, "labels")));
 }
 
-/* A number that is not finite is left out. */
+/* Describes the current test as JSON, with its rows, period and mean labels. A number that is not finite is left
+ * out. */
 static json_t *describe_test(const struct survey *v)
 {
     json_t *labels = json_object();
@@ -259,8 +261,8 @@ static json_t *describe_test(const struct survey *v)
                      json_real(v->period.first), "last", json_real(v->period.last), "labels", labels, "arrived");
 }
 
-/* Without times, only the last test can be found: it is the end of the log. Unread files are unchanged, so their
- * tests keep what an earlier night has found. */
+/* Finds an earlier test's rows in the log, for their labels there. Without times, only the last test can be found:
+ * it is the end of the log. Unread files are unchanged, so their tests keep what an earlier retraining has found. */
 static void look_up_test(const struct survey *v, json_t *test, bool is_last)
 {
     const struct time_span period = period_of(test);
@@ -315,7 +317,7 @@ static double share_arrived(const struct survey *v, size_t task, double from)
     return arrival_share(&a);
 }
 
-/* Takes tonight's description. */
+/* Finds how complete the test's labels are. It takes ownership of `tonight`, the current test's description. */
 static enum status survey_labels(struct survey *v, json_t *tonight, struct test_facts *out, struct error *err)
 {
     for (size_t i = json_array_size(v->tests); i--;)
@@ -337,8 +339,8 @@ static struct point rate_of(struct label_sums sums, bool is_binary)
                           .rows = (float)sums.n};
 }
 
-/* Tonight's test is the last of v->tests. They store means, so a regression task's rates are estimated from
- * the size of the log's labels. */
+/* Returns a task's label rates in the tests, of which the current one is the last of v->tests. They store means, so
+ * a regression task's rates are estimated from the size of the log's labels. */
 static struct label_rates rates_of(const struct survey *v, size_t task)
 {
     const struct sample *log = &v->log;
@@ -362,7 +364,7 @@ static struct label_rates rates_of(const struct survey *v, size_t task)
     return r;
 }
 
-/* Describes the loss in *why, and warns of rates that have only fallen. */
+/* Judges whether a task has lost its labels, which *why then describes. Warns of rates that have only fallen. */
 static enum label_loss find_lost_labels(const struct survey *v, const char *test, struct error *why)
 {
     const struct settings *s = v->settings;
@@ -398,7 +400,8 @@ static enum status refuse(const struct settings *s, const struct error *why, str
     return ST_DATA;
 }
 
-/* A test with equal labels is not remembered, so that a long outage does not become the norm. */
+/* Checks the current test, and adds it to the file. A test with equal labels is not remembered, so that a long
+ * outage does not become the norm. */
 static enum status check_and_remember(const struct survey *v, const struct run_series *runs, struct error *err)
 {
     struct error why = {0};

@@ -10,18 +10,19 @@
 #include "cli/retrain/runs.h"
 #include "worker/session/session.h"
 
-/* Leader, while s->eval has the test rows. Adds tonight's test to the file. ST_DATA if the test cannot
- * judge the model, because both have lost a task's labels (lost_labels.h), or if a side table looks broken (broken_tables.h). */
+/* Surveys the current test, and adds it to the file `tests`. The leader calls it while s->eval has the test rows.
+ * ST_DATA if the test cannot judge the model, because both have lost a task's labels (lost_labels.h), or if a side
+ * table looks broken (broken_tables.h). */
 enum status survey_test(const struct session *s, const struct run_series *runs, struct test_facts *out,
                         struct error *err) MUST_USE;
 
-/* Leader, once the new model has passed the comparison, which gave signals[FACTS_TASKS]. Adds them to tonight's test.
+/* Adds the comparison's signals[FACTS_TASKS] to the current test. The leader calls it once the new model has passed.
  * ST_DATA if the labels seem to be on the wrong rows (misplaced_labels.h). */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err) MUST_USE;
 
-/* Leader, once the new model is published, and before its run is marked as served. Gives the tasks in the file the
- * names that hot_start.rename has given them. */
+/* Gives the tasks in the file `tests` the names that hot_start.rename has given them. The leader calls it once the
+ * new model is published, and before its run is marked as served. */
 enum status survey_rename_tasks(const struct settings *s, const struct run_series *runs, struct error *err) MUST_USE;
 
 #endif

@@ -1,19 +1,19 @@
-/* Stand-ins for the rows of the files that a run with counters leaves unread, so that the checks of a night see the
+/* Synthetic rows for the files that a run with counters leaves unread, so that the checks of a retraining see the
  * whole log. They have the times, and the shares of labelled and positive rows, that the record of learnt rows has. */
 #ifndef MTPS_CLI_RETRAIN_UNREAD_ROWS_H
 #define MTPS_CLI_RETRAIN_UNREAD_ROWS_H
 
 #include "data/prepared/learnt/slots.h"
 
-/* A zeroed struct has no rows. */
+/* An iterator over the synthetic rows. A zeroed struct has none. */
 struct unread_rows {
     const struct learnt_slots *record;
     const double *sizes; /* by task: the value of a positive label, which the record lacks */
     uint64_t n;
-    uint64_t n_given, slot, row; /* the last counts within the slot */
+    uint64_t n_given, slot, row; /* `row` counts within the slot */
 };
 
-/* Borrows both. The sizes may be filled in later. */
+/* Returns an iterator that borrows both arguments. The sizes may be filled in later. */
 struct unread_rows unread_rows_of(const struct learnt_slots *record, const double *sizes);
 double unread_rows_positive_share(const struct unread_rows *u, size_t task);
 /* Gives the time and the labels of the next row, which must exist, and moves on by `stride` rows. */

@@ -6,12 +6,12 @@
 
 #include "serve/infer/loaded.h"
 
-/* The two ways add up in other orders. */
+/* The allowed difference between a list's score and that of the whole row, which add up in other orders. */
 #define LISTS_PROMISE 1e-4
 
-/* A zeroed struct is ready. */
+/* The outcome of the lists that were checked so far. A zeroed struct is ready. */
 struct lists_compared {
-    uint64_t lists, items; /* that were checked; of the catalogue */
+    uint64_t lists, items; /* lists that were checked; items of the catalogue */
     double most;           /* the largest difference, relative to a score beyond 1 */
 };
 

@@ -13,12 +13,12 @@
 
 #include <math.h>
 
-/* Zeroed, it has no group. */
+/* The sums over groups from which a change and its error follow. A zeroed struct has no group. */
 struct change_sums {
     double n, w, wd, ww, wwd, wwdd;
 };
 
-/* Both are NaN with fewer than two groups. */
+/* A metric's change and its standard error. Both are NaN with fewer than two groups. */
 struct change {
     double mean, error;
 };

@@ -90,7 +90,7 @@ static const char *const split_names[N_SPLITS] = {"valid", "eval"};
 struct weights {
     const struct args *args;
     struct settings *settings;
-    char *ckpt; /* its folder */
+    char *ckpt; /* the checkpoint's folder */
     struct goal goal;
     struct stored_scores rows[N_SPLITS];
     size_t n_splits;
@@ -98,7 +98,8 @@ struct weights {
     struct arena arena;
 };
 
-/* RUN/weights for RUN/checkpoints/STEP. A checkpoint elsewhere has it in the current folder. */
+/* Returns the default output folder: RUN/weights for RUN/checkpoints/STEP. A checkpoint elsewhere has it in the
+ * current folder. */
 static const char *usual_folder(struct weights *w)
 {
     static const char inner[] = RUN_CHECKPOINTS "/step-";
@@ -173,8 +174,8 @@ static enum status get_rows(struct weights *w, struct job *j, bool *scored, stru
     return st == ST_OK && *scored ? score_rows_once(w, j, err) : st;
 }
 
-/* The search does not need the files, so a failure is only a warning. In place of a damaged
- * checkpoint an older one was scored, and the key would name the wrong one. */
+/* Stores the scores for later searches; a failure is only a warning. Nothing is stored for a damaged checkpoint,
+ * since an older one was scored, and the key would name the wrong one. */
 static void store_rows(const struct weights *w)
 {
     struct error why;
@@ -223,7 +224,8 @@ static void weights_close(struct weights *w)
     arena_close(&w->arena);
 }
 
-/* All ranks must hear of an earlier failure, so that is passed on as `st` and `err`. */
+/* Scores the rows and searches the weights, and returns the exit code. All ranks must hear of an earlier failure, so
+ * that is passed on as `st` and `err`. */
 static int search_weights(struct weights *w, enum status st, struct error *err)
 {
     struct job job;

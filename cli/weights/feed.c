@@ -11,12 +11,12 @@
 #include "worker/publish/served_recall.h"
 #include "worker/session/signals.h"
 
-enum { MOST_ROWS = 1 << 20 }; /* beyond these, a sample of the users is read */
+enum { MOST_ROWS = 1 << 20 }; /* beyond so many rows, a sample of the users is read */
 
 struct feed {
     struct settings *settings;
     const char *ckpt;
-    char *first_training; /* its checkpoint, or NULL */
+    char *first_training; /* the first training's checkpoint, or NULL */
     struct summands blend;
     struct list_recall_spec lists;
     struct blend_fit fit;
@@ -42,7 +42,7 @@ static enum status hint_at_rows(enum status st, struct error *err)
                       "name later rows than the model has learnt: --set data.holdout=null --set data.eval=FILE");
 }
 
-/* A run with data.holdout has learnt those rows, so its first training stands in for it. */
+/* Chooses the model to fit on. A run with data.holdout has learnt those rows, so its first training takes its place. */
 static enum status find_model(struct feed *f, struct error *err)
 {
     if (f->settings->data.eval.files.n) return ST_OK;
@@ -99,8 +99,8 @@ static enum status goes_on(void *unused, struct error *err)
     return signals_stopping() ? error_set(err, ST_STOPPED, "the job was asked to stop") : ST_OK;
 }
 
-/* Rows that were cut out of a learnt file show only in their times. This is no error, since a split by
- * users has such times too. */
+/* Warns if many test rows are older than the newest training row, as when they were cut out of a learnt file. This
+ * is no error, since a split by users has such times too. */
 static void warn_of_early_rows(const struct feed *f)
 {
     if (f->first_training || f->fit.early <= LIST_MOST_EARLY) return;

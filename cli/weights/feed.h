@@ -9,7 +9,7 @@
 /* Whether the goal is a retrieval task, or the model has no other kind. Without a goal, it is the first one. */
 bool weights_are_of_feed(const struct goal_args *goal, const struct settings *s);
 
-/* The rest of the command, which returns its exit code. `s` and `ckpt` are what scoring_settings() has found. */
+/* Fits a feed's weights, and returns the command's exit code. `s` and `ckpt` are what scoring_settings() has found. */
 int weights_fit_feed(const struct scoring_args *scoring, const struct goal_args *goal, struct settings *s,
                      const char *ckpt);
 

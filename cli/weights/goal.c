@@ -9,7 +9,7 @@
 #include "common/kinds/loss.h"
 
 enum {
-    DEFAULT_REACH = 4, /* of a range, as a multiple of the configured value */
+    DEFAULT_REACH = 4, /* a default range's reach, as a multiple of the configured value */
     MOST_PANELS = 4    /* of the picture, when there is no constraint */
 };
 
@@ -156,7 +156,7 @@ static enum status make_measures(struct goal *g, const struct goal_args *a, stru
 
 /* ---- ranges ---- */
 
-/* VALUE, LOW:HIGH or LOW:HIGH:log. The text is cut up. */
+/* Parses a range: VALUE, LOW:HIGH or LOW:HIGH:log. The text is cut up. */
 static bool parse_ends(char *text, struct param_range *r)
 {
     char *high = strchr(text, ':');

@@ -27,12 +27,12 @@ struct measure {
     enum measure_kind kind;
     size_t k;    /* of nDCG */
     double sign; /* 1 if more is wanted, and -1 if less is */
-    /* A constraint asks for sign * change >= sign * bound. */
+    /* A constraint's bound: it asks for sign * change >= sign * bound. */
     double bound;
     bool relative; /* the bound is a share of the baseline's value */
 };
 
-/* Both ends are included. A parameter that is not searched has low == high. */
+/* The range in which a parameter is searched, with both ends included. One that is not searched has low == high. */
 struct param_range {
     double low, high;
     bool log;
@@ -56,10 +56,11 @@ struct goal {
     struct arena arena;
 };
 
-/* ST_USAGE without a goal, a named score, groups or validation rows, which goal_open() needs. */
+/* Gives ST_USAGE without a goal, a named score, groups or validation rows, which goal_open() needs. */
 enum status goal_check_keys(const struct goal_args *args, const struct settings *s, struct error *err) MUST_USE;
 
-/* ST_USAGE names the option that is wrong. Close the goal also after a failure. */
+/* Makes the goal from the command line. ST_USAGE names the option that is wrong. Close the goal also after a
+ * failure. */
 enum status goal_open(const struct goal_args *args, const struct settings *s, struct goal *out,
                       struct error *err) MUST_USE;
 void goal_close(struct goal *g);

@@ -8,7 +8,7 @@
 #include "model/metrics/metric_rank.h"
 
 struct group {
-    size_t first, n; /* its examples */
+    size_t first, n; /* the group's examples */
     size_t fold;
 };
 
@@ -165,7 +165,7 @@ static enum status add_row(struct groups *g, struct stored_row r, struct error *
     return ST_OK;
 }
 
-/* places[n] are sorted. */
+/* Copies the examples group by group, in the order of the sorted places[n]. */
 static enum status add_rows(struct groups *g, const struct stored_scores *rows, const struct place *places, size_t n,
                             struct error *err)
 {
@@ -223,7 +223,8 @@ static enum status measure_baseline(struct groups *g, struct error *err)
 #define MOVE_ROWS(table, width, to, from, n)                                                                           \
     memmove((table) + (to) * (width), (table) + (from) * (width), (n) * (width) * sizeof *(table))
 
-/* Most groups of a rare task have no positive, so this saves most of a trial's time. */
+/* Drops the groups that count in no measure. Most groups of a rare task have no positive, so this saves most of a
+ * trial's time. */
 static void drop_idle_groups(struct groups *g)
 {
     size_t n_groups = 0, n_rows = 0, width = g->n_measures;

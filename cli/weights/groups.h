@@ -9,7 +9,7 @@
 #include "cli/weights/goal.h"
 #include "cli/weights/stored_scores.h"
 
-/* Each group is in one fold, by the hash of its id. */
+/* The folds of cross-validation. Each group is in one, by the hash of its id. */
 enum { GROUPS_FOLDS = 10 };
 
 struct fold_sums {

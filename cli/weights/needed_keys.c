@@ -14,7 +14,7 @@ static const char *task_of_goal(const struct settings *s, const char *goal)
     return task;
 }
 
-/* Backticks let an expression read any name. */
+/* Appends a task's name for an expression. Backticks let that read any name. */
 static void put_task(struct buffer *b, const char *name)
 {
     const bool is_plain = !name[strspn(name, "abcdefghijklmnopqrstuvwxyz_")];

@@ -5,7 +5,7 @@
 #include "cli/hints/valid_rows.h"
 #include "cli/weights/goal.h"
 
-/* ST_USAGE for the first one that is missing. Where it can, the hint has a command that
+/* Gives ST_USAGE for the first key that the search needs and lacks. Where it can, the hint has a command that
  * supplies all of them. */
 enum status needed_keys_check(struct model_command command, const char *checkpoint, const struct goal_args *goal,
                               const struct settings *s, struct error *err) MUST_USE;

@@ -119,7 +119,7 @@ static struct svg_axis axis_of(struct extent e, double from, double to)
     return svg_axis_make(e.low - pad, e.high + pad, from, to, TICKS);
 }
 
-/* The axes show the front, the choice and the baseline. Trials far from those are left out. */
+/* Chooses the axes so that they show the front, the choice and the baseline. Trials far from those are left out. */
 static void make_axes(struct panel *p)
 {
     const struct search *s = p->search;
@@ -218,7 +218,7 @@ static void put_panel(struct panel *p, size_t top)
 
 /* ---- the file ---- */
 
-/* Gives the place of the next entry. */
+/* Draws an entry of the legend, and returns the x of the next one. */
 static int put_legend_entry(struct buffer *out, int x, const char *colour, const char *text)
 {
     buffer_printf(out, "<circle cx=\"%d\" cy=\"38\" r=\"4.5\" fill=\"%s\"/>", x + 5, colour);

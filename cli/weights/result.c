@@ -41,7 +41,7 @@ static void print_params(const struct search *s, const char *title, const char *
     buffer_close(&line);
 }
 
-/* The names of parameters need no escapes. */
+/* Prints the chosen weights as the "params" of a request. Their names need no escapes. */
 static void print_request(const struct search *s)
 {
     const struct pairs_cfg *params = &s->goal->settings->ranking.params;
@@ -195,7 +195,7 @@ static void warn_of_noise(const struct search *s)
                  m->name, s->valid[0].n_groups, c.mean, c.error);
 }
 
-/* A weight of 0 switches its part off, so that end of a range is no accident. */
+/* Warns of chosen weights at an end of their range. A weight of 0 switches its part off, so that end is no accident. */
 static void warn_of_ends(const struct search *s)
 {
     const struct pairs_cfg *params = &s->goal->settings->ranking.params;

@@ -6,9 +6,9 @@
 
 #include "cli/weights/search.h"
 
-/* `picture` is the path of the picture. */
+/* Prints the result as text. `picture` is the path of the picture. */
 void result_print(const struct search *s, const char *picture);
-/* A new reference, or NULL when out of memory. */
+/* Returns the result as JSON (a new reference), or NULL when out of memory. */
 json_t *result_json(const struct search *s, const char *picture);
 
 /* Logs what speaks against the chosen weights. */

@@ -17,7 +17,7 @@ enum {
 };
 /* The reach of the first round that closes in, as a share of a range, and its decay. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
-/* More than a half, so that some of the spread trials lie on the ends of each range. */
+/* The reach of the spread trials. It is more than a half, so that some lie on the ends of each range. */
 static const double SPREAD_REACH = 0.55;
 static const double PROGRESS_S = 5;
 
@@ -96,7 +96,8 @@ static size_t choose(const struct search *s, size_t n, size_t fold)
     return chosen;
 }
 
-/* Only the spread trials take part, because the places of the others depend on all folds. */
+/* Cross-validates the choice over the folds. Only the spread trials take part, because the places of the others
+ * depend on all folds. */
 static struct change cross_validate(const struct search *s, size_t n_spread)
 {
     struct change_sums unseen = {0};
@@ -107,8 +108,8 @@ static struct change cross_validate(const struct search *s, size_t n_spread)
 
 /* ---- placing trials ---- */
 
-/* Multiples of these steps, modulo 1, fill a cube of d dimensions evenly for any number of
- * points. They are the negative powers of the root of x^(d + 1) = x + 1. */
+/* Computes the steps whose multiples, modulo 1, fill a cube of d dimensions evenly for any number of points. They
+ * are the negative powers of the root of x^(d + 1) = x + 1. */
 static void make_steps(struct searching *w)
 {
     enum { ITERATIONS = 40 };
@@ -122,7 +123,8 @@ static void make_steps(struct searching *w)
     }
 }
 
-/* A weight acts by its order of magnitude, so points lie closer together near an end at 0. */
+/* Maps a point from 0 to 1 into the range. A weight acts by its order of magnitude, so points lie closer together
+ * near an end at 0. */
 static double exact_value_at(const struct param_range *r, double point)
 {
     if (r->log) return r->low * fmath_exp(point * fmath_log(r->high / r->low));
@@ -140,7 +142,7 @@ static double point_at(const struct param_range *r, double value)
     return (value - r->low) / (r->high - r->low);
 }
 
-/* Values are rounded before they are tried, so that the printed ones are short and exact. */
+/* Like exact_value_at(), but rounded before the value is tried, so that the printed ones are short and exact. */
 static double value_at(const struct param_range *r, double point)
 {
     enum { MOST_DIGITS = 15 };
@@ -154,8 +156,8 @@ static double value_at(const struct param_range *r, double point)
     return fmin(fmax(strtod(text, NULL), r->low), r->high);
 }
 
-/* The first trial has the configured weights, as far as the ranges allow. It wins a tie, so
- * that they stay unless others are better. */
+/* Adds the first trial, with the configured weights as far as the ranges allow. It wins a tie, so that they stay
+ * unless others are better. */
 static void add_configured(struct searching *w)
 {
     struct search *s = w->search;

@@ -26,7 +26,7 @@ struct search {
     double *params;         /* [n_trials, n_params] */
     struct fold_sums *sums; /* [n_trials, goal->n_tried] */
     double *bounds;         /* [goal->n_tried] of the constraints, as absolute changes */
-    /* If no trial meets the constraints, this is the one that comes closest. */
+    /* The chosen trial. If none meets the constraints, this is the one that comes closest. */
     size_t chosen;
     bool feasible;
     struct change cross_validated; /* of the goal */
@@ -34,8 +34,8 @@ struct search {
     struct arena arena;
 };
 
-/* The evaluation examples may be NULL, and have no part in the choice. ST_DATA if the goal or
- * a constraint has too few groups. Close the search also after a failure. */
+/* Runs the search. The evaluation examples may be NULL, and have no part in the choice. ST_DATA if the goal or a
+ * constraint has too few groups. Close the search also after a failure. */
 enum status search_run(const struct goal *goal, const struct stored_scores *valid, const struct stored_scores *eval,
                        size_t n_threads, struct search *out, struct error *err) MUST_USE;
 void search_close(struct search *s);

@@ -30,11 +30,11 @@ enum status stored_scores_open(const struct ranking *r, const struct dataset *da
                                struct stored_scores *out, struct error *err) MUST_USE;
 void stored_scores_close(struct stored_scores *s);
 
-/* False if the file does not hold these records. */
+/* Reads the records from a file, and returns false if it does not hold these records. */
 bool stored_scores_read(struct stored_scores *s, const char *path);
 enum status stored_scores_write(const struct stored_scores *s, const char *path, struct error *err) MUST_USE;
 
-/* Collective over the workers, which all have opened s. Only the leader gets the records. */
+/* Scores the examples. Collective over the workers, which all have opened s. Only the leader gets the records. */
 enum status stored_scores_compute(struct stored_scores *s, const struct scorer_spec *spec, struct error *err) MUST_USE;
 
 #endif
