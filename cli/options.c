@@ -39,7 +39,7 @@ struct parser {
     size_t n_rows;
     struct argp_option table[MAX_ROWS + 2]; /* also a heading and the end */
     const struct cli_option *open_list;     /* takes the words that come next, or NULL */
-    char **words;                           /* those that belong to no option */
+    char **words;                           /* the words that belong to no option */
     size_t n_words;
     char *text, *text_end; /* free room for assignments */
     enum status status;

@@ -60,7 +60,7 @@ enum cli_type {
 
 struct cli_option {
     const char *name;  /* without dashes */
-    char letter;       /* or 0 */
+    char letter;       /* the short option, or 0 */
     const char *value; /* what the help calls the value; NULL if there is none */
     const char *help;  /* NULL hides the option */
 

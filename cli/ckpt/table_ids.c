@@ -207,7 +207,7 @@ static enum status search_feature(struct search *s, struct lead lead, struct err
         TRY(feature_id(s->schema, feature, s->fields, s->scratch, &key, err));
         return lacks_name(lead.target, key) ? name_cross(s, lead, key, err) : ST_OK;
     }
-    /* These texts are normalized already. */
+    /* The texts of a cross's parts are normalized already. */
     const struct id_rule rule = {.are_keys = s->schema->features[feature].cfg->key != KEY_HASH};
     TRY(feature_texts(s->schema, feature, s->fields, s->scratch, room, &texts, &weights, &n, err));
     for (size_t i = 0; i < n; i++)

@@ -21,7 +21,7 @@ struct planner {
     struct settings *owner;
     struct session *session;
     char signature[SHA256_HEX];
-    size_t target; /* the parameter count to match: of the first cell (that has widths) */
+    size_t target; /* the first cell's parameters; with --equal-params, the first with widths */
     bool told_of_levels;
     struct error *err;
 };

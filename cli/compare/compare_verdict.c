@@ -8,7 +8,7 @@
 
 enum {
     MOST_NAMED = 4,  /* names in a sentence's list; the table has the others */
-    ENOUGH_SEEDS = 5 /* with fewer, a t test misses even large differences */
+    ENOUGH_SEEDS = 5 /* with fewer seeds, a t test misses even large differences */
 };
 static const double significance_level = 0.05;
 

@@ -34,8 +34,8 @@ struct settling {
     struct settings *s;
     struct raw_columns columns;
     struct schema *schema;
-    struct guess *guess;                /* of the columns that the open keys need */
-    struct varied_columns varied;       /* if a hash of them chooses the test rows */
+    struct guess *guess;                /* the profiles of the columns that the open keys need */
+    struct varied_columns varied;       /* the columns whose hash chooses the test rows, if any */
     struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
     size_t n_names[N_PLAIN_KINDS];
     bool tells, reads_streams;
@@ -437,8 +437,9 @@ static enum status settle(struct settling *x, struct error *err)
     return st == ST_OK ? settings_inherit(x->s, NULL, INHERIT_RUN, err) : st;
 }
 
-/* Gives the model the decimal comma of its files, so that it also reads requests and short files, which prove no sign,
- * as it has learnt them. Whatever reads the data next reports a file that cannot be read. */
+/* Sets data.decimal to the comma if the training files use one. The model then also reads requests and short files,
+ * whose values may not show the sign, as it has learnt them. Whatever reads the data next reports a file that cannot
+ * be read. */
 static enum status settle_decimal(struct settings *s, bool tells, struct error *err)
 {
     struct error why;

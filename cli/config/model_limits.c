@@ -23,7 +23,7 @@ enum {
     SECTIONS_OF_TABLE = 16,
     SECTIONS_OF_FEATURE = 4,
     OTHER_SECTIONS = 8192,
-    SECTION_BYTES = 64, /* in the header, beside a tensor's name */
+    SECTION_BYTES = 64, /* a section's bytes in the header, beside a tensor's name */
     OTHER_HEADER_BYTES = 32 << 20
 };
 

@@ -22,10 +22,10 @@ enum plain_kind {
 
 /* How a plain column is read, and why. The guess owns the texts. */
 struct plain_reading {
-    enum plain_kind kind; /* of a feature */
+    enum plain_kind kind; /* how a feature's column is read */
     const char *keys;     /* a mapping, as flow text */
     const char *reason;
-    const char *warning; /* or NULL; all doubtful ids share one */
+    const char *warning; /* or NULL; all doubtful ids share one warning */
 };
 
 /* Choose how a column is read as a feature, and which loss it gets as a label. The column must have a profile. */

@@ -13,7 +13,7 @@ enum { MOST_ROWS = 20000, MOST_CELLS = 4000000 };
 enum { FEWEST_KEYS = 100, ENOUGH_KEYS = 1000000000 };
 
 struct candidate {
-    struct key_set distinct; /* hashes of its values */
+    struct key_set distinct; /* hashes of the column's values */
     bool is_out;             /* it holds arrays or vectors, or is already chosen */
 };
 

@@ -26,7 +26,7 @@ struct side {
 };
 
 struct comparison {
-    const struct team *team; /* its leader judges */
+    const struct team *team; /* the workers that compare; the leader judges */
     const struct test_facts *facts;
     struct test_slices slices;
     struct label_census census; /* label counts; empty unless a sample is compared */

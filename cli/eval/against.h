@@ -20,7 +20,7 @@ enum { FACTS_TASKS = 64 };
 
 /* What a caller that has the log knows about the test rows. It is plain data. A time that is unknown is NaN. */
 struct test_facts {
-    uint64_t rows; /* of a large test, a sample is compared (worker/judge/sample.h); 0: all rows are */
+    uint64_t rows; /* the test's rows; a large one is sampled (worker/judge/sample.h); 0: all are compared */
     /* The time of the last row that the models' counters cover, apart from rows whose clocks are ahead. */
     double log_end;
     bool has_learnt_rows; /* the test has a few; all rows up to `old_until` are left out */
@@ -33,7 +33,7 @@ struct against_spec {
     struct from_bundle_spec candidate;
     const char *served;      /* a folder or an address of versions */
     unsigned open_flags;     /* for mtps_open() of the newest served version */
-    const struct team *team; /* whose members share the scoring; the result does not depend on it */
+    const struct team *team; /* the workers that share the scoring; the result does not depend on them */
     /* NULL, or [FACTS_TASKS]. On the leader, it gets the label signal of each task of the candidate. */
     struct label_signal *signals;
 };

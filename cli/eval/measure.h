@@ -11,7 +11,7 @@ struct measure_spec {
     const char *name;          /* "train", "valid" or "eval" */
     const char *what;          /* names the rows in warnings */
     const char *checkpoint;    /* of the model; only the leader needs it */
-    uint64_t step;             /* of that checkpoint */
+    uint64_t step;             /* the step of `checkpoint` */
     const struct text_cfg *by; /* also measures each value of this expression; or NULL */
     bool uncalibrated;
     bool is_last;  /* the job needs the servers' rows for nothing else */

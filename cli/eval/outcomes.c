@@ -226,7 +226,7 @@ struct tally {
     struct label_census census;
     struct stale_counter stale;
     struct bad_rows bad;
-    uint64_t line; /* at which the current range begins */
+    uint64_t line; /* the line at which the current range begins */
     bool needs_whole_files, has_too_many_bad;
 };
 

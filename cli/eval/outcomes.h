@@ -37,9 +37,9 @@ struct slice_outcomes {
 };
 
 struct row_outcomes {
-    struct slice_outcomes *slices; /* [n_slices] of this member */
+    struct slice_outcomes *slices; /* [n_slices] this team member's slices */
     size_t n_slices, n_tasks;
-    struct test_counts rows;    /* of all members */
+    struct test_counts rows;    /* the row counts of the whole team */
     struct label_census census; /* label counts of all members, after ROWS_NONE */
     struct stale_counter stale; /* the stale counter that the members have met */
     /* The files cannot be read in ranges, so there is no result. */
@@ -57,8 +57,8 @@ struct scored_limits {
     double log_end;   /* no later row counts as covered or early */
     double old_until; /* the rows up to this time lose their labels */
     enum scored_rows rows;
-    const struct label_census *census; /* for ROWS_DRAWN */
-    const struct row_outcomes *other;  /* for ROWS_PAIRED, in the same slices */
+    const struct label_census *census; /* the label counts, for ROWS_DRAWN */
+    const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, in the same slices */
 };
 /* Scores the test rows with the bundle. Collective. *out is zeroed, or has earlier outcomes. Close it also after a
  * failure. */

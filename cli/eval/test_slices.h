@@ -6,10 +6,10 @@
 
 struct test_slices {
     const struct team *team;
-    size_t n_threads;      /* of this member */
-    bool has_fixed_ranges; /* they do not depend on the threads, so a row has the same place on any layout */
+    size_t n_threads;      /* the threads of this team member */
+    bool has_fixed_ranges; /* ranges do not depend on the threads, so a row keeps its place on any layout */
     bool are_whole_files;  /* no file is split into ranges */
-    struct raw_ranges all; /* of all members */
+    struct raw_ranges all; /* the file ranges of the whole team */
     /* [n] This member's slices, which follow those of the member before it. */
     struct row_slice *v;
     size_t n, capacity;

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 enum binding_kind {
-    BINDING_SETTLED,  /* it is kept or removed, whatever the other ranks find */
-    BINDING_DOUBTFUL, /* it looked like mpirun's and is removed, but a wrapper may have made it */
+    BINDING_SETTLED,  /* the binding is kept or removed, whatever the other ranks find */
+    BINDING_DOUBTFUL, /* removed as mpirun's, but a wrapper may have made the binding */
     BINDING_OF_WRAPPER
 };
 

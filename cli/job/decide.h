@@ -29,7 +29,7 @@ struct run_start {
     /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
-    const char *published_in; /* a folder of versions whose erasures it keeps too; NULL: that of follow.publish */
+    const char *published_in; /* a folder of versions whose erasures the run keeps too; NULL: that of follow.publish */
     bool awaits_old_rows;     /* as in struct carried */
     bool is_pretraining;      /* no list of old rows has a pretraining's rows */
     /* Options of `mtps retrain` for the counted files (worker/counters/counted_files.h). `keeps_settings` is set at
@@ -38,7 +38,7 @@ struct run_start {
     struct stale_check stale; /* applies if the run has finished */
 
     struct hot_start hot;
-    struct ckpt *ckpt; /* at `resume`; on workers */
+    struct ckpt *ckpt; /* the opened checkpoint at `resume`; on workers */
     /* Only the leader has the remaining members. */
     struct resume_facts then; /* the facts of the checkpoint at `resume` */
     bool asks_for_auto;       /* the settings ask for auto in place of the checkpoint's batch */

@@ -143,7 +143,7 @@ void holdout_warn_of_shape(const struct settings *s)
 /* How far a training has come. All is 0 if it has no checkpoint. */
 struct reached {
     uint64_t step;
-    uint64_t planned, last; /* its last step by its checkpoint's settings, and by the present ones */
+    uint64_t planned, last; /* the last step by the checkpoint's settings, and by the present ones */
     bool can_resume, has_other_hot_start;
     bool has_stopped_early;
 };

@@ -9,8 +9,8 @@
 
 /* The resources of one rank, as reported to the leader. */
 struct rank_resources {
-    uint32_t threads, cores; /* compute threads; cores that it may use */
-    uint32_t withheld;       /* cores of its host that binding keeps all workers from */
+    uint32_t threads, cores; /* compute threads; cores that the rank may use */
+    uint32_t withheld;       /* the host's cores that binding keeps all workers from */
 };
 
 /* The lowest rank on the host of `rank`. */

@@ -17,7 +17,7 @@ struct own_files_spec {
     /* The checkpoint whose files are sought, at the leader. */
     struct ckpt *ckpt;
     bool refuses_new;         /* a new file is a mismatch too */
-    struct stale_check stale; /* for a finished run; otherwise zeros */
+    struct stale_check stale; /* how to check a finished run's inputs; otherwise zeros */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);
     void *arg;

@@ -7,9 +7,9 @@
 
 struct place {
     struct lock *lock;
-    struct mirror *mirror; /* with checkpoint.mirror */
+    struct mirror *mirror; /* only with checkpoint.mirror */
     struct report *report;
-    struct publisher *publisher; /* with --publish */
+    struct publisher *publisher; /* only with --publish */
     char uuid[40];               /* empty until place_open() */
     struct run_start start;
     /* Whether the training is skipped: its review has called it off, or data.holdout leaves too few rows for this
@@ -21,7 +21,7 @@ struct place {
     /* Not ST_OK, at the leader: the result is worse than the served model, and is not published. */
     enum status refusal;
     struct error refusal_error;
-    const struct job *job;           /* from place_open() on */
+    const struct job *job;           /* set from place_open() on */
     json_t *held_out;                /* the result of the first training of data.holdout */
     struct settings *stage_settings; /* of a job that follows a log, or NULL; the caller destroys them */
 };

@@ -15,12 +15,12 @@ struct run_file {
     const char *path;
     const struct source_cfg *source;
     struct source_guard state;
-    size_t n_behind; /* the files that follow it in its source */
+    size_t n_behind; /* the files that follow this one in its source */
     enum file_origin origin;
     /* Whether a folder or a pattern has brought the file, and the checkpoint's configuration has that too, perhaps
      * at another place. */
     bool may_be_new;
-    bool is_left_out; /* for the caller */
+    bool is_left_out; /* the caller's mark for a file to leave out */
 };
 
 struct run_files {
@@ -28,7 +28,7 @@ struct run_files {
     size_t n, n_train, capacity;
     bool has_same_training_patterns;
     bool lacks_file;    /* one of the run's training files is gone or has changed */
-    int64_t written_ns; /* of the checkpoint */
+    int64_t written_ns; /* when the checkpoint was written */
     const struct settings *now;
     struct settings *then;
     struct former_paths former;

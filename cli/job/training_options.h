@@ -19,7 +19,7 @@ struct training_options {
     uint64_t until;           /* the step to stop at; 0: the end */
     uint64_t pause_fd;        /* 0: none */
     bool is_earlier;          /* a training before the run's own: it neither prints nor publishes */
-    struct run_sequel sequel; /* of the run's own training, which then prints no result */
+    struct run_sequel sequel; /* follows the run's own training, which then prints no result */
     /* A hook that may call a new run off once its rows are chosen, or NULL. Collective. */
     enum status (*review)(void *arg, struct job *j, bool *is_skipped, struct error *err);
     void *review_arg;

@@ -34,15 +34,15 @@ struct attempt {
     int code;                     /* mpirun's exit code, or 128 + signal */
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
-    uint64_t earlier_checkpoints; /* the sum of those of `pretrain` and data.holdout */
+    uint64_t earlier_checkpoints; /* the sum of the checkpoints' steps of `pretrain` and data.holdout */
     bool trained;                 /* the run's own training, or an earlier one, has begun */
-    double seconds, idle_s;       /* in all, and waiting for the files of a followed log */
-    char message[600];            /* why it ended */
-    bool message_printed;         /* the job has already printed that message */
+    double seconds, idle_s;       /* the attempt's time in all, and waiting for a followed log's files */
+    char message[600];            /* why the attempt ended */
+    bool message_printed;         /* the job has already printed `message` */
     bool host_left;               /* the job stopped because a host was shutting down */
-    bool hosts_join;              /* it was asked to stop, so that further hosts can join */
+    bool hosts_join;              /* the job was asked to stop, so that further hosts can join */
     bool owned_run_dir;           /* this attempt locked the run directory */
-    char owner[OWNER_SIZE];       /* the current or last owner of that lock */
+    char owner[OWNER_SIZE];       /* the current or last owner of the run directory's lock */
 };
 
 /* Installs signal handlers. SIGTERM, SIGINT, SIGHUP and SIGUSR2 stop the job after a

@@ -105,13 +105,13 @@ struct launch {
     struct hosts hosts;
     struct host_watch *watch;
     struct restart_policy policy;
-    struct long_wait storage; /* for the run directory; every loop renews it */
+    struct long_wait storage; /* the wait for the run directory; every loop renews it */
     size_t n;                 /* attempts so far */
-    size_t n_healthy;         /* those that have waited for files for HEALTHY_IDLE_S */
+    size_t n_healthy;         /* attempts that have waited for files for HEALTHY_IDLE_S */
     bool message_printed;     /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
-    double owner_ended_at; /* when that attempt ended */
+    double owner_ended_at; /* when the attempt that wrote `owner` ended */
     char id_option[32];
 };
 
@@ -288,7 +288,7 @@ static bool tries_again(struct launch *l, const struct attempt *a)
         memcpy(l->owner, a->owner, sizeof l->owner);
         l->owner_ended_at = clock_seconds();
     }
-    /* These restarts lose no step, and use up no retry. */
+    /* Restarts for hosts that leave or join lose no step, and use up no retry. */
     if (a->host_left || stopped_for_hosts(a) || failed_with_newcomers(l, a)) {
         l->policy.has_run |= a->trained;
         l->policy.pause_s = 0;

@@ -25,16 +25,16 @@ struct known_host {
     char *name;
     struct host_record record;
     double refused_until;
-    bool is_newcomer;  /* the last restart was for it, and it has not trained yet */
-    bool is_explained; /* the log has said why it is not used */
+    bool is_newcomer;  /* the last restart was for this host, which has not trained yet */
+    bool is_explained; /* the log has said why the host is not used */
 };
 
 struct host_watch {
     struct host_watch_spec spec;
-    struct known_host *known; /* all that were ever listed */
+    struct known_host *known; /* all hosts that were ever listed */
     size_t n_known, max_known;
     size_t n_attempts, n_used;
-    double started_at, trains_since; /* of this attempt; the second is 0 before */
+    double started_at, trains_since; /* of this attempt; trains_since is 0 until it trains */
     bool has_bad_list, has_started;
     char newcomers[200];
     struct background thread;

@@ -15,7 +15,7 @@ struct host_watch_spec { /* all borrowed */
     size_t most;         /* --use */
     const struct mpirun *mpirun;
     const char *run_dir;
-    size_t lanes;   /* if the configuration names them; else 0 */
+    size_t lanes;   /* the lanes, if the configuration names them; else 0 */
     uint64_t until; /* --until, or 0 */
 };
 

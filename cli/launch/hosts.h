@@ -12,7 +12,7 @@ enum { HOST_REASON_SIZE = 320 };
 struct host {
     char *name;
     bool reachable;
-    bool refuses;                  /* it has refused the login's key */
+    bool refuses;                  /* the host has refused the login's key */
     char reason[HOST_REASON_SIZE]; /* why it is not reachable */
 };
 

@@ -8,12 +8,12 @@
 
 /* What launch remembers of a host. It starts as zeros. */
 struct host_record {
-    bool is_used;     /* by the job, or chosen for its next attempt */
-    bool answers;     /* it is not used, and its last probe has succeeded */
-    double since;     /* when it was taken in, or began to answer */
+    bool is_used;     /* the job uses the host, or has chosen it for its next attempt */
+    bool answers;     /* the host is not used, and its last probe has succeeded */
+    double since;     /* when the host was taken in, or began to answer */
     double probed_at; /* the last time */
     size_t silences;  /* probes that have failed in a row */
-    size_t losses;    /* times that it has left the job; an hour of work clears them */
+    size_t losses;    /* times that the host has left the job; an hour of work clears them */
 };
 
 void join_note_used(struct host_record *h, double now);
@@ -33,8 +33,8 @@ struct job_pace {
     size_t hosts, workers;
     size_t lanes;     /* 0: unknown */
     double busy;      /* the share of its time in which the busiest worker computes */
-    double left_s;    /* at the present speed */
-    double restart_s; /* to save, stop, start and load */
+    double left_s;    /* the training time that is left, at the present speed */
+    double restart_s; /* the time to save, stop, start and load */
 };
 
 /* The share of a step that so many further hosts would save. */

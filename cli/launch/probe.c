@@ -46,7 +46,7 @@ struct probe {
     double started_at, next_at;
     int tries;
     bool lacks_folder;
-    double retry_s; /* that of the spec, or 0 for a host that was left out before */
+    double retry_s; /* the spec's retry_s, or 0 for a host that was left out before */
 };
 
 struct round {

@@ -64,8 +64,8 @@ static const char AUTO_SERVERS[] = "cluster.servers=auto";
 
 /* What `train.batch_size: auto` would make of a configuration that has another batch. */
 struct auto_batch {
-    struct run_shape shape; /* its batch is 0 if there is none */
-    char with[2][48];       /* KEY=VALUE that must go with it */
+    struct run_shape shape; /* the automatic batch settings; shape.batch is 0 if there are none */
+    char with[2][48];       /* assignments KEY=VALUE that must go with the automatic batch */
     size_t n_with;
 };
 
@@ -73,12 +73,12 @@ struct planner {
     const struct args *args;
     struct settings *settings; /* with the shape for args->hosts */
     struct session *session;
-    bool batch_is_auto, lanes_are_auto; /* in the file */
+    bool batch_is_auto, lanes_are_auto; /* the configuration file says auto */
     bool lanes_follow_hosts;
     struct auto_batch auto_batch;
     double byte_s;
     struct step_setup setup; /* of the job as configured */
-    struct ckpt *resumed;    /* of the run, if it has begun */
+    struct ckpt *resumed;    /* the run's checkpoint, if it has begun */
     struct estimate estimate;
     struct peak_memory peak; /* of the job as configured */
     /* The memory limits if each host has a worker and a server, or a rank for each core. */

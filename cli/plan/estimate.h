@@ -26,12 +26,12 @@ struct table_bytes {
 struct estimate {
     const struct session *session;
     struct memory_facts facts;
-    struct table_ids *ids;         /* [schema->n_tables], without their keys */
+    struct table_ids *ids;         /* [schema->n_tables] the counts of ids, without their keys */
     struct estimate_table *tables; /* [n] */
     size_t n;
     size_t n_params; /* dense ones, without the padding between tensors */
     struct table_bytes bytes;
-    struct table_bytes full_bytes; /* at train.table_memory; zeroed without that key */
+    struct table_bytes full_bytes; /* the tables' bytes at train.table_memory; zeroed without that key */
     uint64_t file;                 /* bytes of a checkpoint, without its stale parameters */
     /* Two parts of `file`, in bytes: the counters' states; and the catalogue, the histories and the learnt rows. */
     uint64_t counters, remembered;

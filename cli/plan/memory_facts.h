@@ -10,7 +10,7 @@
 struct scored_rows {
     uint64_t rows;
     uint64_t queries, targets; /* of a retrieval task */
-    uint64_t baseline_rows;    /* that the leader reads for the baseline item_rate */
+    uint64_t baseline_rows;    /* the rows that the leader reads for the baseline item_rate */
     /* The ids that a row has beyond those of a training row, on average. */
     uint64_t more_ids;
 };
@@ -19,7 +19,7 @@ struct scored_rows {
 struct memory_facts {
     uint64_t preparing; /* the peak bytes so far, while preparing the data */
     uint64_t kept;      /* what stays in use: the catalogue, the histories, the statistics */
-    size_t threads;     /* that have prepared the data */
+    size_t threads;     /* the threads that have prepared the data */
     bool has_mpi;       /* the bytes include MPI's own */
     bool has_rehearsed; /* the files were read again, if the cache had their rows */
     struct raw_join_bytes sides;

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 struct memory_layout {
-    /* These four members describe the whole job. One process counts as a worker and a server. */
+    /* The first four members describe the whole job. One process counts as a worker and a server. */
     bool is_one_process;
     size_t workers, servers;
     size_t senders; /* the workers and relays that send to the servers (common/net/topology.h) */

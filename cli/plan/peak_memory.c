@@ -20,7 +20,7 @@ enum {
     TRAINING_BYTES = 3 * MIB,
     WRITER_BYTES = 4 * MIB,
     PARSER_BYTES = 3 * MIB,
-    RANK_MARGIN = 8 * MIB /* that a limit has for each rank, beside the host's margin */
+    RANK_MARGIN = 8 * MIB /* bytes that a limit adds for each rank, beside the host's margin */
 };
 
 static const struct {

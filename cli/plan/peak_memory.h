@@ -28,7 +28,7 @@ enum job_phase {
 
 /* The estimated peaks of a job's memory, in bytes. */
 struct peak_memory {
-    uint64_t phases[JOB_PHASES];     /* of the host; 0 for a phase that the job lacks */
+    uint64_t phases[JOB_PHASES];     /* the host's peak in each phase; 0 for one that the job lacks */
     uint64_t host;                   /* the largest of the phases */
     uint64_t leader, worker, server; /* the peak of one rank of each kind */
     uint64_t limit;                  /* for a scheduler, in whole MiB: `host` with a margin */

@@ -7,9 +7,9 @@
 
 /* The bytes of each kind of evaluation. One that the job does not have takes 0. */
 struct scoring_memory {
-    uint64_t sample; /* that the leader scores before each checkpoint */
+    uint64_t sample; /* bytes for the sample that the leader scores before each checkpoint */
     uint64_t valid, test;
-    uint64_t baseline, served_lists; /* that the leader measures after the test */
+    uint64_t baseline, served_lists; /* bytes for what the leader measures after the test */
 };
 
 enum status scoring_memory(const struct session *s, const struct table_ids *ids, const struct memory_facts *facts,

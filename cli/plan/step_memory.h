@@ -8,10 +8,10 @@
 /* Bytes for one rank of the layout's host. */
 struct step_memory {
     uint64_t trainer; /* a worker's rows, batches, activations and gradients; freed after the last step */
-    uint64_t worker_messages, server_messages; /* these stay until the job ends */
-    uint64_t relay;                            /* of the server that sends for several workers */
+    uint64_t worker_messages, server_messages; /* bytes of message buffers, which stay until the job ends */
+    uint64_t relay;                            /* bytes of the server that sends for several workers */
     uint64_t stale;                            /* the stale parameters that a checkpoint stores */
-    uint64_t traffic;                          /* of all ranks in a step, at most */
+    uint64_t traffic;                          /* the most bytes that all ranks send in a step */
 };
 
 enum status step_memory(const struct session *s, const struct table_ids *ids, const struct memory_layout *layout,

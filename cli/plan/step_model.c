@@ -27,8 +27,8 @@ static const double PAYLOAD = 1448.0 / 1514; /* fraction of an Ethernet frame */
 
 /* The seconds of all pushes, or of all answers, at the busiest worker and at a server. */
 struct transfer {
-    double worker, server;           /* of one thread, in MPI and the kernel */
-    double worker_link, server_link; /* on the links of their hosts */
+    double worker, server;           /* seconds of one thread, in MPI and the kernel */
+    double worker_link, server_link; /* seconds on the links of the worker's and the server's hosts */
 };
 
 /* The hosts that run a server. */
@@ -98,10 +98,10 @@ static double largest_of(double n)
 /* One message of each worker to each server, and the replies. */
 struct round {
     struct transfer there, back;
-    double packing, serve; /* on the threads of a worker, and of a server */
+    double packing, serve; /* seconds on the threads of a worker, and of a server */
     double copy;           /* processor time in MPI and the kernel */
     double beside;         /* what the server and `copy` take from each core of a host */
-    double trip;           /* from the first byte sent to the last one received */
+    double trip;           /* seconds from the first byte sent to the last one received */
 };
 
 static struct round round_of(const struct step_cost *c, const struct step_setup *s)

@@ -35,7 +35,7 @@ struct step_setup {
 
 /* The parts of a step's time, in seconds. With staleness they overlap. */
 struct step_time {
-    double compute, serve; /* on the threads of a worker, and of a server */
+    double compute, serve; /* seconds on the threads of a worker, and of a server */
     double copy;           /* processor time of both in MPI and the kernel */
     double slowest;        /* wait for the slowest host, beyond the mean */
     double wire;           /* round trip on the busiest link */
@@ -47,11 +47,11 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
 /* The cost of an evaluation. A worker scores a *round* of rows on all its threads, after one pull. */
 struct scoring_cost {
     double threads, round_rows;
-    double server_threads; /* all that a server starts, not only those of a step */
-    double byte_s;         /* as in step_cost */
+    double server_threads; /* all threads that a server starts, not only those of a step */
+    double byte_s;         /* seconds for copying a byte that is in no cache */
     /* The remaining members are for one row. */
     double compute_s;        /* on one core: reading, look-ups and the forward pass */
-    double scores;           /* that get metrics */
+    double scores;           /* a row's scores that get metrics */
     double block_keys;       /* keys that are distinct in their thread's block */
     double keys, row_floats; /* keys that are distinct in their round, and the floats of their embedding rows */
 };

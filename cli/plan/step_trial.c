@@ -31,7 +31,7 @@ struct samples {
      * would miss. */
     double build[MAX_STEPS];
     size_t n_builds;
-    uint64_t steps, built_steps; /* all, and those up to the last of these builds */
+    uint64_t steps, built_steps; /* all steps, and those up to the last build of batches */
 };
 
 static void book_times(const struct threads_account *a, double barrier_s, struct samples *s)

@@ -18,7 +18,7 @@ struct table_ids {
     struct {
         uint64_t ids, occurrences;
     } bins[TABLE_IDS_BINS];
-    uint64_t n_vectors; /* the rows of its side table, if it holds vectors */
+    uint64_t n_vectors; /* the rows of the side table, if the table holds vectors */
     /* The keys and the occurrences of a step's negatives, which every lane has beside its examples. */
     uint64_t pool_keys, pool_occurrences;
 };

@@ -21,7 +21,7 @@ struct counting {
 
 struct loaded_rows {
     uint64_t all;
-    uint64_t in_data, admitted; /* that the data has; of these, those that it would give a row anyway */
+    uint64_t in_data, admitted; /* loaded rows that the data has, and would give a row anyway */
 };
 
 static struct counting count_fresh(const struct session *s, const struct table_ids *ids, size_t table)

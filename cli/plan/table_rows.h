@@ -10,13 +10,13 @@
 struct row_origins {
     struct ckpt *resumed;
     const struct hot_plan *hot;
-    const struct session *pretraining; /* that has yet to write its checkpoint */
+    const struct session *pretraining; /* a pretraining that has yet to write its checkpoint */
 };
 
 /* The numbers of rows of one table, before any eviction. */
 struct table_rows {
     uint64_t all;
-    uint64_t trained; /* of these, the rows that the data has */
+    uint64_t trained; /* the rows whose ids the data has */
     uint64_t copies;  /* of loaded rows, which evict.each_epoch returns to */
     uint64_t waiting; /* ids that admit.min_count leaves without a row */
 };

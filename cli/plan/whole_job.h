@@ -13,12 +13,12 @@
 /* One training of the job. It is zeroed if the job has no such one. */
 struct planned_training {
     uint64_t steps, epoch_steps;
-    double rows;                    /* of all its steps */
-    uint64_t valid_rows, test_rows; /* that one evaluation scores */
+    double rows;                    /* the rows of all the training's steps */
+    uint64_t valid_rows, test_rows; /* the rows that one evaluation scores */
 };
 
 struct whole_job {
-    /* This group of members is measured in this process. */
+    /* The job's trainings. They and the members up to `pretraining` are measured in this process. */
     struct planned_training own, holdout, pretrain;
     struct cpu_account prepare_cpu;
     uint64_t log_bytes, side_bytes; /* of the raw files, and of the side tables */
@@ -29,7 +29,7 @@ struct whole_job {
     uint64_t cache_bytes;           /* of the prepared data */
     uint64_t temporary_bytes;
     struct memory_facts facts;
-    struct session *pretraining; /* whose ids the run will load, or NULL; the caller closes it */
+    struct session *pretraining; /* the pretraining whose ids the run will load, or NULL; the caller closes it */
 
     /* Set by the caller: the seconds in which all hosts evaluate the ranking tasks on one row. */
     double scoring_row_s;
@@ -38,7 +38,7 @@ struct whole_job {
     double prepare_s, pretrain_s, holdout_s, train_s, evaluate_s;
     double serial_s; /* the part of prepare_s that more cores do not shorten */
     double disk_s;
-    uint64_t traffic;                  /* of the whole job, on the shared disk */
+    uint64_t traffic;                  /* the whole job's bytes to and from the shared disk */
     uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
     uint64_t checkpoint_bytes, host_memory;
 };

@@ -29,7 +29,7 @@
 
 struct predicting {
     const struct from_bundle_spec *spec;
-    struct score_file *file;                   /* or NULL */
+    struct score_file *file;                   /* the output; NULL if only metrics are wanted */
     struct metric *metric;                     /* NULL: nothing is measured */
     bool labelled;                             /* some row had a label */
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */

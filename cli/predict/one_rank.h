@@ -12,8 +12,8 @@
 enum copy_certainty { COPIES_NONE, COPIES_POSSIBLE, COPIES_CERTAIN };
 
 struct copies_of_command {
-    enum copy_certainty certainty; /* by the command that the launcher was given */
-    uint64_t work;                 /* from work_claim_identify() */
+    enum copy_certainty certainty; /* whether other ranks do the same, by the launcher's command */
+    uint64_t work;                 /* the hash from work_claim_identify() */
 };
 
 /* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes the words. */

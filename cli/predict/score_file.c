@@ -18,14 +18,14 @@ struct score_file {
     const struct team *team;
     size_t n_fields, field_width; /* a field is a score, or a task's vector */
     size_t first_task;            /* the task of the first vector */
-    struct row_column *columns;   /* the kept ones, then the fields */
+    struct row_column *columns;   /* the kept input columns, then those of the scores or vectors */
     struct row_table table;
     float *no_values;          /* [width] NaN */
     struct score_lines *lines; /* [n_threads] */
     size_t n_threads;
     struct arena arena;
     struct row_file *output; /* only the leader has one */
-    enum status written;     /* the first failure of its writes */
+    enum status written;     /* the first failure to write the output */
     struct error write_error;
 };
 

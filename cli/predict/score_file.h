@@ -34,7 +34,7 @@ struct score_source {
     /* Passes all rows to the file, with the score_lines functions. All members of the team return the same status. */
     enum status (*give_rows)(void *arg, struct score_file *file, struct error *err);
     void *arg;
-    size_t n_threads; /* that give rows at the same time; at least 1 */
+    size_t n_threads; /* the threads that give rows at the same time; at least 1 */
 };
 
 /* Writes the whole file. Collective over the team, whose leader writes. After a failure, an earlier file of this

@@ -38,7 +38,7 @@ struct listing {
     size_t n_threads;
     struct user_slice slices[MAX_SLICES];
     const struct scored_block *block;
-    bool *has_value; /* [n_inputs] for some user */
+    bool *has_value; /* [n_inputs] whether some user has a value of the input */
     struct row_file *output;
     struct arena arena;
 };

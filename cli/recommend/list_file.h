@@ -15,7 +15,7 @@ struct list_file_spec {
     const char *const *keep; /* columns of the users' files */
     size_t n_keep;
     struct mtps_query query;                /* without its user */
-    const struct mtps_exploration *explore; /* or NULL */
+    const struct mtps_exploration *explore; /* how lists are explored, or NULL */
     bool is_similar;
     struct row_form form;
 };

@@ -28,7 +28,7 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 struct found_rows {
     double n_learnt, n_found;
     double n_unknown;                 /* rows from the learnt time that are not learnt */
-    double n_inserted;                /* those of them that stand before a learnt row */
+    double n_inserted;                /* unknown rows that stand before a learnt row */
     uint64_t labelled_tasks;          /* see learnt_task_bit() */
     double first_learnt, first_found; /* times, or NaN */
 };

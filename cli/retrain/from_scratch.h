@@ -20,8 +20,8 @@ struct scratch_facts {
     bool is_refused;      /* the current hot start was refused; else it has not trained yet */
 
     struct file_decision files;
-    bool repeats_most; /* it trains on more learnt rows than it skips */
-    bool repeats_some; /* it trains on more than a few */
+    bool repeats_most; /* the hot start trains on more learnt rows than it skips */
+    bool repeats_some; /* the hot start trains on more than a few learnt rows */
     /* Whether data.train has the learnt rows and labels, and all parts would learn. */
     bool holds_rows;
 };

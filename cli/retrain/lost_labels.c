@@ -14,8 +14,8 @@ static bool is_like_tonight(const struct label_rates *r, struct point p, float f
     return are_all_equal(r, r->tonight) ? are_all_equal(r, p) : p.value < fall * r->tonight.value;
 }
 
-/* The rates before the change, or none if tonight's is the norm. Only tests can tell, because the log's labels
- * have had more time to arrive. The last test may have the beginning of the fault. */
+/* Returns the label rates of the tests before the fall, or none if the current rate is the norm. Only tests can
+ * tell, because the log's labels have had more time to arrive. The last test may have the beginning of the fault. */
 static struct series usual_rates(const struct label_rates *r, float fall)
 {
     const bool all_equal = are_all_equal(r, r->tonight);

@@ -30,12 +30,12 @@ struct work {
     uint64_t step; /* of the resulting model */
     struct session *session;
     struct settings *settings;
-    struct data_cfg trained; /* as the training had it */
+    struct data_cfg trained; /* the data settings as the training had them */
     const char *test_file;
     struct source_cfg test;
     struct test_facts facts;
     struct label_signal *signals; /* [FACTS_TASKS] at the leader, from the comparison */
-    struct publisher *publisher;  /* at the leader */
+    struct publisher *publisher;  /* only the leader has one */
     bool fails_alone;             /* the other workers do not know of this worker's failure */
 };
 

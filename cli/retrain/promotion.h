@@ -20,10 +20,10 @@ enum promotion_outcome { PROMOTION_PUBLISHED, PROMOTION_UNCHANGED, PROMOTION_WOR
 struct promotion {
     /* `options`, `run_args`, `job` and `runs` are borrowed. */
     const struct retrain_options *options;
-    const struct common_args *run_args; /* that gave the job its settings */
+    const struct common_args *run_args; /* the options that gave the job its settings */
     struct job *job;
     struct run_series *runs;      /* open at the leader */
-    struct scratch_facts scratch; /* at the leader */
+    struct scratch_facts scratch; /* the facts for from_scratch.h, at the leader */
     /* The listener that replaces the training's, because no memory plan covers the comparison. */
     memory_listener *memory_listener;
 
@@ -35,7 +35,7 @@ struct promotion {
     enum promotion_outcome outcome;
     /* The model is worse, and training from scratch may help (from_scratch.h). */
     bool retries_from_scratch;
-    uint64_t version; /* that is served in the end */
+    uint64_t version; /* the version that is served in the end */
     json_t *test, *comparison;
 };
 

@@ -221,7 +221,7 @@ enum status reissue_without_test(const struct run_series *r, const char *dir, st
 
 struct renewal {
     const struct run_series *runs;
-    char run[PATH_MAX]; /* of the version that was last asked for */
+    char run[PATH_MAX]; /* the run of the version that was last asked for */
 };
 
 static bool has_run(void *renewal, const struct destination *d, uint64_t version)

@@ -29,7 +29,7 @@ struct retrain_config {
     struct settings *written;
     /* Whether the file follows a log until it is idle. An ordinary training on those files then takes its place. */
     bool replaces_following;
-    bool lacks_source; /* it has keys under hot_start, but nothing to start from */
+    bool lacks_source; /* the file has keys under hot_start, but nothing to start from */
     struct arena arena;
 };
 

@@ -192,7 +192,7 @@ enum status runs_note_test(const struct run_series *r, double last, struct error
     return isfinite(last) ? run_note_write(r->current, "tested_until", note, err) : ST_OK;
 }
 
-/* Whether the current run's test has ended at the same time as the live run's. */
+/* Whether the current run's test rows end at the same time as those of the newest version's run. */
 static bool repeats_test(const struct run_series *r)
 {
     char *note = run_note_read(r->current, "tested_until");

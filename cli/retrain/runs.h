@@ -48,13 +48,13 @@ struct run_series {
     uint64_t number;                                              /* of the current run */
     char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's contents of these files of a run */
     char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
-    bool is_unverified;     /* the source's embedding rows are left to the hot start */
+    bool is_unverified;     /* the hot start has yet to verify the source's embedding rows */
     bool has_lost_source;   /* the hot start has found the source's rows damaged */
     bool is_new;            /* this command has begun the current run */
     bool is_rolled_back;    /* the version of the run `served` has been removed */
     const char *own_source; /* the model that the configuration names for the first day, or "" */
     double began;
-    struct lock *lock; /* or NULL */
+    struct lock *lock; /* the folder's lock, or NULL */
 };
 
 /* Opens and locks the folder of runs. ST_BUSY if another command has it. Without --force, ST_NOINPUT if the run with

@@ -22,7 +22,7 @@ struct served_tables {
 struct served_tables_spec {
     const struct mtps_model *served;
     const struct data_cfg *data; /* of the run that is exported */
-    bool removes;                /* otherwise no file is read */
+    bool removes;                /* keys are removed; otherwise no file is read */
     struct erased_ids erased;    /* the ids erased since that run was trained */
 };
 /* Makes the side tables of a reissue. Close out->arena also after a failure. */

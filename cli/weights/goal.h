@@ -9,7 +9,7 @@ enum { GOAL_MOST_WORDS = 64 }; /* uses of --require, and of --range */
 
 /* The words of the command line. */
 struct goal_args {
-    const char *score, *baseline; /* or NULL */
+    const char *score, *baseline; /* the values of --score and --baseline, or NULL */
     const char *goal;
     bool minimize;
     const char *constraints[GOAL_MOST_WORDS], *ranges[GOAL_MOST_WORDS];
@@ -23,9 +23,9 @@ enum measure_kind { MEASURE_GAUC, MEASURE_GXAUC, MEASURE_NDCG };
 /* One metric of one task. */
 struct measure {
     const char *name; /* "like.gauc" */
-    size_t task;      /* in settings.scores */
+    size_t task;      /* an index in settings.scores */
     enum measure_kind kind;
-    size_t k;    /* of nDCG */
+    size_t k;    /* the cutoff of nDCG */
     double sign; /* 1 if more is wanted, and -1 if less is */
     /* A constraint's bound: it asks for sign * change >= sign * bound. */
     double bound;

@@ -10,10 +10,10 @@
 #include "common/math/fmath.h"
 
 enum {
-    ROUNDS = 10,                 /* in which the trials are spread, and as many in which they close in */
+    ROUNDS = 10,                 /* rounds that spread the trials; as many more close in */
     LEAST_GROUPS = GROUPS_FOLDS, /* of the goal and of each constraint */
     ALL_FOLDS = GROUPS_FOLDS,
-    DIGITS = 3 /* in which the values of a range differ */
+    DIGITS = 3 /* the digits in which the values of a range differ */
 };
 /* The reach of the first round that closes in, as a share of a range, and its decay. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
@@ -63,7 +63,7 @@ double search_slack(const struct search *s, size_t measure, struct change c, dou
 }
 
 struct merit {
-    double shortfall; /* of all constraints together */
+    double shortfall; /* how far all constraints together are missed */
     double gain;
 };
 

@@ -29,7 +29,7 @@ struct search {
     /* The chosen trial. If none meets the constraints, this is the one that comes closest. */
     size_t chosen;
     bool feasible;
-    struct change cross_validated; /* of the goal */
+    struct change cross_validated; /* the goal's change on groups that had no part in the choice */
     struct outcome *valid, *eval;  /* [goal->n_measures]; eval may be NULL */
     struct arena arena;
 };

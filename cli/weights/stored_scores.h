@@ -19,7 +19,7 @@ struct stored_scores {
 /* One example. The pointers are into the records. */
 struct stored_row {
     uint64_t *group;
-    double *terms;                    /* [n_terms] of the named scores */
+    double *terms;                    /* [n_terms] the terms of the named scores */
     float *scores, *labels, *weights; /* [n_scores] as in settings.scores */
 };
 struct stored_row stored_scores_row(const struct stored_scores *s, size_t row);

@@ -97,7 +97,7 @@ static bool may_be_quantised(const float *v, size_t n)
     return n >= LEAST_WIDTH && (low < -1 ? low >= INT16_MIN : low == 0 && high <= UINT8_MAX);
 }
 
-enum { PRINTED_NUMBERS = 6 }; /* of an abridged array */
+enum { PRINTED_NUMBERS = 6 }; /* the numbers that an abridged array shows */
 
 /* Counts the beginnings of numbers such as -0,025. A list of ids has no such run of zeros. */
 static size_t count_comma_fractions(struct text cell)

@@ -11,11 +11,11 @@ enum { GUESS_WIDEST_TABLE = 4096 };
 struct guess_vector {
     const char *column;
     const struct join_cfg *join;
-    const char *key; /* the column that its side table is joined on */
+    const char *key; /* the column that the side table is joined on */
     size_t width;
     double rows;      /* the side table's rows, estimated */
     double unlisted;  /* the share of a feed's rows whose key the side table lacks */
-    const char *mean; /* the feature of the latest draft that pools them, or NULL */
+    const char *mean; /* the latest draft's feature that pools the vectors, or NULL */
     struct guess_vector *next;
 };
 

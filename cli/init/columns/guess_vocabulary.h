@@ -7,11 +7,11 @@
 enum column_role {
     ROLE_USER,
     ROLE_ITEM,
-    ROLE_SESSION, /* or a basket */
+    ROLE_SESSION, /* a session or a basket */
     ROLE_TIME,
     ROLE_POSITION,
     ROLE_EVENT, /* the kind of event */
-    ROLE_LIST,  /* of items that were shown together */
+    ROLE_LIST,  /* a list of items that were shown together */
     N_ROLES
 };
 
@@ -49,10 +49,10 @@ bool name_tells_context(const char *name);
 /* How a column may tell that an event went badly. */
 enum verdict {
     VERDICT_NONE,
-    VERDICT_RATING,   /* by a low value or a no: stars, thumbs, success */
-    VERDICT_QUANTITY, /* by a negative number */
-    VERDICT_STATUS,   /* by a word */
-    VERDICT_FAILED    /* by a yes or a time: is_returned, cancelled_at */
+    VERDICT_RATING,   /* fails by a low value or a no: stars, thumbs, success */
+    VERDICT_QUANTITY, /* fails by a negative number */
+    VERDICT_STATUS,   /* fails by a word for its status */
+    VERDICT_FAILED    /* fails by a yes or a time: is_returned, cancelled_at */
 };
 
 enum verdict name_tells_verdict(const char *name);

@@ -18,7 +18,7 @@ enum {
     LEAST_MEASURED = 10, /* vectors */
     MOST_MEASURED = 10000,
     LOG_ROWS = 10000,
-    OUTLIER_SHARE = 32, /* an encoder may have an extreme element in so many */
+    OUTLIER_SHARE = 32, /* one in so many elements of a vector may be extreme */
 };
 
 struct surveying {

@@ -42,10 +42,10 @@ struct easyrec {
     struct proto *sides[2];            /* feature groups of the user and item towers, or NULL */
     size_t which;                      /* index of the known model, or SIZE_MAX */
     bool torch;                        /* The file is for TorchEasyRec. */
-    bool is_encoded;                   /* Its fg_mode is FG_NONE. */
+    bool is_encoded;                   /* The file's fg_mode is FG_NONE. */
     bool has_data;                     /* The training files can be sampled. */
     struct guess *g;
-    struct buffer entries; /* of `features:` */
+    struct buffer entries; /* the YAML under `features:` */
     struct easyrec_feature *features;
     size_t n_features, capacity;
     struct proto *towers[EASYREC_TASKS]; /* each task's tower message, or NULL */

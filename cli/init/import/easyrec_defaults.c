@@ -10,7 +10,7 @@ enum system { OF_BOTH, OF_EASYREC, OF_TORCH };
 
 static const struct schema_default {
     enum system system;
-    const char *messages; /* a pattern of their paths */
+    const char *messages; /* a pattern for the paths of the messages that get the default */
     const char *name, *value;
     const char *beside; /* a field that the message must have, or NULL */
 } defaults[] = {

@@ -16,9 +16,9 @@ enum imported_form { IMPORT_IDS, IMPORT_CROSS, IMPORT_BUCKETS, IMPORT_DENSE };
 
 struct easyrec_feature {
     struct proto *own;      /* the feature's message */
-    struct proto *sequence; /* the message that makes it a sequence, or NULL */
+    struct proto *sequence; /* the message that makes the feature a sequence, or NULL */
     const char *type, *name, *column;
-    const char *member; /* its short name within a sequence_feature, or NULL */
+    const char *member; /* the feature's short name within a sequence_feature, or NULL */
     enum input_stage stage;
     enum imported_form form;
 

@@ -22,7 +22,7 @@ struct sequence_group {
 };
 
 struct sequence_blocks {
-    struct buffer entries; /* of model.blocks */
+    struct buffer entries; /* the YAML under model.blocks */
     struct buffer outputs; /* the names of the attention blocks, each after ", " */
     size_t n;
 };

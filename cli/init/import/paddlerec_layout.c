@@ -22,7 +22,7 @@ struct reader_layout {
     const char *features; /* YAML; $name*50$ joins those columns into one list */
 };
 
-/* The first layout whose key is present applies. */
+/* The layouts of the known readers. The first whose key is present applies. */
 static const struct reader_layout layouts[] = {
     /* The layout of the model bst. */
     {"position_emb_size", NULL, "label", "label",

@@ -18,7 +18,7 @@ struct proto {
     struct proto *first; /* a message's first field */
     struct proto *next;  /* the next field of the enclosing message */
     bool used;
-    bool is_default; /* The importer has added it, because the file leaves it out. */
+    bool is_default; /* The importer has added the field, which the file leaves out. */
 };
 
 /* Parses the file into a message in the arena. Gives ST_NOINPUT if it cannot be read, and

@@ -18,7 +18,7 @@ struct guess_impressions {
     bool may_be_torn;      /* lists have no id, and rows that stand alone may belong to one */
     double mean_length;    /* in rows; 0 without lists */
     double user_rows;      /* the rows of a typical row's user; 0 without users or items */
-    const char *list_text; /* with lists: an expression with a text for each, never missing */
+    const char *list_text; /* with lists: an expression for each list's id as a text, never missing */
     bool is_user_unsure, is_position_unsure;
 };
 

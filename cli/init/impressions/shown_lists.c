@@ -21,7 +21,7 @@ struct list_column {
     size_t separators[LIST_SEPARATORS]; /* the cells that contain each separator */
     size_t bracketed;                   /* the number of cells in brackets */
     /* Counts of the column's items, from its last comparison with a list. */
-    size_t items, shown, flags, marked; /* all; in that list; 0 or 1; like N1-0 */
+    size_t items, shown, flags, marked; /* all; in the compared list; 0 or 1; like N1-0 */
 };
 
 struct list_sample {

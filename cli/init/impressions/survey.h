@@ -6,9 +6,9 @@
 
 struct surveyed_column {
     bool is_passing;      /* most of the newest rows have a value that no earlier row has */
-    bool is_of_item;      /* the item decides its value */
-    bool is_category;     /* it is a property that several items share */
-    bool is_another_item; /* its values are items too, such as that of the open page */
+    bool is_of_item;      /* the item decides the column's value */
+    bool is_category;     /* the column is a property that several items share */
+    bool is_another_item; /* the values are items too, such as that of the open page */
 };
 
 struct log_survey {

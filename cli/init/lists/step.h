@@ -14,7 +14,7 @@ struct step_request {
     const char *feed;   /* the feed's configuration file */
     const char *output; /* where the draft will be saved; NULL: the current folder */
     struct list_cfg lists;
-    struct guess_request actions; /* its files, columns, event, time and rows are used */
+    struct guess_request actions; /* the event log: only files, columns, event, time and rows are used */
 };
 
 /* Gives a draft that has been checked against the files, and logs its choices. The caller frees it

@@ -14,13 +14,13 @@ struct step_join {
 struct step {
     const struct step_request *q;
     struct settings *feed;
-    struct guess *g;          /* of the event log; its arena owns all texts and arrays below */
+    struct guess *g;          /* the event log's guess; its arena owns all texts and arrays below */
     struct raw_columns lists; /* the lists' columns, and those of side tables and counters */
-    struct text_set names;    /* that the draft has added */
+    struct text_set names;    /* the names that the draft has added */
 
     const char *request, *position, *served_at; /* the server's columns */
     const char *row_time, *event_time;
-    struct source_cfg actions; /* its `columns` may rename the request's id */
+    struct source_cfg actions; /* the event log; its `columns` may rename the request's id */
     const char *event;         /* the column of the kind, as an expression; NULL: none */
     /* Kinds of events, as constants with commas between them, or NULL. `unchosen` includes `displays`. */
     const char *displays, *unchosen;

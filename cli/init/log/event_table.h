@@ -9,20 +9,20 @@
 
 enum { EVENT_COLUMNS = 48, NO_VALUE = SET_NONE };
 
-/* A table keeps the texts of a column's first values, and of those with so many rows. */
+/* A table keeps the texts of a column's first EVENT_TEXTS values, and of those with EVENT_TEXT_ROWS rows. */
 enum { EVENT_TEXTS = 64, EVENT_TEXT_ROWS = 10 };
 
 struct event_value {
     double number; /* seconds since 1970 in a clock; NaN for a text */
     size_t rows;
-    const char *text; /* NULL if it is not kept; the guess owns it */
-    bool is_against;  /* it shows that an event is not positive */
+    const char *text; /* the value's text, which the guess owns; NULL if it is not kept */
+    bool is_against;  /* the value shows that an event is not positive */
 };
 
 struct event_column {
     struct guess_column *column;
-    bool is_clock;                 /* its values can be read as real times, though they may be ids */
-    bool is_idle;                  /* later readings leave it without codes and values */
+    bool is_clock;                 /* the values can be read as real times, though they may be ids */
+    bool is_idle;                  /* later readings leave the column without codes and values */
     bool is_position, is_numbered; /* it numbers the rows of another column; another numbers its rows */
     uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values;    /* [keys.n] */
@@ -48,7 +48,7 @@ enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
 /* The user who leads a majority vote among the rows whose users hash to one place. */
 struct unsampled_user {
     uint64_t key, lead;
-    uint64_t rows; /* since it took the lead */
+    uint64_t rows; /* the user's rows since taking the lead */
     char text[LONGEST_USER];
 };
 

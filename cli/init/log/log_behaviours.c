@@ -31,7 +31,7 @@ struct sequels {
 struct item_past {
     size_t user;              /* the user's code plus 1 */
     double time;              /* of the latest event */
-    unsigned earlier, latest; /* sets of kinds: before that time, and at it */
+    unsigned earlier, latest; /* sets of kinds of events: before `time`, and at it */
     uint32_t last_kind;
 };
 
@@ -134,7 +134,7 @@ static enum status has_steps(struct log_reading *l, const struct event_column *c
     if (name_tells_period(c->column->name)) return ST_OK;
     if (name_tells_repeat(c->column->name) || name_tells_future(c->column->name)) return ST_OK;
     const struct guess_profile *p = c->column->profile;
-    if (guess_is_number(p) && p->low >= 0 && p->high <= 1) return ST_OK; /* It is a label or a flag. */
+    if (guess_is_number(p) && p->low >= 0 && p->high <= 1) return ST_OK; /* The column is a label or a flag. */
     TRY(count_sequels(l, c, &s, err));
     for (size_t j = 0; j < s.n_kinds; j++) *has |= count_followed(&s, j) > 0;
     return ST_OK;

@@ -29,9 +29,9 @@ struct census {
     struct log_reading *l;
     const struct event_column *c;
     bool of_users;
-    double rows;       /* that were counted */
-    double ordinary;   /* of a busy but ordinary id */
-    double most_plain; /* of the busiest id that looks like any other, apart from huge users */
+    double rows;       /* all rows that were counted */
+    double ordinary;   /* the rows of a busy but ordinary id */
+    double most_plain; /* the rows of the busiest id that looks normal, apart from huge users */
 };
 
 static struct census take_census(struct log_reading *l, const struct event_column *c, bool of_users)

@@ -124,7 +124,7 @@ static struct free_ids find_free_ids(struct log_reading *l)
     LOG_COLUMNS (c, l) {
         /* Beside labels, numbers with a long tail are rather durations than ids. */
         if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
-        if (l->user.c && decides(l, c, l->user.c)) continue; /* It is a session of the user. */
+        if (l->user.c && decides(l, c, l->user.c)) continue; /* The column is a session of the user. */
         size_t i = ids.n++;
         for (; i > 0 && pattern_variety(ids.v[i - 1]) < pattern_variety(c); i--) ids.v[i] = ids.v[i - 1];
         ids.v[i] = c;

@@ -20,9 +20,9 @@ bool pattern_decides_gaps(struct event_table *t, const struct event_column *owne
 
 /* How a column of numbers runs through the rows of each owner. All are shares from 0 to 1. */
 struct numbering {
-    double distinct;    /* of the steps, those that have a number of their own */
-    double consecutive; /* of the rows, those whose owner's steps are numbered without gaps */
-    double rising;      /* of the changes in the table's order, those that go up */
+    double distinct;    /* the share of the steps that have a number of their own */
+    double consecutive; /* the share of the rows whose owner's steps are numbered without gaps */
+    double rising;      /* the share of the changes, in the table's order, that go up */
 };
 /* Measures how `c` numbers the steps of each owner. A step is a value of `session`, or a row if that is NULL. */
 struct numbering pattern_numbering(struct event_table *t, const struct event_column *owner,

@@ -19,7 +19,7 @@ enum { FEED_TASK_ROWS = 50 };
 
 /* The lengths of the three means in a user's vector. */
 struct feed_weights {
-    double newest, recent, all; /* of the last item, the last three, and the history */
+    double newest, recent, all; /* the means of the last item, the last three, and the history */
 };
 
 struct feed_plan {

@@ -9,14 +9,14 @@
 enum { BLEND_MOST_TERMS = 12 };
 
 struct blend_term {
-    const char *name; /* its weight is w_NAME */
+    const char *name; /* the term's weight is called w_NAME */
     const char *text, *about;
     double weight;
     enum { STAYS_ALWAYS, STAYS_IF_POSITIVE, STAYS_IF_NEGATIVE, STAYS_IF_LARGE } stays;
     /* The counter of the same name, if the term brings one. */
     enum { COUNTS_NOTHING, COUNTS_ITEM, COUNTS_PAIR } counts;
-    const char *where; /* or NULL */
-    double half_life;  /* or 0 */
+    const char *where; /* the counter's filter, or NULL */
+    double half_life;  /* of the counter, or 0 */
 };
 
 /* The terms of a feed's named score. A zeroed struct has no counts. */

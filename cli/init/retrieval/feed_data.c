@@ -137,7 +137,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
 struct list_mean {
     const char *name;
     const char *table; /* the embedding table; NULL: its own */
-    size_t n_last;     /* 0: it reads the whole list of its name; else so many of the history */
+    size_t n_last;     /* the history's last items to read; 0: the whole list of its name */
 };
 
 static void write_mean(struct guess *g, struct list_mean mean, struct buffer *b)

@@ -14,13 +14,13 @@ enum { MOST_NUMBERS = 4000000, FEWEST_HELD_OUT = 20, ITERATIONS = 30 };
 
 struct regression {
     struct log_reading *l;
-    struct key_set items; /* the fitted ones first */
+    struct key_set items; /* the items' keys, with the fitted ones first */
     size_t n, width;
     float *z;                                   /* [n, width] the content */
     double *y;                                  /* [n] the logarithm of 1 + the positive rows */
     double *w, *residual, *direction, *product; /* [width] */
     struct table_cfg table;                     /* of the vector that is being read */
-    size_t offset;                              /* of that vector within the content */
+    size_t offset;                              /* where the vector being read begins within the content */
 };
 
 /* ---- the items ---- */

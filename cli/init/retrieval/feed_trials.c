@@ -70,7 +70,7 @@ static void shrink(struct guess *trial, struct trial_fold *fold)
 /* ---- the search ---- */
 
 struct search {
-    struct guess trial; /* its feed is the plan that is being tried */
+    struct guess trial; /* the trial's draft, whose feed is the plan being tried */
     struct trial_runner *runner;
     struct trial_fold fold;
     struct feed_plan best;

@@ -22,10 +22,10 @@ enum { GUESS_BEHAVIOURS = 16 }; /* the most kinds of events in a draft */
 
 /* One kind of event, such as "cart". */
 struct guess_behaviour {
-    const char *value; /* as the log mostly writes it */
-    const char *label; /* for a task: true for its rows, unless they have failed */
-    const char *test;  /* for a counter: `label` and guess_retrieval.usable */
-    const char *name;  /* valid for a task; no column or other behaviour has it */
+    const char *value; /* the kind of event, as the log mostly writes it */
+    const char *label; /* a task's label: true for the behaviour's rows, unless they have failed */
+    const char *test;  /* a counter's filter: `label` and guess_retrieval.usable */
+    const char *name;  /* a valid task name that no column or other behaviour has */
     double rows;       /* the rows of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
     /* Whether lists should leave out an item after this event. It is false if users often go
@@ -94,8 +94,8 @@ struct guess_retrieval {
      * is the `where` of the sources and of every counter, because a label must not read ids. */
     const char *usable;
     bool has_false_users; /* `usable` leaves out users, and `seen` includes it */
-    const char *label;    /* for a task: true for positive rows; NULL: all rows are */
-    const char *positive; /* for a counter: `label` and `usable`; NULL if both are */
+    const char *label;    /* a task's label: true for positive rows; NULL: all rows are */
+    const char *positive; /* a counter's filter: `label` and `usable`; NULL if both are */
     bool repeats;         /* users come back to the same items, so nothing is seen */
     /* An expression for the rows that make their item seen. NULL: all rows do, or none if `repeats`. */
     const char *seen;
@@ -107,7 +107,7 @@ struct guess_retrieval {
     struct guess_columns item_columns;  /* constant for an item: a category */
 
     const struct join_cfg *items;       /* the side table of the items; NULL: none */
-    struct guess_columns item_features; /* its ids and lists, which are features */
+    struct guess_columns item_features; /* the ids and lists of the items' table, which are features */
     bool content_tells_popularity;      /* the content predicts the popularity of held-out items */
 
     struct guess_log log;

@@ -15,7 +15,7 @@ struct first_lines {
     struct text v[MAX_LINES]; /* [n] without the newline */
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
-    size_t skipped; /* the number of the last comment above them that was not kept, or 0 */
+    size_t skipped; /* the number of the last dropped comment above the lines, or 0 */
     /* The lines with \" among these and some later ones, each followed by a newline. Closed by the caller. */
     struct buffer escaped;
 };

@@ -11,7 +11,7 @@
 
 /* The cells of a line when it is split at one delimiter. */
 struct shape {
-    size_t cells, filled, numbers; /* all 0 if its quotes are broken */
+    size_t cells, filled, numbers; /* counts of cells; all 0 if the line's quotes are broken */
     size_t width;                  /* cells up to the last one that is filled */
     size_t end;                    /* the next line; a quoted cell may span several */
     bool is_comment, has_given_name;
@@ -22,8 +22,8 @@ struct shape {
 struct table {
     struct shape line[MAX_LINES];
     size_t n;
-    size_t cells;     /* of most rows; 0 if this is not the table's delimiter */
-    size_t width;     /* the largest of those rows; separators may follow it */
+    size_t cells;     /* the cells of most rows; 0 if this is not the table's delimiter */
+    size_t width;     /* the largest width of such a row; separators may follow it */
     bool has_numbers; /* rows have numbers, unlike a header */
 };
 

@@ -13,7 +13,7 @@ struct formula {
     struct text *cells;     /* the inputs in the current row */
     double *number;         /* the place of the result; NULL: it replaces `column` */
     struct buffer text;
-    struct text value; /* in `text` */
+    struct text value; /* the computed value, which points into `text` */
 };
 
 struct formula_reader {

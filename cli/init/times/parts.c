@@ -38,7 +38,7 @@ struct time_parts {
     struct guess_column *v[N_UNITS];
     size_t n;
     const char *stem;      /* what the names share: "order" for order_date and order_time */
-    const char *arguments; /* of concat() */
+    const char *arguments; /* the arguments of the concat() that joins the parts */
 };
 
 /* ---- single columns ---- */

@@ -30,7 +30,7 @@ struct row_expressions {
     const char *const *texts;
     double *numbers;
     size_t n;
-    bool keeps_cells; /* no formula replaces its column */
+    bool keeps_cells; /* rows keep their raw cells, in place of the formulas' values */
     uint64_t n_true;  /* the result: rows in which texts[0] holds */
     /* Each reader's own values, which take the place of `numbers` for put(). n_true is then not counted. */
     double *of_reader[ROW_READERS];

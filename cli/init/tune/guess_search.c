@@ -178,14 +178,14 @@ struct search {
     struct trial_fold folds[TRIAL_FOLDS];
     size_t n_folds, n_tried;
     double sampled, rows; /* rows of the sample, and training rows of a fold */
-    bool is_by_user;      /* ids recur in the sample as they do in the log */
+    bool is_by_user;      /* users are sampled whole, so ids recur as they do in the log */
     const char *gains;    /* of the trials so far, for the draft's comment */
     double budget, spent;
     double least_loss; /* of the trials that ran to their end */
     struct recipe best;
-    struct trial_result result;               /* of best; NaN until a trial succeeds */
-    struct trial_result stages[TRIAL_STAGES]; /* of best, if trials have stages */
-    bool improved;                            /* by the latest attempt */
+    struct trial_result result;               /* of the best recipe; NaN until a trial succeeds */
+    struct trial_result stages[TRIAL_STAGES]; /* of the best recipe, if trials have stages */
+    bool improved;                            /* the latest attempt has improved the best recipe */
 };
 
 /* Returns a trial's score. AUC alone would not notice overconfidence. In lists the order is what counts, and the
@@ -241,7 +241,7 @@ static double least_gain(struct search *t, const struct recipe *r)
 struct outcome {
     struct trial_result stages[TRIAL_STAGES], result;
     double gain, needed;
-    double share; /* of its steps that the trial has trained */
+    double share; /* the share of its steps that the trial has trained */
 };
 
 /* Whether the recipe can be compared with the best one midway. An ensemble, or another schedule or weight decay, may

@@ -15,7 +15,7 @@ struct run_home {
 
 struct run_home_spec {
     const char *run, *config;      /* the run directory, and its config.yaml */
-    const struct settings *stored; /* of that file */
+    const struct settings *stored; /* the settings of the file `config` */
     const char *likely;            /* an absolute path; NULL for the current folder */
 };
 

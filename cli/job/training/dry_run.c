@@ -24,7 +24,7 @@ struct trial {
     struct job job;      /* the command's ranks, with this training's settings and session */
     struct run_start start;
     bool is_skipped;
-    struct memory_facts facts;   /* at the leader of a dry run */
+    struct memory_facts facts;   /* measured memory, at the leader of a dry run */
     struct session *pretraining; /* the pretraining whose ids the run will load, or NULL */
 };
 

@@ -35,7 +35,7 @@ struct shared_plan {
 /* What all ranks know of a stage once the leader has waited for what the model is built from. */
 struct shared_start {
     bool ready, postponed, over; /* if none is set, the leader is still waiting */
-    bool settles;                /* it is postponed because the first file changes the settings */
+    bool settles;                /* the stage is postponed because the first file changes the settings */
     struct text_list columns;
     uint64_t pass;
     const char *hot;
@@ -74,7 +74,7 @@ struct following {
     struct prometheus *prometheus;
     struct hot_start_cfg wanted_hot_start; /* a stage may adapt that of `wanted` */
     struct stage stage;
-    char first_file[PATH_MAX]; /* if it changes the settings; the intake writes it before INTAKE_END */
+    char first_file[PATH_MAX]; /* set if that file changes the settings; the intake writes it before INTAKE_END */
 };
 
 /* Gives every rank the leader's value, as codec_parse() does, or the leader's failure. */

@@ -20,7 +20,7 @@ struct measuring {
     struct job job;            /* the run's ranks, with the old model's settings */
     const struct session *run; /* NULL at a server */
     struct ckpt *ckpt;
-    bool is_on_eval;       /* or else on data.valid */
+    bool is_on_eval;       /* the model is measured on data.eval, not on data.valid */
     struct error obstacle; /* why there are no figures; else its text is empty */
 };
 

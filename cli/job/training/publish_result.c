@@ -19,7 +19,7 @@ struct publication {
     struct train_run *run;
     uint64_t step;
     json_t *result;
-    struct mtps_model *served; /* NULL unless it may be compared */
+    struct mtps_model *served; /* the served version; NULL unless it may be compared */
     struct unseen_rows unseen;
     char flaw[512]; /* why the model is worse, or "" */
 };
