@@ -14,11 +14,11 @@ static const struct column_kind a_time = {.number = true, .time = true};
 struct survey {
     struct name_index index; /* the first place of each name */
     struct column_kind *kinds;
-    bool *has_feature; /* a pattern passes over these columns */
+    bool *has_feature; /* per column: a feature names it, so patterns skip it */
     bool no_memory;
 };
 
-/* Returns the column's place, or SIZE_MAX if nobody has asked for it. */
+/* Records that a column is read as this kind. Returns its index, or SIZE_MAX if nobody has asked for the column. */
 static size_t note(struct survey *s, const char *name, struct column_kind kind)
 {
     const size_t i = name_index_find(&s->index, name);
@@ -32,7 +32,8 @@ static size_t note(struct survey *s, const char *name, struct column_kind kind)
     return i;
 }
 
-/* A column that the expression hands on as a text has the kind of its result. */
+/* Records the kinds of the columns that an expression reads. A column that it hands on as a text has the kind of its
+ * result. */
 static void note_expression(struct survey *s, const struct text_cfg *text, struct column_kind result)
 {
     struct expr *e;

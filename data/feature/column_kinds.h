@@ -7,12 +7,12 @@
 
 #include "common/config/settings.h"
 
-/* A column may have several kinds, or none. */
+/* What the readers of a column take it for. A column may have several kinds, or none. */
 struct column_kind {
-    bool id, number, time;          /* of the cell, or of the items of its list */
+    bool id, number, time;          /* how the cell, or each item of its list, is read */
     bool is_cut;                    /* an expression takes its text apart */
     bool has_comma_items;           /* commas separate the items of its list */
-    const struct feature_cfg *list; /* reads it as a list or a vector, or NULL */
+    const struct feature_cfg *list; /* a feature that reads it as a list or a vector, or NULL */
 };
 
 /* Sets out[n] for these columns of the source. They have no kind if the source belongs to no configuration, or if its

@@ -54,7 +54,7 @@ uint64_t column_id_hash(const struct schema *s, size_t feature, uint64_t key)
 
 static enum status add_column(struct column_sources *c, const char *name, struct error *err);
 
-/* The mistakes of a counter's expressions are reported when it is computed. */
+/* Ignores mistakes in the expression: those of a counter are reported when it is computed. */
 enum status column_sources_add_text(struct column_sources *c, const struct text_cfg *text, struct error *err)
 {
     if (!text->text) return ST_OK;
@@ -108,7 +108,7 @@ enum status column_sources_add_feature(struct column_sources *c, size_t feature,
     return column_sources_add_feature(c, p->cross[1], err);
 }
 
-/* The mistakes of named scores are reported when they are compiled for use. */
+/* Ignores mistakes in named scores, which are reported when they are compiled for use. */
 enum status column_sources_add_scores(struct column_sources *c, struct error *err)
 {
     const struct schema *s = c->schema;

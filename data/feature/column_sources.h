@@ -9,7 +9,7 @@
 #include "common/base/mem.h"
 #include "data/feature/schema_plan.h"
 
-/* Set `schema`, which is borrowed, and zero the rest. */
+/* A set of source columns. To begin, set `schema`, which is borrowed, and zero the rest. */
 struct column_sources {
     const struct schema *schema;
     const char **names; /* [n] each once, in the order in which they were found */
@@ -19,7 +19,7 @@ struct column_sources {
 };
 void column_sources_close(struct column_sources *c);
 
-/* These fail only for lack of memory. */
+/* Adds the source columns of a feature. Like all column_sources_add functions, it fails only for lack of memory. */
 enum status column_sources_add_feature(struct column_sources *c, size_t feature, struct error *err) MUST_USE;
 /* Adds the columns of an expression. An absent or faulty one has none. */
 enum status column_sources_add_text(struct column_sources *c, const struct text_cfg *text, struct error *err) MUST_USE;
@@ -34,7 +34,8 @@ static inline bool column_sources_have(const struct column_sources *c, const cha
     return name_index_find(&c->index, name) != SIZE_MAX;
 }
 
-/* Who has a column, as in struct raw_columns. A column of sparse text belongs to the log. */
+/* Returns the source that provides a column, coded as `owner` in struct raw_columns. A column of sparse text belongs
+ * to the log. */
 int column_owner(const struct schema *s, const char *name);
 
 static inline bool column_is_of_log(const struct schema *s, const char *name)
@@ -48,7 +49,7 @@ size_t column_plain_feature(const struct schema *s, const char *name);
 
 /* The column whose ids are the keys of the feature's embedding rows, or NULL. */
 const char *column_of_keys(const struct schema *s, size_t feature);
-/* Gives hash_id() of the id that has this key in such a feature. */
+/* Recovers hash_id() of an id from its embedding key, in a feature for which column_of_keys() gives a column. */
 uint64_t column_id_hash(const struct schema *s, size_t feature, uint64_t key);
 
 #endif

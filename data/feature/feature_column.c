@@ -10,8 +10,8 @@ static const double EXACT = 0x1p53;
 
 /* ---- ranges ---- */
 
-/* An event's number fits a float, and so does a mean of such numbers. A session is a time in
- * milliseconds. */
+/* Returns a range that holds all values of a counter. An event's number fits a float, and so does a mean of such
+ * numbers. A session is a time in milliseconds. */
 static struct expr_range range_of_counter(const struct counter_cfg *c)
 {
     const double most_count = 0x1p64, most_mean = fmax((double)FLT_MAX, fabs(c->prior));
@@ -62,7 +62,8 @@ enum status feature_column_open(const struct schema *s, size_t feature, const bo
 
 /* ---- rows ---- */
 
-/* With data.values: as_written, a long text may need a note about its digits. */
+/* Parses a number, or returns false. With data.values: as_written a long text gives false too, because it may need a
+ * note about its digits. */
 static bool read_text(const struct values_cfg *values, struct text t, struct value *out)
 {
     enum { LONGEST_EXACT = 18 };
@@ -79,7 +80,7 @@ bool feature_input_put_text(const struct feature_input *in, size_t row, const st
     return feature_input_put_value(in, row, &v);
 }
 
-/* As in counter_cell_set(), a whole number is an integer. */
+/* Marks whole numbers as integers, as counter_cell_set() does. */
 VECTOR_CLONES void feature_column_put_counts(struct feature_column *c, size_t input, const double *values, size_t n)
 {
     struct expr_numbers *restrict to = &c->inputs[input];

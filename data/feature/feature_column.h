@@ -1,8 +1,8 @@
 /* Computes a feature that is one number for a block of rows at once, with vector instructions.
  *
- * Readers report a bad row while it is their current one. So a row is only *put off* if its value
- * cannot be bad: its inputs are numbers within ranges for which the expression always fits a float.
- * Other rows go through feature_numbers() at once. Both ways give the same bits. */
+ * Readers report a bad row while it is their current one. So a row is only *deferred* to the block if its value
+ * cannot be bad: its inputs are numbers within ranges for which the expression always fits a float. Other rows go
+ * through feature_numbers() at once. Both ways give the same bits. */
 #ifndef MTPS_DATA_FEATURE_FEATURE_COLUMN_H
 #define MTPS_DATA_FEATURE_FEATURE_COLUMN_H
 
@@ -15,18 +15,19 @@ struct feature_column {
     const struct values_cfg *values;
     const struct expr *expr; /* NULL: the feature is its only input */
     size_t feature;
-    const size_t *columns; /* [n_inputs] among the schema's */
+    const size_t *columns; /* [n_inputs] indices among the schema's columns */
     size_t n_inputs;
-    struct expr_range *ranges;   /* [n_inputs] */
-    struct expr_numbers *inputs; /* [n_inputs] */
+    struct expr_range *ranges;   /* [n_inputs] the values with which a row can be deferred */
+    struct expr_numbers *inputs; /* [n_inputs] the values of the block's rows */
 };
 
-/* *out is NULL if no row of this feature can be put off, and else lives in the arena. is_counted[n_columns],
- * which may be NULL, marks the counters whose values come later and so must fit whatever they are. */
+/* Prepares a feature for computing by blocks. *out is NULL if none of its rows can be deferred, and else lives in
+ * the arena. is_counted[n_columns], which may be NULL, marks the counters whose values come later and so must fit
+ * whatever they are. */
 enum status feature_column_open(const struct schema *s, size_t feature, const bool *is_counted, struct arena *arena,
                                 struct feature_column **out, struct error *err) MUST_USE;
 
-/* All that putting one input of a feature needs. A reader keeps those of its features side by side. */
+/* What feature_input_put() needs to store one input of a feature. A reader keeps those of its features side by side. */
 struct feature_input {
     size_t feature, column;
     struct expr_range range;
@@ -48,8 +49,8 @@ static inline bool feature_input_put_value(const struct feature_input *in, size_
     return expr_numbers_set(to, row, v) && !(to->x[row] < in->range.low || to->x[row] > in->range.high);
 }
 
-/* Takes the input of a row from the fields of the schema's columns. False if the row cannot be put
- * off. */
+/* Stores the input of a row, from the fields of the schema's columns. Returns false if the row cannot be deferred to
+ * the block. */
 static inline MUST_USE bool feature_input_put(const struct feature_input *in, size_t row,
                                               const struct raw_field *fields)
 {
@@ -59,10 +60,11 @@ static inline MUST_USE bool feature_input_put(const struct feature_input *in, si
     return feature_input_put_value(in, row, &v);
 }
 
-/* Takes one input of n rows from a counter's values, of which NaN is missing. */
+/* Stores one input of n rows from a counter's values, of which NaN is missing. */
 void feature_column_put_counts(struct feature_column *c, size_t input, const double *values, size_t n);
 
-/* Fills out[n], with NaN for a missing value. A row that was not put off gets any number. */
+/* Computes the feature for the block into out[n], with NaN for a missing value. A row that was not deferred gets any
+ * number. */
 enum status feature_column_compute(const struct feature_column *c, size_t n, struct expr_block *block, float *out,
                                    struct error *err) MUST_USE;
 

@@ -5,7 +5,7 @@
 #include "data/feature/feature.h"
 #include "data/feature/values/datum.h"
 
-enum { ID_TEXT = 64 }; /* bytes of each `buf` */
+enum { ID_TEXT = 64 }; /* bytes of each `buf` argument, which receives an id's text */
 
 static inline const struct values_cfg *values_of(const struct schema *s)
 {
@@ -22,7 +22,7 @@ enum status feature_evaluate(const struct schema *s, const struct schema_expr *e
                              struct feature_scratch *x, struct value *out, struct error *err) MUST_USE;
 /* The id of a text that an expression has made. An empty one is missing. */
 struct text feature_result_id(const struct values_cfg *values, struct text t, char *buf);
-/* The id of a feature with one value. Its `s` is NULL if it is missing. */
+/* Gives the id of a single-valued feature in this row. out->s is NULL if it is missing. */
 enum status feature_text(const struct schema *s, size_t feature, const struct raw_field *fields,
                          struct feature_scratch *x, char *buf, struct text *out, struct error *err) MUST_USE;
 /* The key of an id of this feature. */

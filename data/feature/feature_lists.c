@@ -31,7 +31,7 @@ static bool cut(struct feature_scratch *x, struct text t, const char *separator,
     return true;
 }
 
-/* Items of normalized texts; x->room holds those with escapes, and pairs. */
+/* Splits the normalized texts v[n] into items. x->room holds the items with escapes, and pairs. */
 static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n, const struct feature_cfg *c,
                       bool skips_items, size_t *n_pieces)
 {
@@ -229,7 +229,7 @@ static enum status single_text(const struct schema *s, size_t feature, const str
     TRY(feature_text(s, feature, fields, x, buf, &t, err));
     if (t.s && !t.n) t.s = NULL;
     if (t.s && s->plan->features[feature].from == FROM_EXPR && t.s != buf) {
-        /* The next evaluation may overwrite it. */
+        /* Copy the text, since the next evaluation may overwrite it. */
         if (t.n > ID_TEXT) t.n = ID_TEXT;
         memcpy(buf, t.s, t.n);
         t.s = buf;

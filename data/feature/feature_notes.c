@@ -88,7 +88,8 @@ static void list_similar(const struct schema *s, const struct feature_scratch *x
     if (n > COLUMNS_NAMED) snprintf(out + at, SIMILAR_BYTES - at, " and %zu more columns", n - COLUMNS_NAMED);
 }
 
-/* A misspelt name in `except` would let a pattern take the column that it should leave out. */
+/* Warns of names in a pattern's `except` that are no column. A misspelt one would let the pattern take the column
+ * that it should leave out. */
 static void tell_unknown_exceptions(const struct schema *s, const struct feature_cfg *f,
                                     void (*tell)(void *arg, const char *line), void *arg)
 {

@@ -20,7 +20,7 @@ static void add(enum column_use *column, enum column_use use)
     *column = (int)*column == NO_USER ? use : feature_uses_merge(*column, use);
 }
 
-/* `bare` is the use of an expression that is just a column. */
+/* Merges what an expression does with its columns into `uses`. `bare` is the use if the expression is just a column. */
 static void add_expression(const struct schema_expr *e, enum column_use bare, enum column_use *uses)
 {
     if (!e->expr) return;

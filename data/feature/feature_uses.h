@@ -15,13 +15,13 @@ enum column_use {
     COLUMN_VECTOR,
     COLUMN_KEYS,     /* the list of a counter, whose ids are hashed */
     COLUMN_ITEMS,    /* the ids of a list without weights, under data.values: normalized */
-    COLUMN_WEIGHTED, /* the ids of such a list with weights */
+    COLUMN_WEIGHTED, /* as COLUMN_ITEMS, but with weights */
     COLUMN_VALUE     /* a single value that is read in another way, or in several */
 };
 
 /* Sets uses[i] for each column of the schema. */
 void feature_uses(const struct schema *s, enum column_use *uses);
-/* The use of a column that has both of these users. */
+/* Returns the use of a column that one reader uses as `a` and another as `b`. */
 enum column_use feature_uses_merge(enum column_use a, enum column_use b);
 
 #endif

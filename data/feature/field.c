@@ -7,7 +7,8 @@ void field_room_close(struct field_room *room)
 
 /* ---- markers ---- */
 
-/* Markers are texts, so a value is compared as its text. These tests spare most values that step. */
+/* Whether a missing-value marker may spell a number. Markers are texts, so a value is compared as its text; this
+ * test spares most values that step. */
 
 static bool may_name_number(const char *marker)
 {
@@ -36,7 +37,8 @@ static bool may_be_marked(const struct field_form *form, const struct datum *d)
 
 /* ---- values that stay typed ---- */
 
-/* Stored models may have hashed the comma of a fraction, and they read large floats by their digits. */
+/* Whether a number can stay typed in this column. Stored models may have hashed the comma of a fraction, and they
+ * read large floats by their digits. */
 static bool takes_number(const struct field_form *form, const struct datum *d)
 {
     const struct values_cfg *cfg = form->values;
@@ -95,7 +97,7 @@ static bool can_be_joined(const struct field_form *form, const struct datum *lis
     return true;
 }
 
-/* With data.values: as_written, lists are only split at `split`, and so cannot be JSON. */
+/* Returns the text of a datum. With data.values: as_written, lists are only split at `split`, and so cannot be JSON. */
 static struct text text_of(const struct field_form *form, const struct datum *d, struct field_room *room)
 {
     if (!datum_is_list(d)) return datum_cell(form->values, d, room->digits);

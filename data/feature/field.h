@@ -38,13 +38,13 @@ static inline bool field_text_is_present(const struct field_form *form, struct t
     points.decimal = DECIMAL_POINT;
     return values_present_as(&points, form->missing, form->alone, false, t);
 }
-/* Whether a marker of the column may name a number. */
+/* Whether one of the column's markers of missing values may be a number. */
 bool field_marks_numbers(const struct field_form *form);
 /* Whether a flat list stays typed. */
 bool field_takes_lists(const struct field_form *form);
 
-/* Sets *out, which then points into the room and into the datum's bytes and items. Returns false when memory is short.
- * The caller refuses a list that the column cannot take, and unwraps lists of one value. */
+/* Turns a datum into the field *out, which then points into the room and into the datum's bytes and items. Returns
+ * false when memory is short. The caller refuses a list that the column cannot take, and unwraps lists of one value. */
 bool field_of_datum(const struct field_form *form, const struct datum *d, struct field_room *room,
                     struct raw_field *out) MUST_USE;
 

@@ -17,7 +17,7 @@ void fit_destroy(struct fit *f);
 /* Statistics that stand in for those of rows, so that a model's structure can be checked. Each
  * one_hot feature has this many levels, without keys. */
 enum status fit_assume(const struct schema *s, size_t levels, struct fit **out, struct error *err) MUST_USE;
-/* The sum of the weights of rows with a label (funnel.h), divided by all rows. */
+/* The task's presence rate: the sum of the weights of rows with a label (funnel.h), divided by all rows. */
 double fit_presence(const struct fit *f, size_t task);
 /* The weighted mean target (common/math/target.h): a rate, or the mean label. */
 double fit_base(const struct fit *f, size_t task);
@@ -33,14 +33,14 @@ double fit_loss_unit(const struct fit *f, size_t task);
 double fit_task_weight(const struct fit *f, size_t task);
 /* Whether the training rows had usable labels for the task, none, or only one class. */
 enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
-/* Unless this is GIVEN, the base rate comes from an earlier training. With ABSENT the
- * presence rate does, too. */
+/* Returns which labels the task had. Unless the result is GIVEN, the base rate comes from an earlier training. With
+ * ABSENT the presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
-/* Training and the metrics treat a label as missing if its row weight reaches the limit, or if it is a placeholder
- * that does (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
+/* The limits for outliers of a task. Training and the metrics treat a label as missing if its row weight reaches the
+ * limit, or if it is a placeholder that does (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
 struct fit_limits {
     float label, weight;
-    bool were_reached; /* in the rows of the statistics; false if these were loaded */
+    bool were_reached; /* by a fitted row; false if the statistics were loaded */
 };
 const struct fit_limits *fit_limits(const struct fit *f, size_t task);
 /* Whether a label that reaches the limit stands for "unknown", rather than for a rare amount. */
@@ -53,10 +53,10 @@ static inline bool fit_is_extreme(const struct fit_limits *l, float label, float
 /* Row counts of a later funnel step; all 0 when the statistics were loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
-double fit_distinct_share(const struct fit *f, size_t id); /* U_f / B in a lane batch */
-double fit_mean_per_row(const struct fit *f, size_t id);   /* N / B */
-/* Batches take the ids of lists without times from these (data/prepared/retrieval/histories.h). They
- * are borrowed, and are not among the arrays below. */
+double fit_distinct_share(const struct fit *f, size_t id); /* distinct keys per row of a lane batch: U_f / B */
+double fit_mean_per_row(const struct fit *f, size_t id);   /* ids per row: N / B */
+/* The users' lists without times (data/prepared/retrieval/histories.h), from which batches take their ids. A fit
+ * borrows them, and fit_arrays() leaves them out. */
 struct histories;
 void fit_set_histories(struct fit *f, const struct histories *h);
 /* Converts to named arrays for a checkpoint (valid until fit_destroy), and back. find
@@ -75,12 +75,13 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 
 /* The values that the first `standardize` of a dense column was fitted on. */
 struct fit_spread {
-    double count;    /* of the values that were not missing */
-    double extreme;  /* the raw value that is farthest from the mean ... */
-    double distance; /* ... and how far, after the earlier transforms */
-    double values;   /* that many of them would explain the whole deviation */
+    double count;    /* the number of values that were not missing */
+    double extreme;  /* the raw value that is farthest from the mean */
+    double distance; /* of `extreme` from the mean, after the earlier transforms */
+    double values;   /* so many extremes would explain the whole deviation */
 };
-/* False if column k is not standardized, is constant, or its values were not recorded. */
+/* Gives the spread of dense column k. Returns false if it is not standardized, is constant, or its values were not
+ * recorded. */
 bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out);
 
 #endif

@@ -11,10 +11,10 @@
 #include "data/feature/number_lists.h"
 
 enum {
-    FEW_VALUES = 30,    /* statistics of fewer values give way to those of ... */
-    MORE_VALUES = 10,   /* ... this many times as many */
+    FEW_VALUES = 30,    /* statistics of fewer values may be refitted */
+    MORE_VALUES = 10,   /* a refit needs this many times as many values */
     MOVED_SCALES = 10,  /* factor or distance by which a fitted scale has moved */
-    MOVED_RANGES = 100, /* the same for a range, which one outlier decides */
+    MOVED_RANGES = 100, /* factor or distance for a range, which one outlier decides */
     MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
     SPAN_REACH = 2,     /* widths of a span by which a constant may lie outside it */
     FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
@@ -51,8 +51,8 @@ static const char *poor_values(const struct fit_observed *old, const struct fit_
 
 /* ---- one value for each run ---- */
 
-/* A number such as a day's discount is constant in each run of a chain. Its statistics then come
- * from a span: the lowest and highest constant, which count as two values. */
+/* Whether the new values continue a *span*. A number such as a day's discount is constant in each run of a chain.
+ * Its statistics then come from a span: the lowest and highest constant, which count as two values. */
 static bool continues_span(const struct fit_observed *old, const struct fit_observed *now)
 {
     return now->count > 0 && now->low == now->high && old->count > 0 && (old->count == 2 || old->low == old->high);
@@ -87,10 +87,10 @@ static void fit_column_to_span(struct fit_column *c, const struct fit_observed *
 
 struct scale {
     double center, spread;
-    size_t transform; /* index of the one that was fitted */
+    size_t transform; /* index of the transform that was fitted */
 };
 
-/* That of the first `standardize` or `minmax`; false when there is neither. */
+/* Gives the scale of the column's first `standardize` or `minmax`; false when there is neither. */
 static bool fitted_scale(const struct fit_column *c, struct scale *out)
 {
     for (size_t t = 0; t < c->cfg->n_transforms; t++) {
@@ -129,8 +129,9 @@ static bool column_has_moved(const struct fit_pair *p, size_t j)
     return is_far(range_of(old, observed(p->old, p->old_feature, j)), range_of(now, values), MOVED_RANGES);
 }
 
-/* A day with one outlier, or with a narrow part of the values, is no reason to give up a
- * good mean and deviation. A range does not show how many values it rests on. */
+/* Whether the old statistics of the feature's column j would ruin it. A day with one outlier, or with a narrow part
+ * of the values, is no reason to give up a good mean and deviation. A range does not show how many values it rests
+ * on. */
 static bool column_is_outdated(const struct fit_pair *p, size_t j)
 {
     const struct fit_column *now = column(p->now, p->feature, j);
@@ -147,7 +148,8 @@ static bool column_is_outdated(const struct fit_pair *p, size_t j)
            today.values >= FEW_EXTREMES;
 }
 
-/* Checkpoints without `observed` can have rounding noise in place of a scale of 0. */
+/* Returns why the old statistics of column j are useless, or NULL. Checkpoints without `observed` can have rounding
+ * noise in place of a scale of 0. */
 static const char *unfounded_column(const struct fit_pair *p, size_t j)
 {
     const struct fit_column *old = column(p->old, p->old_feature, j);
@@ -241,7 +243,7 @@ static size_t distinct_buckets(const float *boundaries, size_t n)
     return buckets;
 }
 
-/* Most new values lie outside the old ones, or the old ones filled few of the buckets. */
+/* Whether most new values lie outside the old ones, or the old ones filled few of the buckets. */
 static bool buckets_are_outdated(const struct fit_pair *p)
 {
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
@@ -262,14 +264,14 @@ static const char *unfounded_buckets(const struct fit_pair *p)
     const char *poor = poor_values(then, values);
     if (poor || values->low == values->high) return poor;
     if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
-    /* Without that record: one boundary, where the new values need others. */
+    /* Without a record of the old values, refit if they gave one boundary, where the new values need others. */
     bool one = old[0] == old[n - 1];
     bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
     return one && useless ? "a constant" : NULL;
 }
 
-/* Each new boundary is nearer to the old one with its index than to that one's neighbours.
- * Many buckets widen the neighbourhood to a twentieth of them. */
+/* Whether each new boundary is nearer to the old one with its index than to that one's neighbours. Many buckets
+ * widen the neighbourhood to a twentieth of them. */
 static bool are_similar_buckets(const struct fit_pair *p)
 {
     const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
@@ -286,7 +288,7 @@ bool fit_has_similar_buckets(const struct fit_pair *p)
     return feature_of(p->now, p->feature)->cfg->bucketize && are_similar_buckets(p) && !buckets_have_moved(p);
 }
 
-/* No value's rank moves by more than a third of the buckets (the Kolmogorov distance). */
+/* Requires that no value's rank moves by more than a third of the buckets (the Kolmogorov distance). */
 bool fit_has_usable_buckets(const struct fit_pair *p)
 {
     if (!feature_of(p->now, p->feature)->cfg->bucketize) return false;
@@ -299,7 +301,7 @@ bool fit_has_usable_buckets(const struct fit_pair *p)
     return !buckets_have_moved(p);
 }
 
-/* As refit_column(). The buckets divide a span evenly. */
+/* Returns why the old bucket boundaries give way to new ones, or NULL. The buckets divide a span evenly. */
 static const char *refit_buckets(const struct fit_pair *p, bool keep)
 {
     struct fit_observed *values = observed(p->now, p->feature, 0);
@@ -328,7 +330,7 @@ struct levels {
     size_t n;
 };
 
-/* A feature without values has one level that no example has. */
+/* Returns the levels of a one-hot feature. One without values has one level that no example has. */
 static struct levels levels_of(const struct fit *f, size_t feature)
 {
     size_t k = feature_of(f, feature)->place;
@@ -336,7 +338,7 @@ static struct levels levels_of(const struct fit *f, size_t feature)
     return (struct levels){f->levels[k], none ? 0 : f->n_levels[k]};
 }
 
-/* The old levels in their order, then the new ones that max_levels allows. */
+/* Lists the old levels in their order, then the new ones that max_levels allows. */
 static enum status append_levels(const struct fit_pair *p, const struct key_set *old, struct fit_carried *out,
                                  struct error *err)
 {

@@ -6,7 +6,7 @@
 
 /* A feature in both models, with the same kind, buckets, transforms and default. */
 struct fit_pair {
-    struct fit *now; /* of the new training rows */
+    struct fit *now; /* the statistics of the new training rows */
     const struct fit *old;
     size_t feature, old_feature; /* indices in their schemas */
 };
@@ -23,8 +23,8 @@ bool fit_is_outdated(const struct fit_pair *p);
 /* Whether the feature is bucketized, and the old boundaries suit the new values about as well
  * as new ones. Ask before fit_carry(). */
 bool fit_has_similar_buckets(const struct fit_pair *p);
-/* Whether it is bucketized, and the old boundaries still divide the new values well enough to keep
- * their embeddings. Ask before fit_carry(). */
+/* Whether the feature is bucketized, and the old boundaries still divide the new values well enough to keep their
+ * embeddings. Ask before fit_carry(). */
 bool fit_has_usable_buckets(const struct fit_pair *p);
 
 enum { FIT_NEW_INPUT = -1 };
@@ -37,13 +37,13 @@ struct fit_carried {
     const char *unfounded;
     bool informative;   /* an input that is carried took several values in the old model */
     bool other_buckets; /* the old embedding rows belong to other ranges of values */
-    size_t new_levels;  /* that get an input */
+    size_t new_levels;  /* new one-hot levels that get an input */
     size_t full_levels; /* frequent new values that get none, because of max_levels */
 };
 
-/* With keep, the old statistics replace the new ones unless they are unfounded, and new
- * levels follow the old ones. Without it, the new statistics stay. Call fit_relist()
- * after the last feature. */
+/* Settles which statistics a feature has after a hot start. With keep, the old ones replace the new ones unless they
+ * are unfounded, and new levels follow the old ones. Without it, the new statistics stay. Call fit_relist() after
+ * the last feature. */
 enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out, struct error *err) MUST_USE;
 /* Gives a task the scale of its old output, and its old cap too if the new labels do not vary. */
 void fit_carry_task(struct fit *now, size_t task, const struct fit *old, size_t old_task);

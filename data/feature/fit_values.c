@@ -21,7 +21,7 @@ static double take_value(const struct sorted *s, size_t *at)
     return (double)count;
 }
 
-/* Frequent values get a bucket each. All others are rare. */
+/* The division of values into frequent ones, which get a bucket each, and rare ones. */
 struct frequent {
     double least; /* examples that make a value frequent */
     size_t n;

@@ -35,7 +35,7 @@ static bool changes_with_time(const struct schema *s, int owner)
     return owner == COLUMN_OF_COUNTER || (owner >= 0 && !is_lasting_table(&s->settings->data.joins[owner]));
 }
 
-/* The column is one of the data's. */
+/* Adds a column, which must be one of the data's. */
 static void add(struct item_columns *c, const struct schema *s, const char *name)
 {
     size_t i = find(s->plan->known, s->plan->n_known, name);
@@ -91,7 +91,7 @@ bool item_columns_join(const struct item_columns *c, const struct join_cfg *join
     return is_lasting_table(join);
 }
 
-/* Of a side table, the schema's columns are read, and the keys of later ones. */
+/* Adds the columns that are read of a side table: those of the schema, and the keys of later tables. */
 static void add_joined(struct item_columns *c, const struct schema *s, size_t join)
 {
     const struct data_cfg *data = &s->settings->data;

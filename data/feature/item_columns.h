@@ -13,23 +13,23 @@
 #include "data/feature/schema_plan.h"
 
 struct item_columns {
-    size_t feature;     /* of the schema, that names an item */
+    size_t feature;     /* index in the schema of the feature that names an item */
     const char **names; /* [n] borrowed from the schema; the first is the id's */
-    int *owner;         /* [n] as in struct raw_columns */
+    int *owner;         /* [n] the source of each column, as in struct raw_columns */
     size_t n;
-    size_t table;      /* with `catalogue: table` or `both`, its index in data.joins */
-    bool keeps_logged; /* an item with a positive row need not be in that table */
+    size_t table;      /* with `catalogue: table` or `both`: the table's index in data.joins */
+    bool keeps_logged; /* an item with a positive row need not be in the catalogue's table */
     struct arena arena;
 };
 
-/* The schema has a retrieval task. ST_USAGE if its data lacks a column or the side table. Close the
- * result also after a failure. */
+/* Finds the item's columns in a schema with a retrieval task. ST_USAGE if its data lacks a column or the side table.
+ * Close the result also after a failure. */
 enum status item_columns_find(const struct schema *s, struct item_columns *out, struct error *err) MUST_USE;
 void item_columns_close(struct item_columns *c);
 
 /* Whether the side table data.joins[join] has a row for each item. */
 bool item_columns_join(const struct item_columns *c, const struct join_cfg *join);
-/* ST_USAGE if one of the features with item_side[feature] reads another column. */
+/* Checks that the features with item_side[feature] read only the item's columns. ST_USAGE otherwise. */
 enum status item_columns_check(const struct item_columns *c, const struct schema *s, const bool *item_side,
                                struct error *err) MUST_USE;
 

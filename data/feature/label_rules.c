@@ -43,8 +43,9 @@ static double slope_of_entry(const void *task, double z, double target)
     return slope;
 }
 
-/* A formula may weigh the two sides differently, as that of a quantile does. Behind a link function,
- * a target below the mean may be outside the loss's domain. */
+/* Returns the size of the loss's derivative for targets at this distance from the mean. A formula may weigh the two
+ * sides differently, as that of a quantile does. Behind a link function, a target below the mean may be outside the
+ * loss's domain. */
 static double slope_at(const struct task_cfg *t, label_slope_fn slope, const void *arg, double mean, double distance)
 {
     const double z = target_logit(t->loss, mean);
@@ -66,7 +67,7 @@ static double slope_of_rarest_task(const struct fit *f)
     return fmax(slope, LEAST);
 }
 
-/* A rating's scale is short, and ends in whole or half stars. */
+/* Recognises a rating by its scale, which is short, and ends in whole or half stars. */
 bool label_rules_is_rating(enum loss_kind loss, const struct label_facts *l)
 {
     const bool has_stars = 2 * l->low == floor(2 * l->low) && 2 * l->high == floor(2 * l->high);
@@ -132,7 +133,7 @@ double label_rules_rise(const struct fit *f, size_t task, double slope)
     return factor_with_cap(f, task, wider * f->weight_caps[task]) / label_rules_unit_factor(f, task);
 }
 
-/* A Tweedie loss is always divided by its unit, so without its cap it counts as unscaled. */
+/* Treats a Tweedie loss without its cap as unscaled, since it is always divided by its unit. */
 double label_rules_highest_raw_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -145,10 +146,10 @@ static double unscaled_weight(const struct fit *f, size_t task)
     return f->schema->settings->tasks[task].weight / label_rules_highest_raw_weight(f, task);
 }
 
-/* A weight below 1 may have been chosen for the unscaled loss of
- * large labels. It then multiplies that loss, but never counts more than a weight of 1. The same
- * holds for weights above 1 and small labels. Only `standardize: true` on mse or huber rules that
- * out, because released files have it beside weights for the other losses' raw values. */
+/* Turns the written `weight` into the relative one. A weight below 1 may have been chosen for the unscaled loss of
+ * large labels. It then multiplies that loss, but never counts more than a weight of 1. The same holds for weights
+ * above 1 and small labels. Only `standardize: true` on mse or huber rules that out, because released files have it
+ * beside weights for the other losses' raw values. */
 double label_rules_relative_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -157,7 +158,8 @@ double label_rules_relative_weight(const struct fit *f, size_t task)
     return t->weight <= 1 ? fmax(t->weight, fmin(unscaled, 1)) : fmin(t->weight, fmax(unscaled, 1));
 }
 
-/* With other losses than mse and huber, a weight below 1 multiplies the unscaled loss. */
+/* Finds the `weight` that gives this multiple of the balanced factor. With other losses than mse and huber, a weight
+ * below 1 multiplies the unscaled loss. */
 double label_rules_weight_to_write(const struct fit *f, size_t task, double multiple)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
@@ -184,7 +186,7 @@ double label_rules_usual_loss(const struct fit *f, size_t task)
     return fit_loss_unit(f, task) * fmax(1, FIT_EVEN_LOSS / f->weight_caps[task]);
 }
 
-/* Checkpoints omit a weight that equals this one, so the rule must not change. */
+/* This rule must not change, because checkpoints omit a weight that equals its result. */
 double label_rules_implied_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];

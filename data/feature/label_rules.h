@@ -17,21 +17,22 @@
 
 /* What a task's row_weight does to its mean label. */
 struct weighted_labels {
-    double rows, sum, variance; /* without the weight; all 0 if the task has none */
+    double rows, sum, variance; /* unweighted; all 0 if the task has no row_weight */
     double weighted_mean;
 };
 
-/* What the training rows showed. Checkpoints do not store it, so loaded statistics have zeros. */
+/* The statistics of a task's labels in the training rows. Checkpoints do not store them, so loaded statistics have
+ * zeros. */
 struct label_facts {
-    /* The mean and the deviation of the targets, whether or not the output gets this scale. It is
-     * not set for a binary task, or for constant labels. */
+    /* The mean and the deviation of the targets, whether or not the output gets this scale. They are not set for a
+     * binary task, or for constant labels. */
     struct label_scale measured;
     double distance; /* about the targets' mean distance from their mean; 0 without a scale */
     double labelled; /* the share of the rows that have a label, or less if their weights differ */
     /* The sizes of the loss's derivative at the best constant, for targets that lie `distance` and
      * one standard deviation away. They are 0 until label_rules_decide() has measured them. */
     double slope, far_slope;
-    double low, high; /* of the labels */
+    double low, high; /* the range of the labels */
     uint64_t n_placeholders;
     /* On how many labels the mean rests: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all others. */
     double n_effective;
@@ -42,11 +43,11 @@ const struct label_facts *label_rules_facts(const struct fit *f, size_t task);
 /* Whether the task's labels are amounts of any sign, rather than classes or items. */
 bool label_rules_apply_to(const struct task_cfg *t);
 
-/* Labels such as ratings are learnt well as they are. */
+/* Whether labels of this scale are learnt well as they are, as ratings are. */
 bool label_rules_is_usual_size(struct label_scale s);
 
-/* A rating has no unit, and the binary tasks beside it are usually its thresholds. They gain from its
- * full weight, so scaling it down would harm both. Of the facts, this reads the scale and the range. */
+/* Whether the labels are ratings, judged by their scale and range. A rating has no unit, and the binary tasks beside
+ * it are usually its thresholds. They gain from its full weight, so scaling it down would harm both. */
 bool label_rules_is_rating(enum loss_kind loss, const struct label_facts *l);
 
 /* The factor of the raw loss with which the task learns, and leaves the other tasks alone. It is 0
@@ -60,10 +61,12 @@ typedef double (*label_slope_fn)(const void *arg, double z, double target);
  * with a loss_expression gets its cap only from a second call, whose `of_formula` is not NULL. */
 void label_rules_decide(struct fit *f, size_t task, label_slope_fn of_formula, const void *arg);
 
-/* It is 1 for a binary task, and with `standardize: false`. */
+/* Returns the factor that makes up for the unit of the task's labels in its loss. It is 1 for a binary task, and
+ * with `standardize: false`. */
 double label_rules_unit_factor(const struct fit *f, size_t task);
 
-/* How many times larger that factor would be if the weakest binary task had this derivative; at least 1. */
+/* How many times larger the task's unit factor would be if the weakest binary task had the derivative `slope`; at
+ * least 1. */
 double label_rules_rise(const struct fit *f, size_t task, double slope);
 
 /* The task's weight in training, as a multiple of the one that `weight: 1` would give. */

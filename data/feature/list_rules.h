@@ -21,7 +21,7 @@ bool list_is_personal(const struct schema *s, size_t feature);
  * a stored row, as a share of its largest value. */
 bool list_is_learnt(const float *row, const float *initial, size_t dim, float rounding);
 
-/* The items are ordered by this key, the largest first, and then by their places. `lately` is the
+/* Returns the key that orders items by popularity, the largest first; ties go by their places. `lately` is the
  * weight of an item's latest rows, and `count` the number of all. */
 uint64_t list_popularity(float lately, uint64_t count);
 

@@ -7,8 +7,8 @@
 /* Whether the first or the last bracket of the text belongs to one of the markers, and not to the list. */
 bool marked_items_end(const struct list_cfg *markers, struct text t);
 
-/* The iterator of values_items(), or that of values_pairs() if `pair` is set. It also gives the markers as items.
- * `markers` may be NULL. */
+/* Returns the iterator of values_items(), or that of values_pairs() if `pair` is set. It also gives the markers as
+ * items. `markers` may be NULL. */
 static inline struct values_items marked_items(struct text t, const char *split, const char *pair,
                                                const struct list_cfg *markers)
 {

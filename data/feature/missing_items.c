@@ -14,18 +14,19 @@
 
 /* ---- the ids that `missing` names ---- */
 
-/* The ids are canonical, because a typed list has no spelling. */
+/* The items that a feature's `missing` names. The ids are canonical, because a typed list has no spelling. */
 struct named_items {
     const struct values_cfg *values;
     const char *weight_split; /* NULL if the items have no weights */
     struct text *ids;
     size_t n;
     bool has_followers;
-    /* The first bytes of all spellings of these ids. They rule out most items. */
+    /* The first bytes of all spellings of the missing ids, which rule out most items. */
     bool may_begin[256];
 };
 
-/* The number 5 may also be written 0.5e1, 1 as True, and 0 as -0.0. A time zone may change the year of a timestamp. */
+/* Marks the bytes with which any spelling of an id may begin. The number 5 may also be written 0.5e1, 1 as True, and
+ * 0 as -0.0. A time zone may change the year of a timestamp. */
 static void note_first_bytes(struct named_items *named, struct text id)
 {
     const bool is_timestamp = id.n >= strlen("2026-01-05") && id.s[4] == '-';
@@ -33,7 +34,8 @@ static void note_first_bytes(struct named_items *named, struct text id)
     for (const char *c = is_timestamp ? "0123456789" : "0-tTfF"; *c; c++) named->may_begin[(unsigned char)*c] = true;
 }
 
-/* Gives NULL if the feature names nothing beyond what every list skips. Failed allocations show in the arena. */
+/* Collects the items that the feature's `missing` names, or gives NULL if it names nothing beyond what every list
+ * skips. Failed allocations show in the arena. */
 static struct named_items *find_named(struct schema *s, size_t feature)
 {
     const struct feature_cfg *c = s->features[feature].cfg;
@@ -55,7 +57,8 @@ static struct named_items *find_named(struct schema *s, size_t feature)
     return named->n ? named : NULL;
 }
 
-/* Padding is short and frequent, so a call of memcmp() would cost more than this loop. */
+/* Whether t is one of the named ids. Padding is short and frequent, so a call of memcmp() would cost more than this
+ * loop. */
 ALWAYS_INLINE bool is_listed(const struct named_items *named, struct text t)
 {
     for (const struct text *id = named->ids; id < named->ids + named->n; id++) {
@@ -75,7 +78,8 @@ static bool is_listed_as_id(const struct named_items *named, struct list_item it
     return is_listed(named, values_id_by(named->values, id, room));
 }
 
-/* No item is empty, and one of a single byte has no other spelling. */
+/* Whether an item is one of the missing ones, in any spelling. No item is empty, and one of a single byte has no
+ * other spelling. */
 ALWAYS_INLINE bool is_named(const struct named_items *named, struct list_item item)
 {
     if (!named->may_begin[(unsigned char)item.text.s[0]]) return false;
@@ -105,7 +109,8 @@ static void join_list(struct grouping *g, size_t block, size_t list)
         if (g->group[g->order[i]] == from) g->group[g->order[i]] = to;
 }
 
-/* Counters align their lists themselves (common/config/check/check_sequences.c). */
+/* Whether the feature is a list that no counter makes. Counters align their lists themselves
+ * (common/config/check/check_sequences.c). */
 static bool is_list_of_log(const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
@@ -129,7 +134,8 @@ static void join_inputs(struct grouping *g, size_t block, const char **entry)
             join_list(g, block, g->first[k]);
 }
 
-/* A block without `of` reads the one before it, and the first block reads all features. */
+/* Groups the lists that one block reads. A block without `of` reads the one before it, and the first block reads all
+ * features. */
 static void join_block(struct grouping *g, size_t block)
 {
     const struct block_cfg *b = &g->schema->settings->model.blocks[block];
@@ -303,7 +309,8 @@ static size_t follow(const struct schema *s, size_t feature, const struct list_g
     return n_kept;
 }
 
-/* Looks only at the items that `max_len` may keep. A weight of 0 removes an item later, so all weighted items count. */
+/* Removes the items that the feature's own `missing` names, and looks only at those that `max_len` may keep. A
+ * weight of 0 removes an item later, so all weighted items count. */
 static size_t skip_own(const struct named_items *named, const struct feature_cfg *c, struct list_item *items, size_t n)
 {
     const size_t most = c->max_len && c->max_len < n && !named->weight_split ? c->max_len : n;

@@ -13,14 +13,15 @@
 /* An item of a list. Its text is an id, and also has the weight if that is not typed. */
 struct list_item {
     struct text text;
-    const struct datum *weight; /* or NULL */
+    const struct datum *weight; /* the item's typed weight, or NULL */
 };
 
 /* The positions that a leader skips in one row. Its memory is kept between rows. */
 struct list_gaps {
     bool *is_skipped; /* [n] */
     size_t n, n_kept, capacity;
-    /* The text that they were found in, so that followers need not split it again. Empty if it was no single text. */
+    /* The text in which the gaps were found, so that followers need not split it again. Empty if it was no single
+     * text. */
     struct buffer cell;
     size_t leader;
 };
@@ -37,7 +38,7 @@ bool missing_items_leads(const struct feature_plan *p);
 /* Whether `gaps` are already those of the leader in this row. */
 bool missing_items_has_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                             const struct list_gaps *gaps);
-/* `items` are all items that the leader has in this row, with their weights. */
+/* Finds the positions that a leading list skips in this row. `items` are all its items, with their weights. */
 enum status missing_items_find_gaps(const struct schema *s, size_t leader, const struct raw_field *fields,
                                     const struct list_item *items, size_t n, struct list_gaps *out,
                                     struct error *err) MUST_USE;

@@ -6,7 +6,7 @@
 
 #include "common/config/settings.h"
 
-/* labels[n_tasks] are those of the row's columns, before a funnel multiplies them. */
+/* Whether a row is negative. labels[n_tasks] are those of its columns, before a funnel multiplies them. */
 static inline bool negatives_include(const struct negatives_cfg *c, const float *labels)
 {
     for (size_t i = 0; i < c->decisive.n; i++)

@@ -20,7 +20,7 @@ const char *number_list_split(const struct schema *s, const char *column)
     return NULL;
 }
 
-/* Equal numbers get equal bits: there is one NaN, and adding 0 turns -0 into 0. */
+/* Encodes a number as an item. Equal numbers get equal bits: there is one NaN, and adding 0 turns -0 into 0. */
 static uint64_t item_of(float x)
 {
     uint32_t bits;
@@ -38,7 +38,8 @@ static const struct list_cfg *markers_of(const struct schema *s, size_t feature)
     return join < 0 ? &data->train.missing : &data->joins[join].source.missing;
 }
 
-/* A marker such as -1 is compared as a number, because typed lists have no spelling. */
+/* Makes the elements that equal a marker missing. A marker such as -1 is compared as a number, because typed lists
+ * have no spelling. */
 static void blank_markers(const struct list_cfg *markers, struct feature_keys *list)
 {
     for (size_t k = 0; k < markers->n; k++) {
@@ -76,7 +77,7 @@ static enum status invalid_element(const struct schema_feature *f, size_t positi
 /* The elements from position `first` on, without those that the list's leader skips. */
 struct kept_elements {
     size_t first;
-    const bool *is_skipped; /* NULL: none is */
+    const bool *is_skipped; /* per position; NULL if none is skipped */
 };
 
 static bool is_kept(struct kept_elements kept, size_t position)

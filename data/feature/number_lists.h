@@ -17,7 +17,7 @@ static inline bool number_list_is(const struct feature_cfg *c)
     return c->bucketize && c->split;
 }
 
-/* NaN if the item is missing. */
+/* Returns the number whose bits an item holds, or NaN if it is missing. */
 static inline float number_list_number(uint64_t item)
 {
     const uint32_t bits = (uint32_t)item;

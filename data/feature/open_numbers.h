@@ -17,15 +17,16 @@ bool open_numbers_has_key(const struct schema *s, size_t feature, const char *ke
 enum status open_numbers_scale(struct fit *f, size_t feature, struct error *err) MUST_USE;
 void open_numbers_unscale(struct fit *f, size_t feature);
 
-/* Standardizes all numbers with an open `transform`, so that fitting measures them. */
+/* Standardizes all numbers whose feature leaves out `transform`, so that fitting measures them. */
 enum status open_numbers_begin(struct fit *f, struct error *err) MUST_USE;
-/* Gives a number the mean of its values as its default, if that key is open and all rows have a value. */
+/* Gives a number the mean of its values as its default, if its feature leaves out `default` and all rows have a
+ * value. */
 void open_numbers_offer_mean(struct fit *f, size_t feature, double mean, uint64_t rows);
 /* After fitting, leaves the numbers of about unit size as they are. */
 void open_numbers_settle(struct fit *f);
 
-/* For a hot start: the open keys take the choices of the old model, whose weights depend on them.
- * `keeps_default` says whether the two features count as having the same `default`. */
+/* For a hot start: the keys that the feature leaves out take the choices of the old model, whose weights depend on
+ * them. `keeps_default` says whether the two features count as having the same `default`. */
 enum status open_numbers_inherit(const struct fit_pair *p, bool keeps_default, struct error *err) MUST_USE;
 /* Whether the two dense features have the same transforms, chosen or written. A number that was constant may gain
  * its scale, which fit_carry() then reports as a refit. */

@@ -78,8 +78,9 @@ bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b, co
            !(same_text(a->of, b->of) && same_text(list_of(a, column), list_of(b, column)));
 }
 
-/* Two columns with one name. A column that moves between the main files, a side table and
- * a counter is taken to keep its meaning. A list's length does not count if `reads_same_items`. */
+/* Compares two columns with one name, and returns the key that differs, or NULL. A column that moves between the
+ * main files, a side table and a counter is taken to keep its meaning. A list's length does not count if
+ * `reads_same_items`. */
 static const char *other_column(const struct schema *a, size_t i, const struct schema *b, size_t j,
                                 bool reads_same_items)
 {
@@ -105,7 +106,7 @@ static bool other_date_order(const struct schema *a, const struct schema *b)
     return x != y && x != DATES_OPEN && y != DATES_OPEN;
 }
 
-/* The inputs of two expressions with the same text. */
+/* Compares the inputs of two expressions with the same text, and returns the key that differs, or NULL. */
 static const char *other_inputs(const struct schema *a, const struct schema_expr *x, const struct schema *b,
                                 const struct schema_expr *y)
 {

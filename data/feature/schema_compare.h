@@ -13,7 +13,7 @@ const char *schema_other_source(const struct schema *a, size_t i, const struct s
 /* Compares what task i of a and task j of b predict: `label` and `duration`. */
 const char *schema_other_label(const struct schema *a, size_t i, const struct schema *b, size_t j);
 
-/* Compares which examples these tasks learn from: `present` and `row_weight`. */
+/* Compares which examples task i of a and task j of b learn from: `present` and `row_weight`. */
 const char *schema_other_examples(const struct schema *a, size_t i, const struct schema *b, size_t j);
 
 /* Compares the keys that decide how texts become values. Whether a difference matters
@@ -23,9 +23,9 @@ const char *schema_other_reading(const struct schema *a, const struct schema *b)
 /* Compares the `missing` lists of two features. */
 bool schema_same_missing(const struct feature_cfg *a, const struct feature_cfg *b);
 
-/* Spaces count only between quotes. Either text may be NULL. */
+/* Whether two expressions have the same text. Spaces count only between quotes. Either text may be NULL. */
 bool schema_same_expression(const char *a, const char *b);
-/* Whether both make this column, but from different lists. */
+/* Whether both settings of `items` make this column, but from different lists. */
 bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b, const char *column);
 
 #endif

@@ -80,9 +80,9 @@ static bool reads(const struct expr *e, const char *column)
     return false;
 }
 
-/* A label may compare an outcome with something that is known when a row is scored, such as the
- * length of a video. The configuration shows that a column is of this kind by using it as a
- * feature, as a task's duration or as data.time. */
+/* Whether a column is known when a row is scored, as the length of a video is. A label may compare an outcome with
+ * such a column. The configuration shows that a column is of this kind by using it as a feature, as a task's
+ * duration or as data.time. */
 static bool is_known_when_scoring(const struct schema *s, const char *column)
 {
     const char *time = s->settings->data.time.text;
@@ -108,8 +108,8 @@ static const char *task_of_outcome(const struct schema *s, const char *column)
     return NULL;
 }
 
-/* What a row asks about must not depend on its outcome. An expression that cannot be parsed is
- * reported when the counter is computed. */
+/* Checks that an expression by which a row queries a counter does not depend on the row's outcome. One that cannot
+ * be parsed is reported when the counter is computed. */
 static enum status check_query(const struct schema *s, const struct counter_cfg *c, const char *key,
                                const char *expression, struct error *err)
 {

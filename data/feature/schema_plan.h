@@ -15,13 +15,13 @@ struct schema_column {
     const char *name;
     size_t next; /* the next column of this name, which has another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
-    int owner;         /* -1 the main rows, else the join */
+    int owner;         /* the join that provides it, or -1 for the main rows */
     bool for_training; /* only training needs it, so files of other rows may lack it */
 };
 
 /* A parsed expression, and the indices of its inputs among the schema's columns. */
 struct schema_expr {
-    struct expr *expr; /* NULL = not given */
+    struct expr *expr; /* NULL if the expression is not given */
     const size_t *inputs;
     size_t n;
 };
@@ -35,14 +35,15 @@ struct feature_plan {
     enum feature_from from;
     size_t column; /* FROM_COLUMN: index into columns */
     struct schema_expr expr;
-    size_t cross[2]; /* features */
+    size_t cross[2]; /* FROM_CROSS: the two crossed features */
     enum feature_store store;
     size_t at;    /* index among S, M or O; STORE_NUMBER: first of its numbers */
-    size_t width; /* STORE_NUMBER */
+    size_t width; /* STORE_NUMBER: how many numbers it has */
     int owner;    /* join that alone decides the value, or -1 */
     /* The ids that a list skips (data/feature/missing_items.h), or NULL. */
     const struct named_items *skipped;
-    /* If a list follows, its value also depends on the inputs of the feature `leader`. */
+    /* Whether this list skips the positions that the feature `leader` skips. Its value then also depends on that
+     * feature's inputs. */
     bool follows;
     size_t leader;
 };
@@ -58,23 +59,23 @@ struct schema_plan {
     struct schema_column *columns;
     size_t n_columns, max_columns;
     size_t n_single, n_multi, n_one_hot, n_number;
-    size_t *single;           /* [S] features */
-    size_t *multi;            /* [M] */
-    size_t *one_hot;          /* [O] */
+    size_t *single;           /* [S] indices of the single-valued id features */
+    size_t *multi;            /* [M] indices of the multi-valued ones */
+    size_t *one_hot;          /* [O] indices of the one_hot features */
     size_t *ids;              /* [n_ids] features in config order */
     struct schema_expr group; /* data.group, if the rows have its columns */
     bool row_weights;         /* some task has row_weight */
     bool durations;           /* some task has duration */
     bool labels_optional;
-    bool has_features;  /* of schema_build() */
+    bool has_features;  /* the schema comes from schema_build() */
     const char **known; /* all columns of the data */
     const int *known_owner;
-    const char *found, *cause; /* of raw_columns, for messages */
+    const char *found, *cause; /* texts of struct raw_columns, for messages */
     size_t n_known;
     struct schema_index *index; /* data/feature/schema_index.h */
     const char *text;           /* schema_describe(); part of the cache key */
-    const char *lists_warning;  /* of lists that keep their missing items, or NULL */
-    struct expr **exprs;        /* all of them, to be destroyed */
+    const char *lists_warning;  /* about lists that keep their missing items, or NULL */
+    struct expr **exprs;        /* all parsed expressions, to be destroyed */
     size_t n_exprs;
 };
 
@@ -90,9 +91,9 @@ enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
 bool schema_column_is_list(const struct schema *s, size_t column);
 /* Whether the schema reads the counter of this name, and the data has no such column. */
 bool schema_computes(const struct schema *s, const char *counter);
-/* The list without times that it computes for this feature, or NULL. */
+/* Returns the list without times that the schema computes for this feature, or NULL. */
 const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature);
-/* Whether a counter that it computes may read the event log data.joins[join]. */
+/* Whether a counter that the schema computes may read the event log data.joins[join]. */
 bool schema_counts_events(const struct schema *s, size_t join);
 /* Refuses a list where a number is needed, and a counter that would leak an outcome. */
 enum status schema_check_counters(const struct schema *s, struct error *err) MUST_USE;

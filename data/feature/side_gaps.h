@@ -13,10 +13,11 @@ enum { SIDE_GAPS_TEXT = 1024 };
 struct side_gaps {
     size_t join;
     uint64_t rows, lacking; /* all rows, and those that get no values from the table */
-    double in_training;     /* the share of such rows, at most; NaN if it is not known */
+    double in_training;     /* upper bound of the share of lacking rows; NaN if unknown */
 };
 
-/* Whether the profile counts this feature as missing in every row without a match in that table. */
+/* Whether the profile counts this feature as missing in every row without a match in the side table
+ * data.joins[join]. */
 bool side_gaps_show_in(const struct schema *s, size_t feature, size_t join);
 
 /* Gives `in_training` from the arrays of a checkpoint or a bundle. */
@@ -24,7 +25,7 @@ double side_gaps_stored_share(const struct schema *s, size_t join, const struct 
 
 bool side_gaps_have_grown(struct side_gaps g);
 
-/* Writes the warning and returns true if the gaps have grown. */
+/* Writes a warning and returns true if far more rows lack the side table's values than in training. */
 bool side_gaps_warning(const struct schema *s, struct side_gaps g, char *out, size_t size);
 
 #endif

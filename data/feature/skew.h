@@ -13,15 +13,15 @@
 
 #define SKEW_PREFIX "skew/" /* of the names of the stored arrays */
 
-/* The order is part of the stored form. */
+/* What is measured of each feature or task. The order is part of the stored form. */
 enum skew_measure {
     /* The share of rows in which a feature is what it would be without any of its columns: a
      * missing value, an empty list, or what its expression makes of missing values. */
     SKEW_MISSING,
-    SKEW_UNKNOWN,   /* the share of the other ids that have no embedding row or level */
-    SKEW_ZERO,      /* the share of the other numbers that are 0 */
-    SKEW_MAGNITUDE, /* log2 |x| of the numbers that are not */
-    SKEW_SCORE,     /* of a task */
+    SKEW_UNKNOWN,   /* the share of the present ids that have no embedding row or level */
+    SKEW_ZERO,      /* the share of the present numbers that are 0 */
+    SKEW_MAGNITUDE, /* log2 |x| of the numbers other than 0 */
+    SKEW_SCORE,     /* the score of a task */
     SKEW_MEASURES
 };
 
@@ -43,7 +43,7 @@ static inline void skew_sums_merge(struct skew_sums *s, double keep, struct skew
     *s = (struct skew_sums){keep * s->w + more.w, keep * s->wx + more.wx, keep * s->wxx + more.wxx};
 }
 
-/* Both are NaN if nothing was measured. */
+/* The weighted mean and deviation. Both are NaN if nothing was measured. */
 static inline double skew_mean(struct skew_sums s)
 {
     return s.w > 0 ? s.wx / s.w : (double)NAN;
@@ -56,9 +56,9 @@ enum { SKEW_FEWEST_PLACES = 8 }; /* stretches of the data from which training ta
 struct skew_profile {
     const struct schema *schema;
     size_t n;                                /* subjects: the schema's features, and then its tasks */
-    uint64_t *subjects;                      /* [n] hashes of their names */
+    uint64_t *subjects;                      /* [n] hashes of the subjects' names */
     struct skew_sums (*sums)[SKEW_MEASURES]; /* [n] */
-    struct skew_blank *blanks;               /* [n_features] */
+    struct skew_blank *blanks;               /* [n_features] their values on a row without columns */
     struct named_array arrays[SKEW_ARRAYS];  /* views of `subjects` and `sums` */
     struct arena arena;
 };
@@ -84,8 +84,8 @@ bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys,
 /* Counts a number before its transforms; NaN is missing. A vector counts by its first number. */
 void skew_add_number(struct skew_profile *p, size_t feature, float x, double weight);
 
-/* Takes the sums of the subjects that the stored arrays have too. *found is false if there are
- * no such arrays, or if they have another shape. */
+/* Loads the stored sums of the features and tasks that the profile has too. *found is false if there are no such
+ * arrays, or if they have another shape. */
 enum status skew_read(struct skew_profile *p, const struct fit_source *from, bool *found, struct error *err) MUST_USE;
 /* The mean of SKEW_MISSING that the stored arrays have for the feature of this name, or NaN. */
 double skew_stored_missing(const struct fit_source *from, const char *feature);

@@ -8,7 +8,8 @@
 #include "data/feature/fit_impl.h"
 #include "data/feature/label_rules.h"
 
-/* Tasks within the first factor learn well together. Beyond the second, a few positives add mostly noise. */
+/* The bounds of a boost. Tasks within a factor of LEAST_BOOST learn well together. Beyond MOST_BOOST, a few
+ * positives add mostly noise. */
 enum { LEAST_BOOST = 2, MOST_BOOST = 20, MOST_WEIGHT = 10 };
 
 double task_boost_slope(double rate)
@@ -16,7 +17,7 @@ double task_boost_slope(double rate)
     return sqrt(rate * (1 - rate));
 }
 
-/* A whole number stays the same when the rates drift from day to day. */
+/* The boost is a whole number, which stays the same when the rates drift from day to day. */
 double task_boost_beside(double own, double largest)
 {
     if (!(own > 0) || largest < LEAST_BOOST * own) return 1;
@@ -28,16 +29,16 @@ double task_boost_as_weight(double own, double largest)
     return own > 0 ? fmin(MOST_WEIGHT, floor(largest / own)) : 1;
 }
 
-/* `uncertainty` learns its weights, and a written formula may have one built in. With SGD, a weight would
- * multiply the learning rate. */
+/* Whether the settings allow a boost for the task. `uncertainty` learns its weights, and a written formula may have
+ * one built in. With SGD, a weight would multiply the learning rate. */
 static bool may_boost(const struct settings *s, size_t task)
 {
     return auto_weight_applies(s, task) && s->model.balance.kind != BALANCE_UNCERTAINTY &&
            !s->tasks[task].loss_expression.text && !shape_has_sgd(s);
 }
 
-/* Loaded embeddings barely move, and such a task learns its ids without them. So a boost would only disturb
- * the other tasks. */
+/* Whether a task in a hot start has embeddings of its own. Loaded embeddings barely move, and such a task learns its
+ * ids without them. So a boost would only disturb the other tasks. */
 static bool learns_by_itself(const struct settings *s, size_t task)
 {
     return s->hot_start.from && s->hot_start.mode != HOT_COLD && s->tasks[task].own_dim > 1 &&
@@ -50,7 +51,8 @@ static bool is_learnt_binary(const struct fit *f, size_t task)
     return loss_is_binary(t->loss) && t->weight > 0;
 }
 
-/* A written weight above 1 is meant to favour its task, so the others do not catch up with it. */
+/* Returns the largest slope among the tasks, which boosts catch up with. A written weight above 1 is meant to favour
+ * its task, so the others do not catch up with it. */
 static double largest_slope(const struct fit *f)
 {
     const struct settings *s = f->schema->settings;
@@ -60,8 +62,9 @@ static double largest_slope(const struct fit *f)
     return largest;
 }
 
-/* A loss is a mean over the labelled rows, so each of few such rows counts more. That adds noise rather than
- * signal, so it lowers the boost only where the gradients would be over twice the largest. */
+/* Returns the slope by which the task's boost is chosen. A loss is a mean over the labelled rows, so each of few
+ * such rows counts more. That adds noise rather than signal, so it lowers the boost only where the gradients would
+ * be over twice the largest. */
 static double own_slope(const struct fit *f, size_t task)
 {
     const double labelled = fmin(4 * f->label_facts[task].labelled, 1);

@@ -12,20 +12,23 @@
 double task_boost_slope(double rate);
 /* The boost of a binary task with the slope `own`, beside one with the slope `largest`. */
 double task_boost_beside(double own, double largest);
-/* The same as a written weight. That holds in every epoch, so it is rounded down, and at most 10. */
+/* Returns task_boost_beside() as a `weight` to write into a configuration. That holds in every epoch, so it is
+ * rounded down, and at most 10. */
 double task_boost_as_weight(double own, double largest);
 
 /* Sets all boosts from the statistics of the labels, after label_rules_decide(). */
 void task_boost_decide(struct fit *f);
 double task_boost(const struct fit *f, size_t task);
 
-/* A boosted task memorises its rows sooner, and would overfit when they repeat. So a run has three phases. */
+/* The three phases of a run with boosts. A boosted task memorises its rows sooner, and would overfit when they
+ * repeat. */
 enum boost_phase { BOOST_MULTIPLIES, BOOST_DIVIDES, BOOST_ENDED };
 double task_boost_in_phase(const struct fit *f, size_t task, enum boost_phase phase);
-/* The length of each of the first two: one epoch, unless that has too few steps to learn the task. */
+/* Returns the length of each of the first two boost phases: one epoch, unless that has too few steps to learn the
+ * task. */
 size_t task_boost_phase_epochs(uint64_t epoch_steps);
 
-/* Whether all phases are like the first: embeddings restart in each epoch, or mgda needs even gradients. */
+/* Whether the boost multiplies throughout the run: embeddings restart in each epoch, or mgda needs even gradients. */
 bool task_boost_lasts(const struct settings *s);
 
 #endif

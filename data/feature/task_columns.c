@@ -1,5 +1,5 @@
-/* These questions come before there is a schema, so the expressions are parsed here. The schema
- * reports their faults later. */
+/* Finds the columns that tasks and features read. There is no schema yet, so the expressions are parsed here. The
+ * schema reports their faults later. */
 #include "data/feature/task_columns.h"
 
 #include <string.h>

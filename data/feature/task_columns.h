@@ -10,8 +10,8 @@
  * It is NULL if there is none, and also if a feature, a filter, a join, data.time or data.group
  * names the column, because then no file may lack it. */
 const struct task_cfg *task_columns_reader(const struct settings *s, const char *column);
-/* Whether features name the column, and nothing else of the above does. It is false in a followed
- * job, which leaves a file without such a column out until it is repaired. */
+/* Whether features name the column, and no task, filter, join, data.time or data.group does. It is false in a
+ * followed job, which leaves a file without such a column out until it is repaired. */
 bool task_columns_only_features_read(const struct settings *s, const char *column);
 
 /* Whether the task's label, `present` or `duration` reads the column. */
@@ -23,16 +23,17 @@ bool task_columns_label_reads(const struct task_cfg *t, const char *column);
 /* Whether a label reads the column, and a hot start that loads the network lists it in data.optional_columns, as --from
  * does for old labels: on its command line, or with frozen weights. Its absence then needs no warning. `s` may be NULL. */
 bool task_columns_expects_absent(const struct settings *s, const char *column);
-/* Whether single files may lack it without a warning. In a hot start, the older files lack the label of an added task. */
+/* Whether single files may lack the column without a warning. In a hot start, the older files lack the label of an
+ * added task. */
 bool task_columns_may_come_later(const struct settings *s, const char *column);
 /* Whether the task's label reads a column that is expected to be absent. */
 bool task_columns_expects_no_label(const struct settings *s, const struct task_cfg *t);
 
 /* Whether these columns suffice for the label of at least one task. */
 bool task_columns_have_a_label(const struct settings *s, const char *const *columns, size_t n);
-/* Whether they suffice for everything that the tasks read. */
+/* Whether columns[n] suffice for everything that the tasks read. */
 bool task_columns_are_complete(const struct settings *s, const char *const *columns, size_t n);
-/* The same for the features. */
+/* Whether columns[n] suffice for everything that the features read. */
 bool task_columns_cover_features(const struct settings *s, const char *const *columns, size_t n);
 
 /* Whether the header of the schema's first file lacked a column of the task's label. */

@@ -4,7 +4,7 @@
 
 #include "data/feature/schema_plan.h"
 
-/* The names are in the order of the rows' columns, and those without a column come last. */
+/* Names of features, in the order of the rows' columns. Those without a column come last. */
 struct trained_names {
     const char **v; /* [n] with gaps, which are NULL; in the schema's arena */
     size_t n;

@@ -15,7 +15,8 @@ static enum status refuse(const struct schema *s, size_t feature, const char *co
                       "side can read earlier items through a list counter");
 }
 
-/* A feature's own column comes first among its sources, so it is named if it is the item's. */
+/* Returns the first of the source columns that belongs to the item, or NULL. A feature's own column comes first
+ * among its sources, so it is named if it is the item's. */
 static const char *find_item_column(const struct item_columns *item, const struct column_sources *sources)
 {
     size_t first = SIZE_MAX;

@@ -49,18 +49,20 @@ enum { VECTOR_MAX_DIM = 4096 };
 /* A vector feature looks up one id, and has the name of its table's column. To whoever scores with
  * the model, it looks like a dense feature of that column. */
 bool vector_feature_is(const struct schema *s, size_t feature);
-/* Whether the schema's rows have that column themselves. The feature is then planned as an
- * expression whose inputs are the vector and the id. */
+/* Whether the schema's rows bring a vector feature's column themselves. The feature is then planned as an expression
+ * whose inputs are the vector and the id. */
 bool vector_feature_is_brought(const struct schema *s, size_t feature);
 bool vector_table_is_brought(const struct schema *s, size_t table);
-/* The key of a brought vector, as vector_of_sent_field() has read it. */
+/* Returns the key of a vector that came with a scored row, as vector_of_sent_field() has read it. */
 uint64_t vector_feature_key(const float *v, size_t dim);
 
-/* Like vector_of_field(), but an element may be missing, and is then NaN. So are all of an empty field. */
+/* Reads a vector that came with a scored row, as vector_of_field() does, but an element may be missing, and is then
+ * NaN. So are all of an empty field. */
 enum status vector_of_sent_field(const struct values_cfg *values, const struct table_cfg *cfg,
                                  const struct raw_field *field, float *v, struct error *err) MUST_USE;
 bool vector_is_missing(const float *v, size_t dim);
-/* Like vector_to_row(), with the mean for missing elements. The mean of an uncentred table is zero. */
+/* Turns a vector that came with a scored row into the table's row, as vector_to_row() does, with the mean for
+ * missing elements. The mean of an uncentred table is zero. */
 void vector_sent_to_row(const struct table_cfg *cfg, const float *mean, float *v);
 
 #endif

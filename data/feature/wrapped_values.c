@@ -42,7 +42,8 @@ static unsigned need_of_strings(const struct expr *e)
     return !e->gives_string && need == NEEDS_VALUE ? NEEDS_VALUE : NEEDS_TEXT;
 }
 
-/* `bare` is the need of an expression that is just the column. */
+/* Returns the NEEDS_ flags of an expression for the column. `bare` is the need of an expression that is just the
+ * column. */
 static unsigned need_of_expression(const struct text_cfg *text, const char *column, unsigned bare)
 {
     struct expr *e;
@@ -57,7 +58,7 @@ static unsigned need_of_expression(const struct text_cfg *text, const char *colu
     return need;
 }
 
-/* For an expression that gives a number, a time or a condition. No key is made of its texts. */
+/* Returns the NEEDS_ flags of an expression that gives a number, a time or a condition. No key is made of its texts. */
 static unsigned need_of(const struct text_cfg *text, const char *column)
 {
     return need_of_expression(text, column, NEEDS_VALUE) & ~(unsigned)NEEDS_TEXT;
@@ -106,7 +107,7 @@ static unsigned need_of_tasks(const struct settings *s, const char *column)
     return need;
 }
 
-/* The first pattern that matches a column takes it. */
+/* Returns the NEEDS_ flags of the first pattern of features that matches the column, or 0. */
 static unsigned need_of_patterns(const struct settings *s, const char *column)
 {
     for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++)
@@ -131,7 +132,8 @@ static unsigned need_of_times_and_amounts(const struct settings *s, const char *
     return need;
 }
 
-/* A request for recommendations names its user, who is seldom a feature. */
+/* Returns the NEEDS_ flags of a column that data.user, a join or a counter reads. A request for recommendations
+ * names its user, who is seldom a feature. */
 static unsigned need_of_keys(const struct settings *s, const char *column)
 {
     const struct data_cfg *d = &s->data;

@@ -12,7 +12,8 @@
 
 #include "common/config/settings.h"
 
-/* It parses the expressions that mention the column, so callers keep the answer. */
+/* Whether a list of at most one value stands for that value in this column. It parses the expressions that mention
+ * the column, so callers keep the answer. */
 bool wrapped_values_unwraps(const struct source_cfg *source, const char *column);
 
 /* Whether the expression reads the column's list, or its text with the brackets. */

@@ -13,7 +13,7 @@ struct expr_numbers {
     int64_t is_whole[EXPR_BLOCK_ROWS]; /* 1: it is an integer, and not -0; 0: a float */
 };
 
-/* False if a double would not hold the value exactly, or if it is a string. */
+/* Stores v as the number of a row. Returns false if a double would not hold it exactly, or if it is a string. */
 static inline bool expr_numbers_set(struct expr_numbers *to, size_t row, const struct value *v)
 {
     /* Integers and floats may alternate at random, so no branch tells them apart. */
@@ -30,7 +30,7 @@ static inline bool expr_numbers_set(struct expr_numbers *to, size_t row, const s
 struct expr_block;
 enum status expr_block_create(struct expr_block **out, struct error *err) MUST_USE;
 void expr_block_destroy(struct expr_block *b);
-/* The block's own scratch, for expr_watch.h. It is NULL if the block is. */
+/* Returns the block's own scratch, for expr_watch.h, or NULL if the block is NULL. */
 struct expr_scratch *expr_block_scratch(struct expr_block *b);
 
 /* Evaluates the first n rows of columns[expr_n_columns], none of which is read as a string. *out has

@@ -7,13 +7,13 @@
 
 enum { CALL_ARGUMENTS = 3 };
 
-/* Its texts are parts of the expression. */
+/* One call of a function. The texts point into the expression. */
 struct expr_call {
     struct text whole;
     struct text arguments[CALL_ARGUMENTS]; /* the first ones; s is NULL beyond the last */
 };
 
-/* Finds the first complete call. */
+/* Finds the first complete call of `function` in the expression. */
 bool expr_call_find(struct text expression, const struct values_cfg *values, const char *function,
                     struct expr_call *out);
 

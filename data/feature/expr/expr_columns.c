@@ -71,7 +71,8 @@ bool expr_gives_string(const struct expr *e)
     return e->gives_string;
 }
 
-/* if() and coalesce() may jump past the last instruction with any value. */
+/* Judges by the last instruction, and so is false for code with jumps: if() and coalesce() may jump past it with any
+ * value. */
 bool expr_gives_truth(const struct expr *e)
 {
     for (size_t k = 0; k < e->n_code; k++)

@@ -6,8 +6,8 @@
 #include "data/feature/values/values.h"
 
 enum {
-    FEW_IDS = 8,    /* are worth looking for in the text of a list */
-    LOOK_STEPS = 40 /* of such a look, and of comparing an item */
+    FEW_IDS = 8,    /* up to so many ids are searched for in a list's raw text */
+    LOOK_STEPS = 40 /* the cost of one such search, or of comparing an item */
 };
 
 /* ---- constants ---- */
@@ -76,7 +76,8 @@ static bool is_wanted_id(const struct search *s, struct expr_cell c)
 
 /* ---- items ---- */
 
-/* False once the evaluation has taken too many steps, after which its result does not count. */
+/* Counts n steps of work. Returns false once the evaluation has taken too many, after which its result does not
+ * count. */
 static bool take_steps(const struct search *s, uint64_t n)
 {
     return !s->steps || (s->steps->taken += n) <= s->steps->most;
@@ -89,8 +90,8 @@ static bool has_any(struct text t, const char *bytes)
     return false;
 }
 
-/* A quick test, which spares splitting most lists. An item has the bytes of its id, unless it has
- * an escape or a doubled quote, or is another spelling of a number or a time. */
+/* Whether the list's text may hold a wanted id: a quick test, which spares splitting most lists. An item has the
+ * bytes of its id, unless it has an escape or a doubled quote, or is another spelling of a number or a time. */
 static bool may_have(const struct search *s, struct text list)
 {
     if (s->n > FEW_IDS || !take_steps(s, s->n * (LOOK_STEPS + list.n))) return true;
@@ -133,7 +134,7 @@ static bool find_item(const struct search *s, struct expr_list_form form, struct
     return true;
 }
 
-/* A list also equals its own text. */
+/* Works as find_item(), but also matches if the whole text of the list is a wanted id. */
 static bool find_item_or_whole(const struct search *s, size_t column, struct expr_cell *list)
 {
     if (list->kind != VALUE_STRING || !is_wanted_id(s, *list)) return find_item(s, s->e->columns[column].form, list);

@@ -112,7 +112,8 @@ static void list_active(struct expr_block *b, uint32_t at)
     b->next_target = next;
 }
 
-/* The rows that begin the last argument of an if() bring no value. */
+/* Reactivates the rows that have jumped to instruction `at`. Those that begin the last argument of an if() bring no
+ * value. */
 static void wake_rows(struct expr_block *b, const struct expr *e, uint32_t at)
 {
     if (at != b->next_target) return;
@@ -122,7 +123,8 @@ static void wake_rows(struct expr_block *b, const struct expr *e, uint32_t at)
 
 /* ---- instructions ---- */
 
-/* seconds() leaves a Unix time of ten digits as it is, however values are read. */
+/* Runs seconds() without parsing if all n values are Unix times of ten digits, which it leaves as they are however
+ * values are read. Otherwise returns false. */
 static bool keep_seconds(struct expr_lanes *times, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -157,7 +159,8 @@ static bool run_by_vectors(struct expr_block *b, const struct expr *e, const str
     return expr_vector_operate(op, to, n_args, b->n);
 }
 
-/* Most jumps are those of coalesce(x, CONSTANT), for which no row needs to wait. */
+/* Runs coalesce(x, CONSTANT) by vector code, or returns false. Most jumps are of this form, for which no row needs
+ * to wait. */
 static bool fill_missing(struct expr_block *b, const struct expr *e, uint32_t at)
 {
     const struct expr_instr *now = &e->code[at];

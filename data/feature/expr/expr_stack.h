@@ -16,12 +16,12 @@ struct expr_block {
     struct expr_lanes *lanes;        /* [max_depth] */
     struct expr_cell *cells;         /* [1 + n * stride]; the first is below all levels */
     bool is_in_lanes[EXPR_STACK];
-    size_t n_active; /* rows that do not wait */
+    size_t n_active; /* rows that are not waiting at a jump's target */
     uint32_t active[EXPR_BLOCK_ROWS];
-    uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* the row waits if this instruction is to come */
-    uint32_t next_target;                 /* the first of those, or UINT32_MAX */
+    uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* per row: the instruction that it waits for, if still to come */
+    uint32_t next_target;                 /* the earliest awaited instruction, or UINT32_MAX */
     uint32_t done;                        /* an instruction that has run with the one before */
-    bool has_jumped;                      /* so `active` and `resumes_at` must be reset */
+    bool has_jumped;                      /* some row jumped: reset `active` and `resumes_at` */
     struct expr_scratch *scratch;
 };
 
@@ -40,7 +40,7 @@ static inline struct expr_cell *expr_stack_top(const struct expr_block *b, size_
     return b->cells + row * b->stride + b->depth;
 }
 
-/* Comes after the last instruction. */
+/* Returns the result of each row. Call it after the last instruction. */
 const double *expr_stack_results(struct expr_block *b, const struct expr *e);
 
 #endif

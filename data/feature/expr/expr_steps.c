@@ -12,13 +12,13 @@ enum {
     COLUMN = 30,
     FUNCTION = 60,
     TIME = 200,
-    ITEM = 80,       /* of a list */
-    COMPARISON = 12, /* in a binary search */
-    COPIED_BYTE = 1, /* it is copied, compared, searched or hashed */
-    PARSED_BYTE = 8, /* it is parsed, counted or split */
+    ITEM = 80,       /* steps for each item of a list */
+    COMPARISON = 12, /* steps for each comparison of a binary search */
+    COPIED_BYTE = 1, /* steps for a byte that is copied, compared, searched or hashed */
+    PARSED_BYTE = 8, /* steps for a byte that is parsed, counted or split */
     PRINTED_WHOLE = 40,
     PRINTED_FRACTION = 1500,
-    PRINTED_EXTREME = 30000 /* up to 17 attempts with hundreds of digits */
+    PRINTED_EXTREME = 30000 /* printing an extreme number: up to 17 tries with hundreds of digits */
 };
 
 uint64_t expr_steps_to_print(double x)
@@ -27,7 +27,7 @@ uint64_t expr_steps_to_print(double x)
     return fabs(x) > 1e-30 && fabs(x) < 1e15 ? PRINTED_FRACTION : PRINTED_EXTREME;
 }
 
-/* Lists in brackets and vectors have other separators too. */
+/* Estimates the steps of splitting a list. Lists in brackets and vectors have other separators too. */
 uint64_t expr_steps_to_split(struct text t, char separator)
 {
     size_t n_items = 1;
@@ -37,7 +37,7 @@ uint64_t expr_steps_to_split(struct text t, char separator)
     return n_items * ITEM + t.n * PARSED_BYTE;
 }
 
-/* Numbers among the arguments are turned into texts. */
+/* Estimates the steps of a function of n texts. Numbers among the arguments are turned into texts. */
 static uint64_t steps_of_texts(const struct expr_cell *args, size_t n, uint64_t per_byte)
 {
     uint64_t steps = FUNCTION;
@@ -57,7 +57,7 @@ static uint64_t steps_of_in(const struct expr_list *list, const struct expr_cell
     return search + (is_text ? steps_of_texts(a, 1, COPIED_BYTE) : PLAIN);
 }
 
-/* item() goes through the list twice to count from its end. */
+/* Estimates the steps of a list function. item() goes through the list twice to count from its end. */
 static uint64_t steps_of_items(const struct expr_cell *args)
 {
     if (args[0].kind != VALUE_STRING || args[1].kind != VALUE_STRING) return PLAIN;
@@ -65,7 +65,7 @@ static uint64_t steps_of_items(const struct expr_cell *args)
     return FUNCTION + PARSED_BYTE * args[1].n + 2 * expr_steps_to_split(list, args[1].n ? args[1].u.s[0] : ' ');
 }
 
-/* fmod() takes a turn for each bit by which the exponents differ. */
+/* Estimates the steps of a remainder. fmod() takes a turn for each bit by which the exponents differ. */
 static uint64_t steps_of_modulo(const struct expr_cell *args)
 {
     int x = 0, y = 0;

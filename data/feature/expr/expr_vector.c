@@ -18,14 +18,14 @@ static double modulo(double x, double y)
     return r != 0 && (r < 0) != (y < 0) ? r + y : r;
 }
 
-/* `decisive` is false for `and` and true for `or`; it wins over a missing value. */
+/* Computes `and` or `or`. `decisive` is false for `and` and true for `or`; it wins over a missing value. */
 ALWAYS_INLINE double logic(double x, double y, bool decisive)
 {
     bool decided = decisive ? fabs(x) > 0 || fabs(y) > 0 : x == 0 || y == 0;
     return decided ? decisive : unless_missing(x, y, !decisive);
 }
 
-/* x[i] becomes the result, with x, y and z as the arguments. */
+/* Loops over the rows, and sets x[i] to `result`, whose arguments are x, y and z. */
 #define EACH_ROW(result)                                                                                               \
     for (size_t i = 0; i < n; i++) x[i] = expr_finite_or_missing(result);                                              \
     break
@@ -108,7 +108,8 @@ VECTOR_CLONES void expr_vector_fill_missing(struct expr_lanes *to, size_t n, dou
     }
 }
 
-/* An operation on two integers gives an integer. With one argument, `b` is `a`. */
+/* Applies an arithmetic operation to n rows, into `a`. Two integers give an integer; returns false if a double might
+ * not hold it. With one argument, `b` is `a`. */
 VECTOR_CLONES static bool arithmetic(enum expr_op op, struct expr_numbers *a, const struct expr_numbers *b, size_t n)
 {
     int64_t is_large = 0;
@@ -127,7 +128,7 @@ VECTOR_CLONES static bool arithmetic(enum expr_op op, struct expr_numbers *a, co
     return true;
 }
 
-/* min(), max() and clip() give one of their arguments, with its kind. */
+/* Computes an operation such as min(), max() or clip(), which gives one of its arguments, with its kind. */
 VECTOR_CLONES static void choose(enum expr_op op, struct expr_numbers *restrict a,
                                  const struct expr_numbers *restrict b, const struct expr_numbers *restrict c, size_t n)
 {

@@ -15,21 +15,21 @@ ALWAYS_INLINE double expr_finite_or_missing(double x)
 
 /* Replaces x[n] by the results of OP_NOT, OP_NEG, OP_IS_MISSING or a function of one number. */
 void expr_vector_unary(enum expr_op op, size_t n, double *x);
-/* The same for the other operations on numbers. OP_CLIP and OP_IF have the arguments x, y and z; the
- * rest, with OP_MIN, OP_MAX and OP_COALESCE, have x and y. The arrays do not overlap. */
+/* Replaces x[n] by the results of an operation on several numbers. OP_CLIP and OP_IF have the arguments x, y and z;
+ * the rest, with OP_MIN, OP_MAX and OP_COALESCE, have x and y. The arrays do not overlap. */
 void expr_vector_apply(enum expr_op op, size_t n, double *x, const double *y, const double *z);
 
 /* Numbers on the stack of a block. */
 struct expr_lanes {
     struct expr_numbers v;
-    bool has_whole; /* else all are floats, and v.is_whole is stale */
+    bool has_whole; /* if false, all are floats and v.is_whole is stale */
 };
 /* Applies an operation from OP_AND to OP_IS_MISSING to args[n_args], and leaves the result in the first.
  * It returns false and changes no value if a result may be an integer that a double does not hold. */
 bool expr_vector_operate(enum expr_op op, struct expr_lanes *args, size_t n_args, size_t n) MUST_USE;
 /* Gives n rows the same number. */
 void expr_vector_fill(struct expr_lanes *to, size_t n, double x, bool is_whole);
-/* The same for those of them that are missing. */
+/* Sets the missing values among n rows to x. */
 void expr_vector_fill_missing(struct expr_lanes *to, size_t n, double x, bool is_whole);
 
 #endif

@@ -10,7 +10,8 @@
 
 enum { SHOWN = 200, SHORTEST_DATE = 8, MOST_SITES = 64 };
 
-/* The texts are copies, because the expression may be destroyed before the scratch. */
+/* A watched place in an expression. Its texts are copies, because the expression may be destroyed before the
+ * scratch. */
 struct watched_site {
     const struct expr_site *site;
     struct digit_times times;
@@ -36,7 +37,7 @@ static struct watched_site *add_site(struct expr_watch *w, const struct expr_sit
     return x;
 }
 
-/* NULL if the site is not watched. */
+/* Returns the record of a place in the expression, or NULL if it is not watched. */
 static inline struct watched_site *find_site(struct expr_scratch *s, const struct expr *e, size_t site)
 {
     struct expr_watch *w = expr_text_watch(s);
@@ -87,7 +88,7 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Texts that differ only in some digits mean different values, unless they have time zones. */
+/* Whether two texts differ only in digits, and are too short to have time zones. Such texts mean different values. */
 static bool have_same_shape(struct text a, struct text b)
 {
     if (a.n != b.n || a.n > strlen("2026-01-05 21:10:07")) return false;
@@ -96,7 +97,7 @@ static bool have_same_shape(struct text a, struct text b)
     return true;
 }
 
-/* Long ids and hexadecimal ones can round to the same float, so they do not count. */
+/* Parses a text as a number. Long ids and hexadecimal ones can round to the same float, so they give false. */
 static bool read_number(const struct values_cfg *values, struct text t, struct expr_cell *out)
 {
     struct value v;
@@ -118,8 +119,9 @@ static bool are_equal_times(const struct values_cfg *values, struct text a, stru
            !order;
 }
 
-/* The first values are all checked, and later ones in part, since a log with such values has many.
- * The step is a prime, so that it does not follow the positions of a list. */
+/* Checks whether `a` spells the same value as one of others[n]. The first values are all checked, and later ones in
+ * part, since a log with such values has many. The step is a prime, so that it does not follow the positions of a
+ * list. */
 void expr_watch_unequal(struct expr_scratch *s, const struct expr *e, size_t site, struct text a,
                         const struct expr_cell *others, size_t n)
 {

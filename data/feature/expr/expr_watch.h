@@ -16,7 +16,7 @@ typedef void expr_warn_fn(void *arg, const char *line);
 void expr_watch(struct expr_scratch *s, expr_warn_fn *warn, void *arg);
 /* Notes that the caller has read the expression's result as a time. `seconds` may be NaN. */
 void expr_watch_time(struct expr_scratch *s, const struct expr *e, const struct value *result, double seconds);
-/* The same for results[n] of neighbouring rows, with NaN for a missing one. */
+/* Notes that the caller has read results[n] of neighbouring rows as times. NaN is a missing result. */
 void expr_watch_times(struct expr_scratch *s, const struct expr *e, const double *results, size_t n);
 /* Gives the warnings about the values so far, and forgets these values. Destroying the scratch does
  * so too. The scratch may be NULL. */

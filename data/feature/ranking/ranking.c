@@ -11,8 +11,8 @@
 #include "common/config/rules/rules.h"
 
 struct part {
-    size_t begin, end; /* its instructions */
-    bool is_range;     /* then it has one step, which is filled in at the end */
+    size_t begin, end; /* the part's range of instructions */
+    bool is_range;     /* it is still parser's code; its one step is filled in at the end */
     bool is_string;
 };
 
@@ -24,11 +24,11 @@ struct open_call {
 
 struct compiler {
     struct ranking *r;
-    bool numeric;       /* as ranking_create_numeric() */
+    bool numeric;       /* compiles for ranking_create_numeric() */
     const char **names; /* of the tasks, then of the parameters */
     struct expr_scratch *scratch;
     struct error *err;
-    /* The current score. Its arrays have one element for each instruction. */
+    /* The score that is being compiled. The arrays for it have one element for each instruction. */
     size_t score;
     struct ranking_program *program;
     struct part *parts, *of_step;
@@ -131,7 +131,7 @@ static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t
     return ST_OK;
 }
 
-/* min(a, b, c) is min(a, min(b, c)), unless it stays a range. */
+/* Compiles min() or max(): min(a, b, c) becomes min(a, min(b, c)), unless it stays a range of the parser's code. */
 static enum status combine_extreme(struct compiler *c, const struct expr_instr *now, size_t end)
 {
     const struct part *args = c->parts + c->n_parts - now->n_args;
@@ -274,7 +274,7 @@ static enum status compile_score(struct compiler *c)
     return ST_OK;
 }
 
-/* An unused parameter is most often a misspelt one, whose new value would have no effect. */
+/* Refuses a parameter that no score uses. It is most often a misspelt one, whose new value would have no effect. */
 static enum status check_param(const struct ranking *r, size_t param, struct error *err)
 {
     const struct pairs_cfg *params = &r->settings->ranking.params;
@@ -286,7 +286,8 @@ static enum status check_param(const struct ranking *r, size_t param, struct err
     return error_hint(err, ST_USAGE, "use it in ranking.scores, or set it to null");
 }
 
-/* A funnel's conditional score, such as like|click, is no name in an expression. */
+/* Adds a hint to the error if the score uses a funnel's conditional score, such as like|click, which is no name in
+ * an expression. */
 static enum status hint_ratio(const struct settings *s, size_t score, enum status st, struct error *err)
 {
     for (size_t k = s->n_tasks; st == ST_USAGE && k < s->n_scores; k++) {
@@ -394,7 +395,8 @@ bool ranking_is_plain_arithmetic(const struct ranking *r)
 
 /* ---- lists in place of numbers ---- */
 
-/* A list of one value, such as the last price, may well be a number. */
+/* Whether the column is a counter's list that cannot be read as a number. A list of one value, such as the last
+ * price, may well be one. */
 static bool is_no_number(const struct settings *s, const char *column)
 {
     const struct counter_cfg *c = counter_named(&s->data, column);

@@ -27,7 +27,7 @@
 struct ranking {
     const struct settings *settings; /* borrowed */
     size_t n_scores, n_params;       /* as in settings->ranking, which has their names */
-    const char **columns;            /* [n_columns] that the terms read, each once */
+    const char **columns;            /* [n_columns] the columns that the terms read, each once */
     size_t n_columns;
     struct ranking_term *terms; /* [n_terms] of all scores */
     size_t n_terms;
@@ -38,7 +38,7 @@ struct ranking {
 struct ranking_term {
     struct expr *expr;
     size_t *columns; /* for each column of expr, its index in ranking.columns */
-    size_t score;    /* that it is a part of */
+    size_t score;    /* the score that the term is a part of */
 };
 
 /* Compiles the scores; there may be none. `known` lists the columns that exist, and NULL
@@ -46,8 +46,8 @@ struct ranking_term {
  * expression and for a parameter that no score uses. */
 enum status ranking_create(const struct settings *s, const char *const *known, size_t n_known, struct ranking **out,
                            struct error *err) MUST_USE;
-/* The same for a graph that takes columns as numbers: every term is a bare column.
- * ST_USAGE if a score needs a column as a string or a time. */
+/* Compiles the scores for a graph that takes columns as numbers: every term is a bare column. ST_USAGE as in
+ * ranking_create(), and if a score needs a column as a string or a time. */
 enum status ranking_create_numeric(const struct settings *s, struct ranking **out, struct error *err) MUST_USE;
 void ranking_destroy(struct ranking *r);
 
@@ -58,7 +58,7 @@ enum status ranking_warn_of_lists(struct settings *s, struct error *err) MUST_US
 bool ranking_uses_task(const struct ranking *r, size_t score, size_t task);
 bool ranking_uses_param(const struct ranking *r, size_t score, size_t param);
 
-/* The memory of one thread. It borrows the ranking. */
+/* One thread's memory for computing scores. It borrows the ranking. */
 struct ranking_work;
 enum status ranking_work_create(const struct ranking *r, struct ranking_work **out, struct error *err) MUST_USE;
 void ranking_work_destroy(struct ranking_work *w);
@@ -67,12 +67,12 @@ void ranking_work_destroy(struct ranking_work *w);
  * is NULL is missing. ST_DATA names the score, the column and a text that is no number. */
 enum status ranking_terms(struct ranking_work *w, const struct text *columns, double *terms,
                           struct error *err) MUST_USE;
-/* The same for one term, which reads only its own columns. */
+/* Computes one term of one row, as ranking_terms() does. It reads only that term's columns. */
 enum status ranking_term(struct ranking_work *w, size_t term, const struct text *columns, double *out,
                          struct error *err) MUST_USE;
-/* As ranking_terms(), but a term that meets such a text is missing, because one bad row
- * should not end the scoring of a file. ranking_warning() describes the first such text,
- * or is NULL. */
+/* Computes the terms of a row as ranking_terms() does, but a term that meets a text that is no number is missing,
+ * because one bad row should not end the scoring of a file. ranking_warning() describes the first such text, or is
+ * NULL. */
 enum status ranking_terms_of_file(struct ranking_work *w, const struct text *columns, double *terms,
                                   struct error *err) MUST_USE;
 const char *ranking_warning(const struct ranking_work *w);
@@ -89,12 +89,12 @@ struct ranking_rows {
 void ranking_compute(struct ranking_work *w, size_t score, const struct ranking_rows *rows, const double *params,
                      double *out, size_t out_stride);
 
-/* The same for a ranking of ranking_create_numeric(), whose rows->terms are the values of its
- * columns, as [n_columns, n]. */
+/* Computes one score as ranking_compute() does, for a ranking of ranking_create_numeric(). rows->terms are then the
+ * values of its columns, as [n_columns, n]. */
 void ranking_compute_columns(struct ranking_work *w, size_t score, const struct ranking_rows *rows,
                              const double *params, double *out, size_t out_stride);
-/* Whether such a ranking gives the results of the usual one. It does not if it converts times or
- * takes remainders, which terms compute on integers. */
+/* Whether a ranking of ranking_create_numeric() gives the results of the usual one. It does not if it converts times
+ * or takes remainders, which terms compute on integers. */
 bool ranking_is_plain_arithmetic(const struct ranking *r);
 
 /* A score as files, responses and the C API show it. Beyond the range of float it is the

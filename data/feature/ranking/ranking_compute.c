@@ -9,7 +9,7 @@
 #include "common/base/smaller.h"
 #include "data/feature/expr/expr_vector.h"
 
-enum { BLOCK = 128 }; /* rows */
+enum { BLOCK = 128 }; /* rows that are computed at once */
 
 struct ranking_work {
     const struct ranking *r;
@@ -131,7 +131,7 @@ VECTOR_CLONES static void load(const struct ranking *r, const struct ranking_ste
     // clang-format on
 }
 
-/* Leaves the results of the block at the bottom of the stack. */
+/* Runs a compiled score on a block of rows, and leaves the results at the bottom of the stack. */
 static void run(struct ranking_work *w, const struct ranking_program *p, const struct block *b)
 {
     size_t depth = 0;

@@ -14,9 +14,9 @@ enum ranking_step_kind {
     RANKING_OPERATION /* replaces the topmost n_args values with its result */
 };
 
-/* The operations are those on numbers, from OP_AND to OP_IS_MISSING, and OP_IF and
- * OP_COALESCE, whose arguments have all been computed. OP_MIN, OP_MAX and OP_COALESCE take
- * two arguments. OP_IN and OP_NOT_IN compare one argument with a list. */
+/* One step of a compiled score. The operations are those on numbers, from OP_AND to OP_IS_MISSING, and OP_IF and
+ * OP_COALESCE, whose arguments have all been computed. OP_MIN, OP_MAX and OP_COALESCE take two arguments. OP_IN and
+ * OP_NOT_IN compare one argument with a list. */
 struct ranking_step {
     enum ranking_step_kind kind;
     size_t index; /* of the task, parameter or term */

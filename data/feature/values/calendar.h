@@ -8,7 +8,7 @@
 
 enum { CALENDAR_DAY_S = 86400, CALENDAR_HOUR_S = 3600 };
 
-/* Divides and rounds down, and leaves the remainder in *x. */
+/* Returns *x / unit, rounded down, and leaves the remainder in *x. */
 static inline int64_t calendar_take(int64_t *x, int64_t unit)
 {
     const int64_t times = *x / unit - (*x % unit < 0);

@@ -82,7 +82,8 @@ struct text datum_notation(struct shortest x, char *buf)
     return text_until(buf, put_integer(at, magnitude > 0 ? '+' : 0, magnitude, 2));
 }
 
-/* Files hold the shortest digits of a float beyond 2^53, which differ from the integer that it equals. */
+/* Prints a float. Files hold the shortest digits of a float beyond 2^53, which differ from the integer that it
+ * equals. */
 static struct text real_text(const struct values_cfg *cfg, const struct datum *d, char *buf)
 {
     const struct shortest x = shortest_of(d->f, d->kind == DATUM_REAL ? sizeof(double) : sizeof(float));
@@ -144,7 +145,8 @@ static void add_bytes(void *buffer, const char *bytes, size_t n)
     buffer_add(buffer, bytes, n);
 }
 
-/* Only weights are read by data.decimal. Ids and the elements of vectors always have a point. */
+/* Appends one value of a list. Only weights are read by data.decimal. Ids and the elements of vectors always have a
+ * point. */
 static void put_value(const struct values_cfg *cfg, const struct datum *d, bool is_weight, bool quotes,
                       struct buffer *out)
 {

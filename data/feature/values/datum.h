@@ -16,7 +16,7 @@
 enum datum_kind {
     DATUM_MISSING,
     /* Numbers. */
-    DATUM_INT,     /* i */
+    DATUM_INT,     /* the value is i */
     DATUM_BOOL,    /* i is 1 or 0 */
     DATUM_REAL,    /* f is finite */
     DATUM_FLOAT32, /* f is a finite float32, and stands for its shortest decimal: 0.7, not 0.699999988 */
@@ -25,7 +25,7 @@ enum datum_kind {
     DATUM_DATE,
     DATUM_LOCAL_TIME,
     DATUM_UTC_TIME,
-    DATUM_TEXT, /* s[n] */
+    DATUM_TEXT, /* the bytes are s[n] */
     DATUM_KEY,  /* key is the hash of an id, for a COLUMN_KEY */
     /* Lists. */
     DATUM_LIST,   /* items[n]; an id with its weight is a list of two */
@@ -80,7 +80,7 @@ bool datum_as_pair(const struct datum *d, const struct datum *pair[2]);
 /* Whether a list has only single values. With `has_weights` it may also have pairs, or be a map. */
 bool datum_is_flat(const struct datum *list, bool has_weights);
 
-/* NaN and infinity are missing. */
+/* Makes a datum of a double. NaN and infinity are missing. */
 static inline struct datum datum_of_real(double x)
 {
     return (struct datum){isfinite(x) ? DATUM_REAL : DATUM_MISSING, .f = x};
@@ -135,7 +135,8 @@ struct text datum_notation(struct shortest x, char *buf);
 /* Writes the digits with the last `scale` of them after a point, and returns the end. */
 char *datum_put_scaled(char *at, struct text digits, int scale);
 
-/* Lists can be much longer as texts than in their source. The writers below stop soon after this size. */
+/* The size in bytes soon after which datum_put_json() and datum_put_joined() stop. Lists can be much longer as texts
+ * than in their source. */
 enum { DATUM_TEXT_LIMIT = 16 << 20 };
 /* Appends a list or a map as JSON. With `has_weights`, its items are ids with weights. */
 void datum_put_json(const struct values_cfg *cfg, const struct datum *d, bool has_weights, struct buffer *out);

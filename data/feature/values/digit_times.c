@@ -8,11 +8,11 @@
 #include "data/feature/values/calendar.h"
 #include "data/feature/values/values.h"
 
-/* Of two forms with the same length, the likelier comes first. */
+/* The ways to write a date or time in digits. Of two forms with the same length, the likelier comes first. */
 static const struct calendar_form {
     const char *name;
     int64_t day;  /* the place value of the day */
-    int64_t year; /* what the written year lacks */
+    int64_t year; /* added to the written year to give the full one */
 } FORMS[] = {{"yyyymmdd", 1, 0},
              {"yyyymmddhh", 100, 0},
              {"yyyymmddhhmm", 10000, 0},
@@ -24,7 +24,8 @@ enum { N_FORMS = sizeof FORMS / sizeof *FORMS };
 
 /* ---- values ---- */
 
-/* The second may be 60, because a double rounds the last of 17 digits. */
+/* Whether the number's digits are a valid time in this form. Its seconds may be 60, because a double rounds the last
+ * of 17 digits. */
 static bool has_form(double number, const struct calendar_form *f)
 {
     if (number >= 1e17 || floor(number) != number) return false;

@@ -20,7 +20,7 @@ enum digit_reading {
     N_DIGIT_READINGS
 };
 
-/* What the values of one column have shown. It begins as zeros. */
+/* What the values of one column of times have shown. A zeroed struct is ready. */
 struct digit_times {
     /* The smallest and the largest absolute value of each reading, or 0 without any. */
     double low[N_DIGIT_READINGS], high[N_DIGIT_READINGS];
@@ -30,21 +30,21 @@ struct digit_times {
     bool fits_no_form, has_fractions, has_placeholders;
 };
 
-/* Whether the number can add nothing. The usual Unix times in seconds and milliseconds are far from
- * all numbers that are read in another way. */
+/* Whether adding the number would change nothing. The usual Unix times in seconds and milliseconds are far from all
+ * numbers that are read in another way. */
 static inline bool digit_times_ignore(const struct digit_times *d, double number)
 {
     return d->fits_no_form && number >= 2e8 && (number < 1e10 || (number >= 5e11 && number < 9e12));
 }
 
-/* These add a value with the seconds that it was read as. A text that is no number does not count. */
+/* Add a value of the column, with the seconds that it was read as. A text that is no number does not count. */
 void digit_times_add(struct digit_times *d, double number, double seconds);
 void digit_times_add_text(struct digit_times *d, struct text t, double seconds);
 
 /* The calendar form of all values, such as "yyyymmddhh", if they were not read in it; otherwise NULL.
  * Values up to 0 are placeholders, and need not have the form. */
 const char *digit_times_misread_form(const struct digit_times *d);
-/* Appends an expression that reads the digits of the expression `string` in that form. */
+/* Appends an expression that reads the digits of the expression `string` in a calendar form, such as "yyyymmddhh". */
 void digit_times_spell(const char *form, const char *string, struct buffer *out);
 /* The term that keeps a count of seconds from being read as a date, since no date has a fraction. */
 const char *digit_times_fraction(bool has_fractions);

@@ -6,9 +6,8 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* Two keys match if this gives the same text for both. Blanks around a key never count, and
- * the rest is read as an id, so 7 and 7.0 match unless data.values is as_written. A missing
- * key matches nothing, and must not be passed. */
+/* Returns the text by which a key is matched. Blanks around a key never count, and the rest is read as an id, so 7
+ * and 7.0 match unless data.values is as_written. A missing key matches nothing, and must not be passed. */
 static inline struct text side_key(const struct values_cfg *cfg, struct text t, char buf[VALUES_ID])
 {
     return values_id_by(cfg, raw_text_trim(t), buf);

@@ -30,7 +30,7 @@ struct side_table {
     const double *times;   /* in Unix seconds */
     size_t n_rows;
     const uint32_t *rows; /* [n_rows] the row at each place; NULL: place i has row i */
-    size_t n_cells;       /* of a row */
+    size_t n_cells;       /* cells in a row */
     size_t stride;        /* n_cells, and any that the owner keeps behind them */
     bool is_narrow;       /* the offsets are uint32_t instead of uint64_t */
     const void *offsets;
@@ -68,9 +68,9 @@ static inline bool side_table_is_dated(const struct side_table *t)
     return t->first != NULL;
 }
 
-/* What a lookup has found. It finds the same at every time with after < time <= until. */
+/* The result of a lookup in a side table. It holds for every time with after < time <= until. */
 struct side_match {
-    size_t row; /* SIZE_MAX: none */
+    size_t row; /* SIZE_MAX if no row matches */
     double after, until;
 };
 
@@ -105,7 +105,7 @@ static inline struct side_match side_table_match(const struct side_table *t, siz
     return (struct side_match){row, -INFINITY, INFINITY};
 }
 
-/* The same for the key with this hash, in all layers. */
+/* Finds the row for the key with this hash, in all layers. `time` is read as in side_table_match(). */
 static inline struct side_match side_table_find_hash(const struct side_table *t, uint64_t hash, double time)
 {
     struct side_match match = side_table_match(t, lookup_find(&t->keys, hash), time);
@@ -119,7 +119,8 @@ static inline struct side_match side_table_find_hash(const struct side_table *t,
     return match;
 }
 
-/* The same for the key whose n columns match these texts. */
+/* Finds the row for the key whose n columns match these texts, in all layers. `time` is read as in
+ * side_table_match(). */
 static inline struct side_match side_table_find(const struct side_table *t, const struct values_cfg *values,
                                                 const struct text *texts, size_t n, double time)
 {
@@ -142,8 +143,8 @@ static inline uint64_t side_table_offset(const struct side_table *t, size_t i)
     return t->is_narrow ? ((const uint32_t *)t->offsets)[i] : ((const uint64_t *)t->offsets)[i];
 }
 
-/* Gives {NULL, 0} for the row SIZE_MAX. It does so, too, for offsets that point outside the
- * table, because a file may be opened without checks. */
+/* Returns the text of a cell, or {NULL, 0} for the row SIZE_MAX. Offsets that point outside the table give that too,
+ * because a file may be opened without checks. */
 static inline struct text side_table_cell(const struct side_table *t, size_t row, size_t cell)
 {
     if (row == SIZE_MAX) return (struct text){NULL, 0};

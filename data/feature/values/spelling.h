@@ -12,8 +12,8 @@ enum number_form {
     FORM_LARGE,      /* 1234 */
     FORM_COMMA,      /* 1,5 or 1.234,5 or 1.234.567 */
     FORM_POINT,      /* 1.5 or 1,234.5 or 1,234,567 */
-    FORM_COMMA_OPEN, /* 1,234 */
-    FORM_POINT_OPEN, /* 1.234 */
+    FORM_COMMA_OPEN, /* 1,234: the comma may be decimal or separate thousands */
+    FORM_POINT_OPEN, /* 1.234: the point may be decimal or separate thousands */
     N_FORMS
 };
 enum number_form spelling_of_number(struct text t);
@@ -26,7 +26,7 @@ static inline bool spelling_may_order_date(struct text t)
     const size_t n = t.n > 2 && t.s[1] >= '0' && t.s[1] <= '9' ? 2 : 1;
     return t.n > 2 && t.s[0] >= '0' && t.s[0] <= '9' && (t.s[n] == '/' || t.s[n] == '-');
 }
-/* The only order in which the text is a time, or DATES_OPEN. */
+/* Returns the only order of day and month in which the text is a time, or DATES_OPEN. */
 enum date_order spelling_of_date(struct text t);
 
 /* Prints the number that `from` reads in t into buf[VALUES_ID], with a point. Gives t itself if `to` reads the same

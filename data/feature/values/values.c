@@ -219,7 +219,7 @@ enum status values_condition(const struct values_cfg *cfg, const struct value *v
 
 /* ---- numbers ---- */
 
-/* A double would round integers from 2^53 on, so these are parsed exactly. */
+/* Parses an integer from 2^53 on exactly into *v, since a double would round it. */
 static void keep_digits(struct text t, struct value *v)
 {
     char buf[VALUES_ID];
@@ -281,7 +281,7 @@ static enum values_result find_fraction(const struct values_cfg *cfg, struct tex
         size_t times = s->last_comma > s->last_point ? s->commas : s->points;
         return times == 1 ? VALUES_OK : VALUES_INVALID;
     }
-    if (s->commas + s->points != 1) return VALUES_OK; /* all separate groups */
+    if (s->commas + s->points != 1) return VALUES_OK; /* all of them separate groups of digits */
     size_t one = s->commas ? s->last_comma : s->last_point;
     bool comma = s->commas, group = s->n - one == 4 && one >= 1 && one <= 3 && t.s[0] != '0' && !s->gaps;
     if (comma && cfg->decimal == DECIMAL_POINT) return group ? VALUES_OK : VALUES_INVALID;

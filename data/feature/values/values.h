@@ -72,7 +72,7 @@ static inline bool values_present(const struct values_cfg *cfg, const struct lis
 struct values_screen {
     const struct values_cfg *cfg;
     const struct list_cfg *missing;
-    bool empty; /* is a value */
+    bool empty; /* an empty text is a value */
     uint8_t first[256], last[256];
 };
 void values_screen_init(struct values_screen *s, const struct values_cfg *cfg, const struct list_cfg *missing);
@@ -122,8 +122,8 @@ static inline bool values_is_word(struct text t)
  * except that data.hex_ids keeps texts such as 12e4, and that data.typed_values applies
  * values_timestamp_id(). With a decimal comma, 17,0 is 17 and 0,5 is 0.5. */
 struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf);
-/* The same for the input of an expression, where a timestamp keeps its characters so that
- * substr() finds them, and a fraction its comma so that it stays the same number. */
+/* Returns the id of a text as values_id_by() does, but for the input of an expression: a timestamp keeps its
+ * characters so that substr() finds them, and a fraction its comma so that it stays the same number. */
 struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf);
 /* An ISO timestamp in UTC, as 2026-01-05 21:10:07.25, or as its date at midnight. Any other
  * text is returned unchanged. */
@@ -178,7 +178,7 @@ enum values_result values_number(const struct values_cfg *cfg, struct text t, st
 bool values_duration(struct text t, double *seconds);
 /* Parses a time into seconds since 1970-01-01 00:00 UTC. The default zone is UTC. */
 enum values_result values_time(const struct values_cfg *cfg, struct text t, double *seconds);
-/* In seconds since 1970. A smaller number is more likely a position than a time. */
+/* The smallest number that is taken for a time, in seconds since 1970. A smaller one is more likely a position. */
 #define VALUES_EARLIEST_TIME 1e8
 /* Reads a number as a time: as the digits of a date (20260105, 20260105211000), or by
  * its magnitude as seconds, milliseconds, microseconds or nanoseconds. */
@@ -200,7 +200,7 @@ struct values_items {
     const char *pair;  /* for a mapping: joins key and value in an item */
     bool quotes;       /* the list is in brackets, so items may be quoted */
     bool nested;       /* each pair has its own brackets */
-    size_t used;       /* bytes of the buffer */
+    size_t used;       /* bytes of the buffer that hold items */
 };
 struct values_items values_items(struct text t, const char *split);
 /* values_items() for weighted items, which may also be written as a mapping or a list
@@ -216,11 +216,12 @@ bool values_next(struct values_items *i, char *buffer, struct text *item);
 struct values_vector {
     enum values_result result; /* if not VALUES_OK, the n-th element is at fault */
     size_t n;                  /* elements that were read, including those beyond width */
-    struct text element;       /* the last of them */
+    struct text element;       /* the last element that was read */
 };
 struct values_vector values_vector(const struct values_cfg *cfg, struct text t, size_t width, float *out);
 
-/* The report of bad rows keeps only their texts, so its hints recognise this reason by its words. */
+/* The reason that is given for a text that is no number. The report of bad rows keeps only their texts, so its hints
+ * recognise this reason by its words. */
 #define VALUES_NOT_A_NUMBER "not a number"
 
 #endif

@@ -7,7 +7,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* Hangul syllables are computed from their parts, so they need no table. */
+/* Constants for composing Hangul syllables, which are computed from their parts and so need no table. */
 enum { SYLLABLE = 0xac00, LEAD = 0x1100, VOWEL = 0x1161, TAIL = 0x11a7, LEADS = 19, VOWELS = 21, TAILS = 28 };
 
 static uint32_t code_point(const char *s, size_t n)

@@ -7,8 +7,8 @@
 #include "data/feature/values/values.h"
 
 struct values_elements {
-    struct text rest;  /* s is NULL after the last element */
-    const char *split; /* NULL if `separator` applies */
+    struct text rest;  /* the unread text; s is NULL after the last element */
+    const char *split; /* the text between elements; NULL if `separator` applies */
     char separator;
     const struct values_cfg *cfg; /* for values_element() */
 };

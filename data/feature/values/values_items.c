@@ -22,7 +22,8 @@ static const char *separator_inside(struct text t, const char *split)
     return has_split && !memchr(t.s, ',', t.n) ? split : ",";
 }
 
-/* Parentheses and braces also enclose ordinary texts, so these need more evidence. */
+/* Whether the text is a list in brackets. Parentheses and braces also enclose ordinary texts, so these need more
+ * evidence. */
 static bool is_enclosed(struct text t)
 {
     char first = t.s[0], last = t.s[t.n - 1], next = t.s[1];
@@ -149,7 +150,7 @@ static void put_pair_separator(struct values_items *i, char *buffer)
     i->used += strlen(i->pair);
 }
 
-/* ["a", 2] or ('a', 2), or an item without a weight. */
+/* Reads an item such as ["a", 2] or ('a', 2), or one without a weight. */
 static struct text nested_pair(struct values_items *i, char *buffer)
 {
     size_t from = i->used;
@@ -167,7 +168,7 @@ static struct text nested_pair(struct values_items *i, char *buffer)
     return (struct text){buffer + from, i->used - from};
 }
 
-/* "a": 2 */
+/* Reads an entry of a mapping, such as "a": 2. */
 static struct text one_pair(struct values_items *i, char *buffer)
 {
     size_t from = i->used;

@@ -9,8 +9,8 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* A quick test: the first character rules out most texts. The only markers that begin
- * with a digit are like 1.#INF. */
+/* Whether a text may be a missing-value marker; the first character rules out most. The only markers that begin with
+ * a digit are like 1.#INF. */
 static bool may_be_missing(struct text t)
 {
     static const bool begins[256] = {['n'] = true, ['N'] = true, ['i'] = true, ['I'] = true, ['-'] = true, ['+'] = true,
@@ -42,7 +42,7 @@ bool values_in_list(const struct list_cfg *list, struct text t)
 {
     for (size_t i = 0; i < list->n; i++) {
         const char *word = list->v[i];
-        if (word[0] != (t.n ? t.s[0] : '\0')) continue; /* nearly always */
+        if (word[0] != (t.n ? t.s[0] : '\0')) continue; /* the first byte nearly always differs */
         if (raw_text_equal(raw_text_of(word), t)) return true;
     }
     return false;
@@ -58,7 +58,7 @@ static struct text only_item(struct text t)
     return !item.n || memchr(item.s, ',', item.n) ? t : item;
 }
 
-/* Only numbers, truth values and timestamps have several spellings. */
+/* Whether a text may be a number, a truth value or a timestamp. Only those have several spellings. */
 static bool may_have_spellings(struct text t)
 {
     return t.n && (is_digit(t.s[0]) || (t.s[0] && strchr("-+.tTfF", t.s[0])));
@@ -100,7 +100,7 @@ bool values_present_as(const struct values_cfg *cfg, const struct list_cfg *miss
     return lists_nothing || cfg->matches_spelling || !is_listed_by_value(cfg, missing, is_numeric, *t);
 }
 
-/* A text needs a closer look if its first and its last byte share one of these. */
+/* Flags for the bytes of a values_screen. A text needs the full test if its first and its last byte share a flag. */
 enum { SPACE_FIRST = 1, SPACE_LAST = 2, LISTED = 4, MARKER = 8, DIGIT_MARKER = 16, RESPELT = 32, LIST = 64 };
 
 static void screen_word(struct values_screen *s, const char *word, uint8_t flag)

@@ -13,7 +13,7 @@ struct time_cursor {
 
 struct date_time {
     int64_t year, month, day;
-    double of_day; /* seconds */
+    double of_day; /* seconds since midnight */
     double zone;   /* seconds east of UTC */
 };
 
@@ -95,7 +95,7 @@ static void skip_weekday(struct time_cursor *r)
     }
 }
 
-/* 2026-1-5, 2026/01/05, 2026.1.5, 2026-Jan-5, 20260105, 2026年1月5日 */
+/* Parses a date such as 2026-1-5, 2026/01/05, 2026.1.5, 2026-Jan-5, 20260105 or 2026年1月5日. */
 static bool year_first(struct time_cursor *r, struct date_time *m)
 {
     if (!take_digits(r, 4, 4, &m->year)) return false;
@@ -107,7 +107,7 @@ static bool year_first(struct time_cursor *r, struct date_time *m)
     return take_char(r, "-/.") == sign && take_digits(r, 1, 2, &m->day);
 }
 
-/* As in strptime(), two-digit years up to 68 are 20xx and the others 19xx. */
+/* Consumes a year. As in strptime(), two-digit years up to 68 are 20xx and the others 19xx. */
 static bool take_year(struct time_cursor *r, int64_t *year)
 {
     size_t n = take_digits(r, 2, 4, year);
@@ -115,7 +115,7 @@ static bool take_year(struct time_cursor *r, int64_t *year)
     return n == 2 || n == 4;
 }
 
-/* 5 Jan 2026, 05-JAN-26, 05/Jan/2026 */
+/* Parses the rest of a date such as 5 Jan 2026, 05-JAN-26 or 05/Jan/2026, after its day. */
 static bool named_month(struct time_cursor *r, struct date_time *m, int64_t day)
 {
     m->day = day;
@@ -126,7 +126,7 @@ static bool named_month(struct time_cursor *r, struct date_time *m, int64_t day)
     return m->month && take_year(r, &m->year);
 }
 
-/* Jan 5, 2026; Jan 5 21:10:00 2026 (of ctime) */
+/* Parses a date such as Jan 5, 2026, or ctime's Jan 5 21:10:00 2026. */
 static bool month_first(struct time_cursor *r, struct date_time *m)
 {
     m->month = take_month(r);
@@ -141,7 +141,7 @@ static bool month_first(struct time_cursor *r, struct date_time *m)
     return take_digits(&last, 4, 4, &m->year) && last.n == 0;
 }
 
-/* 05.01.2026, 5/1/2026, 05-01-26. Dates with dots always have the day first. */
+/* Parses a date such as 05.01.2026, 5/1/2026 or 05-01-26. Dates with dots always have the day first. */
 static enum values_result year_last(const struct values_cfg *cfg, struct time_cursor *r, struct date_time *m, int64_t a)
 {
     int64_t b;
@@ -186,7 +186,7 @@ static bool take_am_pm(struct time_cursor *r, int64_t *hour)
     return true;
 }
 
-/* 21, 21:10, 9:10:07.25 PM, 211007, 21时10分7秒 */
+/* Consumes a time of day such as 21, 21:10, 9:10:07.25 PM, 211007 or 21时10分7秒. */
 static bool take_clock(struct time_cursor *r, struct date_time *m)
 {
     int64_t hour, minute = 0, second = 0, digit;
@@ -226,7 +226,7 @@ static void skip_zone_name(struct time_cursor *r)
     if (is_name && (!rest.n || take(&rest, " m="))) drop(r, r->n);
 }
 
-/* Z, UTC, GMT, +08:00, +0800, +08 */
+/* Consumes a time zone such as Z, UTC, GMT, +08:00, +0800 or +08. */
 static bool take_zone(struct time_cursor *r, struct date_time *m)
 {
     int64_t hours, minutes = 0;
@@ -304,7 +304,8 @@ static bool parse_yymmddhh(struct text t, double *seconds)
     return true;
 }
 
-/* Most times are Unix times in seconds or milliseconds, which need none of the other rules. */
+/* The fast path for Unix times in seconds or milliseconds, which most times are, and which need none of the other
+ * rules. */
 static bool parse_unix_digits(struct text t, double *number)
 {
     uint64_t sum = 0;

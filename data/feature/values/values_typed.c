@@ -11,7 +11,7 @@ static bool is_digit(char c)
 
 /* ---- numbers ---- */
 
-/* Most numbers are already in this form, and are returned without being parsed. */
+/* Returns the shortest text of a number. Most are already in this form, and are returned without being parsed. */
 static struct text shortest_number(struct text t, char *buf)
 {
     size_t sign = t.s[0] == '-';
@@ -79,7 +79,7 @@ static bool is_iso_timestamp(struct text t)
            t.s[13] == ':' && is_digit(t.s[0]);
 }
 
-/* Stored models have timestamps with a zone's name or a narrow space as ids of their own spelling. */
+/* Whether a timestamp has a zone's name or a narrow space. Stored models have those as ids of their own spelling. */
 static bool keeps_spelling(struct text t)
 {
     bool is_in_offset = false;
@@ -90,7 +90,7 @@ static bool keeps_spelling(struct text t)
     return false;
 }
 
-/* The fraction is kept as text, because a double cannot hold nanoseconds. */
+/* Returns a timestamp's fraction of a second. It is kept as text, because a double cannot hold nanoseconds. */
 static struct text fraction_of(struct text t)
 {
     size_t n = 0;
@@ -141,7 +141,7 @@ static bool take_part(struct text *t, const char *unit, double seconds, double *
     return true;
 }
 
-/* P1DT2H3M4.5S. Years and months have no fixed length, so they are refused. */
+/* Parses a duration such as P1DT2H3M4.5S. Years and months have no fixed length, so they are refused. */
 static bool parse_iso_duration(struct text t, double *seconds)
 {
     bool negative = take(&t, "-");
@@ -156,7 +156,7 @@ static bool parse_iso_duration(struct text t, double *seconds)
     return any && !t.n;
 }
 
-/* "1 days 02:03:04.5" and "-1 days +23:59:00" of pandas, "1 day, 2:03:04" of Python. */
+/* Parses durations such as pandas' "1 days 02:03:04.5" and "-1 days +23:59:00", and Python's "1 day, 2:03:04". */
 static bool parse_days_and_clock(struct text t, double *seconds)
 {
     if (!take_part(&t, " day", CALENDAR_DAY_S, seconds)) return false;

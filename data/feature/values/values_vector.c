@@ -24,7 +24,8 @@ static bool strip(struct text *t, const char *pairs)
     return false;
 }
 
-/* NumPy 2 prints the elements of a Python list as np.float32(0.5). */
+/* Removes the type from an element such as np.float32(0.5), which is how NumPy 2 prints the elements of a Python
+ * list. */
 static void strip_numpy_type(struct text *t)
 {
     if (t->n < 4 || memcmp(t->s, "np.", 3) != 0 || t->s[t->n - 1] != ')') return;
@@ -32,7 +33,8 @@ static void strip_numpy_type(struct text *t)
     if (open) *t = (struct text){open + 1, (size_t)(t->s + t->n - open) - 2};
 }
 
-/* With a decimal comma, "0,5 1,5" has two elements and "0.5,1.5" has two as well. */
+/* Chooses the separator of a vector's elements. With a decimal comma, "0,5 1,5" has two elements and "0.5,1.5" has
+ * two as well. */
 static char separator_of(struct text t, bool decimal_comma)
 {
     if (memchr(t.s, ';', t.n)) return ';';
