@@ -234,7 +234,8 @@ static void run_slices(const struct gemm *g, const struct lists *l, size_t j,
     }
 }
 
-/* The same for g = swapped(whole). */
+/* Multiplies all slices by the LIST_N columns of b from j on, where g = swapped(whole). The result
+ * is transposed into the matching rows of whole->c. */
 static void run_swapped_slices(const struct gemm *g, const struct lists *l, size_t j,
                                const struct gemm *whole)
 {
