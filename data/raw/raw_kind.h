@@ -15,14 +15,15 @@ struct raw_range_list {
 };
 enum status raw_range_list_add(struct raw_range_list *list, const struct raw_range *range, struct error *err) MUST_USE;
 
-/* All of it is borrowed, and outlives the instance. */
+/* What an instance of a raw_kind reads. All of it is borrowed, and outlives the instance. */
 struct raw_kind_spec {
     const struct raw_wanted *want; /* without partition columns */
     const struct raw_form *form;
     const char *const *files; /* [n_files] of the source */
     size_t n_files;
     struct bad_rows *bad;
-    /* False: it takes the whole files in their order, and finish() is never called. */
+    /* Whether the instance reads ranges. If not, it takes the whole files in their order, and finish() is never
+     * called. */
     bool by_range;
     /* With by_range: the instance of the reader that this one shares with other threads. */
     void *origin;
@@ -37,7 +38,7 @@ struct raw_kind {
     enum status (*hash)(const struct raw_form *form, const char *path, const struct raw_range *range,
                         struct source_hash *out, struct error *err);
 
-    /* *self is destroyed even if this fails, unless it is NULL. */
+    /* Makes an instance. *self is destroyed even if this fails, unless it is NULL. */
     enum status (*create)(const struct raw_kind_spec *spec, void **self, struct error *err);
     void (*destroy)(void *self);
     /* Adds the column names of the source. */
@@ -51,7 +52,7 @@ struct raw_kind {
     /* Gives the line and column, from 1, of a wanted column's value in the current row.
      * The column is 0 if it is unknown. */
     void (*locate)(const void *self, size_t i, uint64_t *line, uint64_t *column);
-    /* As raw_reader_peek(), or NULL. */
+    /* Implements raw_reader_peek(), which guesses a later row's text; may be NULL. */
     struct text (*peek)(void *self, size_t i);
     double (*done)(const void *self);
     enum status (*finish)(void *self, struct raw_range_end *out, struct error *err);

@@ -31,7 +31,7 @@ static size_t count(const char *line, const char *separator)
     return n;
 }
 
-/* Tabs, carriage returns and Hive's separators 1 to 3 belong to text. */
+/* Whether a line has a control byte. Tabs, carriage returns and Hive's separators 1 to 3 belong to text. */
 static bool has_control_byte(struct text line)
 {
     for (size_t i = 0; i < line.n; i++) {
@@ -76,8 +76,8 @@ static const char *other_separator(const struct file_start *h, const char *confi
     return NULL;
 }
 
-/* A title has fewer values than the rows, or is padded with empty ones, as spreadsheets do.
- * Gives the number of such lines and comments above the header. */
+/* Counts the titles and comments above the header. A title has fewer values than the rows, or is padded with empty
+ * ones, as spreadsheets do. */
 static size_t count_titles(const struct file_start *h, const char *separator)
 {
     if (h->n < 3) return 0;
@@ -89,8 +89,8 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     return n + 1 < h->n ? n : 0;
 }
 
-/* A zero byte alone does not make a file binary, because a damaged log may have some. So most
- * lines must have a control byte too. */
+/* Whether the file is binary. A zero byte alone does not make it so, because a damaged log may have some. Most lines
+ * must have a control byte too. */
 static bool is_binary(const struct file_start *h)
 {
     return h->has_zero && 2 * h->n_with_controls > h->n;
@@ -104,7 +104,8 @@ static bool is_json_array(const struct file_start *h)
     return at[strspn(at, " \t")] == '{';
 }
 
-/* The names of JSON Lines are collected only up to the first fault of each row. */
+/* Describes why the first line is not valid JSON, if so. The names of JSON Lines are collected only up to the first
+ * fault of each row. */
 static void find_json_fault(char *line, char *out, size_t size)
 {
     struct jsonin r;
@@ -213,7 +214,8 @@ static enum status describe(const struct raw_form *form, const char *path, size_
     return st;
 }
 
-/* The columns are not those of the file, and its first lines say nothing about them. */
+/* Describes the columns of exploded rows (`items`). They are not those of the file, whose first lines say nothing
+ * about them. */
 static void describe_items(const struct items_cfg *items, const char *path, struct raw_columns *c)
 {
     char subject[sizeof c->found / 2];

@@ -13,7 +13,7 @@ struct partition {
     struct text name, value;
 };
 
-/* Finds the next such folder in a path and moves *at past it. False if there is none. */
+/* Finds the next folder NAME=VALUE in a path and moves *at past it. False if there is none. */
 static bool next_partition(const char **at, struct partition *out)
 {
     for (const char *end; (end = strchr(*at, '/')); *at = end + 1) {
@@ -74,7 +74,7 @@ struct raw_path_columns {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
     size_t *index;      /* [n] the parser's column; SIZE_MAX: from the path */
-    const char **names; /* [n] the parser's */
+    const char **names; /* [n] the columns that the parser reads */
     const struct list_cfg **missing;
     char **values; /* [n] bytes of the path's values */
     struct text *texts;
@@ -134,7 +134,8 @@ static bool wants_any(const struct raw_wanted *want, const struct raw_names *nam
     return false;
 }
 
-/* The file's header is read only here, when a requested name also occurs in a path. */
+/* Divides the wanted columns between the path and the parser. The file's header is read only here, when a requested
+ * name also occurs in a path. */
 static enum status split(const struct raw_wanted *want, const struct raw_names *path_names, struct raw_wanted *parser,
                          struct raw_path_columns **out, struct error *err)
 {

@@ -17,8 +17,8 @@ int raw_path_value(const char *file, const char *name, char buffer[RAW_PATH_TEXT
 
 /* The requested columns that come from paths, because the files do not have them. */
 struct raw_path_columns;
-/* *parser gets the columns that remain to be parsed; it borrows from want and *out.
- * *out is NULL if no requested name occurs in a path. */
+/* Divides the wanted columns between the paths and the parser. *parser gets those that remain to be parsed; it
+ * borrows from want and *out. *out is NULL if no requested name occurs in a path. */
 enum status raw_path_split(const struct raw_wanted *want, const char *const *files, size_t n, struct raw_wanted *parser,
                            struct raw_path_columns **out, struct error *err) MUST_USE;
 /* Copies p, which may be NULL, for another thread. p must outlive the copy. */

@@ -49,7 +49,8 @@ void raw_range_expect(const char *path, const struct raw_range *range, uint64_t 
     (range->parquet ? &raw_parquet_kind : &raw_text_kind)->expect(path, range, bytes);
 }
 
-/* Splitting looks into every Parquet file, and into the text files that are large enough. */
+/* Prefetches the start of an object that splitting will look into: every Parquet file, and the text files that are
+ * large enough. */
 static void expect_split(const struct raw_form *form, const char *path, uint64_t range_bytes)
 {
     const struct raw_range whole = {.end = UINT64_MAX, .parquet = form->parquet};

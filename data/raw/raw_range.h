@@ -9,11 +9,11 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/raw.h"
 
-/* Plain data, which may be sent to other workers. */
+/* A part of one file. It is plain data, which may be sent to other workers. */
 struct raw_range {
     uint64_t file;       /* index into the source's files */
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
-    uint64_t bytes;      /* on disk */
+    uint64_t bytes;      /* the range's size on disk */
     bool one_process;    /* only the listing process can read it, as with standard input */
     bool parquet;        /* begin and end count row groups */
     bool unhashed;       /* nobody needs the hash that raw_range_finish() gives */
@@ -36,8 +36,7 @@ void raw_ranges_close(struct raw_ranges *r);
  * larger file. */
 void raw_range_bound_piece(const struct raw_range *range);
 
-/* Says that the first `bytes` of a range will soon be read. For an object they are fetched from
- * now on; for a file it does nothing. */
+/* Prefetches the first `bytes` of a range of an object. For a local file it does nothing. */
 void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes);
 
 /* Makes a reader from raw_share() give the rows of a range. It may be left unfinished,
@@ -51,15 +50,15 @@ double raw_range_done(const struct raw *r);
 struct raw_range_end {
     struct source_hash hash; /* of all bytes that decided its rows, the header included */
     uint64_t lines;          /* in the range; rows for Parquet */
-    /* A quoted cell continues after the range's end, so the next range began inside it.
-     * The file must then be read as one range. */
+    /* Whether a quoted cell continues after the range's end, so that the next range began inside it. The file must
+     * then be read as one range. */
     bool cut;
 };
 /* Ends a range after raw_next() has given its last row. ST_NOINPUT if the file has changed
  * since the range was taken. */
 enum status raw_range_finish(struct raw *r, struct raw_range_end *out, struct error *err) MUST_USE;
-/* Gives the same hash without parsing. The exception is a range in which a stray quote made
- * the parser look beyond its end: only the hash above covers those bytes, so the two differ. */
+/* Gives the hash of raw_range_finish() without parsing. The two differ only for a range in which a stray quote made
+ * the parser look beyond its end, since only raw_range_finish() covers those bytes. */
 enum status raw_range_hash(const struct source_cfg *source, const char *path, const struct raw_range *range,
                            struct source_hash *out, struct error *err) MUST_USE;
 /* Whether the range's rows depend on more than its file, as with data.command. Then the
@@ -68,7 +67,8 @@ bool raw_range_is_converted(const struct source_cfg *source);
 
 /* ---- counters, which depend on the rows of all ranges ---- */
 
-/* Every range must be in the `own` list of exactly one member of the team. */
+/* The ranges for which one member of a team computes counters. Every range must be in the `own` list of exactly one
+ * member. */
 struct raw_assignment {
     const struct team *team;
     const struct raw_ranges *all;

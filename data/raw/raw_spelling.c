@@ -14,12 +14,12 @@
 #include "data/raw/format/raw_text_rows.h"
 
 enum {
-    LEAST_ROWS = 256,  /* of a probe for an open key, so that one odd value does not decide */
-    MOST_ROWS = 20000, /* of a probe, unless a named file has no proof by then */
+    LEAST_ROWS = 256,  /* probed if the key is not set, so that one odd value does not decide */
+    MOST_ROWS = 20000, /* probed at most, unless a named file has no proof by then */
     KNOWN_PROBES = 16
 };
 
-/* Each part of a spelling is found on its own. */
+/* The parts of a spelling, each of which is found on its own. */
 enum aspect { DECIMALS, DATES, N_ASPECTS };
 enum stage { UNSEEN, AS_CONFIGURED, TRANSLATED };
 
@@ -50,7 +50,7 @@ struct raw_spelling {
     struct text *texts;
     struct buffer *rooms;
     struct arena arena;
-    /* The origin keeps the latest probes for all ranges of a file. */
+    /* The translator that this one shares, which keeps the latest probes for all ranges of a file. */
     struct raw_spelling *origin;
     pthread_mutex_t lock;
     struct known_probe {
@@ -135,7 +135,7 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
 
 /* ---- probes ---- */
 
-/* `forms` is [want->n][N_FORMS]. */
+/* Adds the spellings of one row to the evidence. `forms` is [want->n][N_FORMS]. */
 static void add_evidence(const struct raw_wanted *want, enum aspect aspect, const struct raw_row *row, bool *forms,
                          struct evidence *e)
 {
@@ -265,7 +265,7 @@ static enum status probe(const struct raw_kind_spec *of, enum aspect aspect, con
     return st;
 }
 
-/* The ranges of a file share one probe. */
+/* Gives the evidence for a row's file. The ranges of a file share one probe. */
 static enum status find_evidence(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row,
                                  struct evidence *out, struct error *err)
 {
@@ -359,7 +359,8 @@ static enum status refuse(const struct raw_spelling *s, const char *path, const 
     return error_hint(err, ST_DATA, "name the file's sign with --set data.decimal=point or --set data.decimal=comma");
 }
 
-/* A file in doubt is refused, but a model that matches by spelling reads it by its key. */
+/* Decides the file's decimal sign or order of dates. A file in doubt is refused, but a model that matches by
+ * spelling reads it as configured. */
 static enum status settle(struct raw_spelling *s, enum aspect aspect, const struct raw_row *row, struct error *err)
 {
     struct evidence e = {0};
@@ -426,7 +427,7 @@ static struct text translate_decimals(const struct raw_spelling *s, const struct
     return (struct text){room->text, room->n};
 }
 
-/* Returns `cell` itself if nothing changes. */
+/* Translates a cell into the configured spelling. Returns `cell` itself if nothing changes. */
 static struct text translate_cell(const struct raw_spelling *s, size_t column, struct text cell)
 {
     const struct column_kind *kind = &s->want->kinds[column];
@@ -480,7 +481,8 @@ void raw_spelling_begin(struct raw_spelling *s, void *rows)
     memcpy(s->stage, s->first_stage, sizeof s->stage);
 }
 
-/* `stated` and `configured` are both decimal signs, or both orders of dates; 0 is open. */
+/* Returns the stage in which a file begins. `stated` and `configured` are both decimal signs, or both orders of
+ * dates; 0 means not set. */
 static enum stage first_stage(int stated, int configured, bool may_be_other)
 {
     if (stated) return stated == configured ? AS_CONFIGURED : TRANSLATED;

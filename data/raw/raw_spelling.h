@@ -14,8 +14,8 @@
 
 struct raw_spelling;
 
-/* *out stays NULL if no file can need a translation. `spec` must outlive it. `origin` is that of the reader which
- * this one shares with other threads, or NULL. */
+/* Makes the translator of one reader. *out stays NULL if no file can need a translation. `spec` must outlive it.
+ * `origin` is that of the reader which this one shares with other threads, or NULL. */
 enum status raw_spelling_open(const struct raw_kind_spec *spec, struct raw_spelling *origin, struct raw_spelling **out,
                               struct error *err) MUST_USE;
 void raw_spelling_close(struct raw_spelling *s);

@@ -11,12 +11,13 @@
 #include "common/base/containers/buffer.h"
 #include "data/raw/raw.h"
 
-/* More readers would only wait for the slowest consumer. Each has two blocks. */
+/* The most readers, and the size of a full block. More readers would only wait for the slowest consumer. Each has
+ * two blocks. */
 enum { ROW_READERS = 16, ROW_BLOCK_BYTES = 1 << 20 };
 
 struct row_block {
     struct buffer *streams; /* [n_streams] */
-    size_t reader;          /* that fills it; below ROW_READERS */
+    size_t reader;          /* the reader that fills the block; below ROW_READERS */
     size_t n_rows;          /* put() counts the rows that it keeps */
     uint64_t first_row;     /* for take(): the sum of n_rows in all earlier blocks */
     size_t bytes;
@@ -25,12 +26,12 @@ struct row_block {
 /* Puts a row into a block, on several threads at once. A reader that starts inside a quoted
  * cell may parse rows that do not exist. Their block is then discarded. */
 typedef enum status row_put_fn(void *arg, const struct raw_row *row, struct row_block *b, struct error *err);
-/* Different consumers run at once. False when memory is short. */
+/* Gives a block to one consumer. Different consumers run at once. Returns false when memory is short. */
 typedef bool row_take_fn(void *arg, size_t consumer, const struct row_block *b);
 
 struct row_consumers {
     size_t n, n_streams;
-    size_t threads; /* at most; 0 and 1 start none */
+    size_t threads; /* the most threads to use; 0 and 1 start none */
     row_put_fn *put;
     row_take_fn *take;
 };
@@ -125,7 +126,7 @@ static inline bool row_get_first(const char **at, struct text *first)
     return true;
 }
 
-/* For a stream that holds nothing but doubles. */
+/* Returns the values of a stream that holds nothing but doubles. */
 static inline const double *row_numbers(const struct row_block *b, size_t stream)
 {
     return (const void *)b->streams[stream].text;

@@ -16,7 +16,7 @@ struct rounds {
     struct row_block ready[ROW_READERS]; /* [n_ready] for the consumers */
     const struct row_rounds *plan;
     size_t n_ready;
-    size_t first, end; /* of the pieces that have a reader */
+    size_t first, end; /* the range of the pieces that have a reader */
     uint64_t n_rows;
     _Atomic size_t next_task;
     atomic_bool lacks_memory;
@@ -80,7 +80,7 @@ static void hand_over(struct rounds *r, struct filling *f)
     empty(r, f);
 }
 
-/* The blocks behind a piece that has not ended must wait for it. */
+/* Hands the filled blocks to the consumers, in order. Those behind a piece that has not ended must wait for it. */
 static enum status collect(struct rounds *r, struct error *err)
 {
     for (r->n_ready = 0; r->first < r->end; r->first++) {

@@ -9,11 +9,12 @@
 struct row_rounds {
     struct threads *pool; /* NULL: the caller does all the work */
     size_t n_pieces, n_readers;
-    /* assign() and finish() run on the caller's thread, in the order of the pieces. */
+    /* Gives a piece to a reader. Like finish(), it runs on the caller's thread, in the order of the pieces. */
     void (*assign)(void *arg, size_t reader, size_t piece);
     /* Continues the piece of b->reader until the block is full. True if the piece has ended. */
     bool (*read)(void *arg, struct row_block *b);
-    /* With *again, the piece's rows so far count, and it and all later pieces are assigned again. */
+    /* Ends a reader's piece. With *again, the piece's rows so far count, and it and all later pieces are assigned
+     * again. */
     enum status (*finish)(void *arg, size_t reader, bool *again, struct error *err);
     void *arg;
     struct row_consumers consumers; /* may be all zero */

@@ -15,9 +15,9 @@
 #include "data/raw/raw_kind.h"
 #include "data/raw/row_rounds.h"
 
-/* What all pieces together may cost. The bytes are those on disk. */
+/* What all pieces of a sample together may cost. The bytes are those on disk. */
 enum { MOST_PIECES = 128, MOST_BYTES = 16 << 20, MOST_SCANNED = 4000000 };
-/* If that finds too few rows, a second search has so many times the pieces and bytes. */
+/* If a search finds too few rows, a second one has so many times the pieces and bytes. */
 enum { MORE_EFFORT = 16 };
 enum { FEW_FILES = 32, LEAST_FIRST_ROWS = 1000 };
 enum { LEAST_RANGE = 64 << 10, LEAST_RANGES = 8, PIECES_AHEAD = 8 };
@@ -27,18 +27,18 @@ enum { SLICE_BYTES = ROW_BLOCK_BYTES / 2, LEAST_BYTES_FOR_THREADS = 256 << 10 };
 
 struct piece {
     struct raw_range range;
-    double share;   /* of the budget */
-    uint64_t rows;  /* that were counted and pass the filter */
+    double share;   /* the piece's share of the sample's budget */
+    uint64_t rows;  /* its rows that were counted and pass the filter */
     uint64_t first; /* the number of its first such row, among those of all pieces */
     /* After a slice has failed (read_rest_at_once): */
-    uint64_t known_rows; /* at its start, which have been visited */
+    uint64_t known_rows; /* rows at the piece's start that have been visited */
     bool is_dropped;
 };
 
 struct piece_reader {
     struct raw *raw;
     struct piece *piece;
-    const struct raw_row *row;   /* the next one */
+    const struct raw_row *row;   /* the next row of the piece */
     bool is_begun, is_idle;      /* an idle reader needs no row of its piece */
     uint64_t scanned, rows;      /* so far in the piece; `rows` pass the filter */
     uint64_t taken, first_taken; /* places in the sample: the next, and the piece's first */
@@ -156,7 +156,8 @@ static enum status add_piece(struct sampler *x, struct raw_range range, double s
     return ST_OK;
 }
 
-/* Each file has its pieces at other places, or daily files would all show the same hours. */
+/* Adds pieces that are spread through one file. Each file has them at other places, or daily files would all show
+ * the same hours. */
 static enum status add_parts(struct sampler *x, const struct raw_range *whole, double share, struct error *err)
 {
     const double golden_ratio = 0.6180339887498949;
@@ -176,7 +177,7 @@ static enum status add_parts(struct sampler *x, const struct raw_range *whole, d
     return unless_skipped(x, st);
 }
 
-/* A file that cannot be split stays whole, so that its fault is reported in its turn. */
+/* Adds all of a file as slices. One that cannot be split stays whole, so that its fault is reported in its turn. */
 static enum status add_slices(struct sampler *x, const struct raw_range *whole, struct error *err)
 {
     struct raw_range_list all = {0};
@@ -309,7 +310,7 @@ static void note_first_bad(struct row_sample *s, const struct bad_rows *bad)
     if (bad->n_shown && !*s->first_bad) memcpy(s->first_bad, bad->shown[0], sizeof s->first_bad);
 }
 
-/* If all rows are wanted, this pass visits them too. */
+/* Counts the rows of a piece, in the first pass. If all rows are wanted, it visits them too. */
 static enum status count_piece(const struct sampler *x, struct piece_reader *r, struct row_block *b)
 {
     struct raw_range_end end;
@@ -334,8 +335,8 @@ static bool count_block(void *sampler, struct row_block *b)
     return r->status != ST_OK || !row_block_is_full(b);
 }
 
-/* After a slice that ends inside a quoted cell or at a fault, only a reading from the start of the
- * file gives the right rows and messages. */
+/* Widens a failed slice to its whole file, and drops the file's later slices. After a slice that ends inside a
+ * quoted cell or at a fault, only a reading from the start of the file gives the right rows and messages. */
 static void read_rest_at_once(struct sampler *x, struct piece *p)
 {
     for (struct piece *other = x->pieces; other < x->pieces + x->n_pieces; other++) {
@@ -374,7 +375,8 @@ static enum status count_rows(struct sampler *x, size_t effort, struct error *er
     return run_pass(x, pass, err);
 }
 
-/* The filter may choose a small part of the data, and most files may be empty. */
+/* Whether the first pass has found too few rows. The filter may choose a small part of the data, and most files may
+ * be empty. */
 static bool has_too_few(const struct sampler *x)
 {
     if (!x->seen.is_partial) return false;
@@ -492,8 +494,8 @@ static enum status finish_visit(void *sampler, size_t reader, bool *again, struc
 
 /* ---- the whole ---- */
 
-/* Each reader of Parquet or of a command's output would need a process, and objects are fetched
- * ahead of a single reader. A filter has room for one row. */
+/* Whether several threads may read the source. Each reader of Parquet or of a command's output would need a process,
+ * and objects are fetched ahead of a single reader. A filter has room for one row. */
 static bool suits_several_readers(const struct sampler *x)
 {
     for (size_t i = 0; i < x->n_files; i++)

@@ -16,8 +16,8 @@
 
 enum { ROW_COUNTED_PIECES = 256 };
 
-/* What a first pass has found, if it met no bad row. A later sample of the same files and size, with
- * some of the same columns, then needs only the second pass. It begins as zeros. */
+/* What a sample's first pass has found, if it met no bad row. A later sample of the same files and size, with some
+ * of the same columns, then needs only the second pass. A zeroed struct is empty. */
 struct row_counts {
     const void *files;
     uint64_t most_rows, rows[ROW_COUNTED_PIECES];
@@ -27,7 +27,7 @@ struct row_counts {
 
 struct row_sample {
     uint64_t most_rows;         /* ROW_SAMPLE_ALL reads everything, once */
-    const char *const *columns; /* no counters */
+    const char *const *columns; /* the columns to read; none may be a counter */
     size_t n_columns;
     enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
     void *arg;
@@ -38,20 +38,21 @@ struct row_sample {
     bool filters;
     /* Passes over a damaged file, for callers after which training will report it. */
     bool skips_bad_files;
-    /* With a put(), these take the place of visit(), and get `arg` too. If threads read all rows,
-     * n_bad may count a row twice. */
+    /* Consumers for threads. With a put(), they take the place of visit(), and get `arg` too. If threads read all
+     * rows, n_bad may count a row twice. */
     struct row_consumers consumers;
-    /* Both may be NULL, and must be with any of the three options above. */
+    /* Where the first pass's counts go, and those of an earlier sample. Both may be NULL, and must be with
+     * takes_first_rows, filters or skips_bad_files. */
     struct row_counts *new_counts;
     const struct row_counts *counts;
 
     /* Results: */
-    uint64_t n_rows;     /* visited */
+    uint64_t n_rows;     /* the rows that were visited */
     uint64_t n_bad;      /* malformed rows, in proportion to n_rows */
-    char first_bad[512]; /* the place and the fault of the first one */
+    char first_bad[512]; /* the place and the fault of the first malformed row */
     bool whole;          /* the files have no further rows */
     bool is_partial;     /* some rows were not even counted */
-    double all_rows;     /* an estimate if is_partial */
+    double all_rows;     /* the rows of all files; an estimate if is_partial */
 };
 
 /* Calls s->visit() in the order of the files, and stops at its first failure. */

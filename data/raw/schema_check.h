@@ -13,7 +13,8 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
 /* Checks a text without the columns of the data, any of which it could name as a whole. */
 enum status schema_check_syntax(const struct text_cfg *text, struct error *err) MUST_USE;
 
-/* False if the rows of the source, or of a side table, come from a command or from standard input. */
+/* Whether the headers can be read for a check. False if the rows of the source, or of a side table, come from a
+ * command or from standard input. */
 bool schema_can_read_header(const struct settings *s, const struct source_cfg *source);
 
 /* Checks the features, the tasks and the filters of one source against its columns. */

@@ -10,7 +10,8 @@ static inline void value_warnings_give(UNUSED void *arg, const char *line)
     read_warn((struct read_warning){.subject = line}, "%s", line);
 }
 
-/* The warnings come when the scratch is flushed or destroyed. It may be NULL. */
+/* Turns on the warnings about misread values for a scratch, which may be NULL. They come when it is flushed or
+ * destroyed. */
 static inline void value_warnings_watch(struct expr_scratch *s)
 {
     expr_watch(s, value_warnings_give, NULL);

@@ -5,7 +5,7 @@
 #include "data/synth/synth_random.h"
 
 enum { CATEGORIES = 20, DEVICES = 4, OLD_ITEMS = 1000, DAY = 24, HOUR = 3600 };
-enum { OLDEST_HOURS = 10 * DAY };         /* of an item that fades */
+enum { OLDEST_HOURS = 10 * DAY };         /* the greatest age of an item that fades */
 static const uint64_t START = 1767225600; /* 2026-01-01 00:00 UTC */
 static const double OLD_SHARE = 0.2, MEAN_AGE_HOURS = 16;
 static const double biases[SYNTH_STREAM_TASKS] = {-1.4, -3.3, -2};
@@ -19,7 +19,7 @@ static double wave(double turns)
     return fmath_cos_pi(2 * fabs(turns - floor(turns + 0.5)));
 }
 
-/* Its peak is at 20:00. */
+/* The daily rhythm at this hour, from -1 to 1. Its peak is at 20:00. */
 static double time_of_day(uint64_t hour)
 {
     return wave((double)((hour + 4) % DAY) / DAY);
@@ -30,7 +30,7 @@ uint64_t synth_stream_rows(uint64_t mean, uint64_t hour)
     return (uint64_t)fmax((double)mean * (1 + 0.6 * time_of_day(hour)) + 0.5, 1);
 }
 
-/* About Zipf with exponent 1, with a flatter head. */
+/* Turns a uniform u into one of n ranks: about Zipf with exponent 1, with a flatter head. */
 static uint64_t zipf(double u, size_t n)
 {
     const double head = 20;

@@ -16,7 +16,7 @@
 
 struct synth_stream_spec {
     size_t first_hour, hours;
-    size_t users, new_items; /* the latter in each hour */
+    size_t users, new_items; /* new_items are born in each hour */
     double drift;            /* the angle by which effects turn in a day, in radians */
     double rhythm;           /* the amplitude of the logits over a day */
     uint64_t seed;

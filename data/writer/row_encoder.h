@@ -16,26 +16,26 @@
 #include "common/base/containers/buffer.h"
 #include "data/writer/row_form.h"
 
-/* Set `table`, and zero the rest. */
+/* An encoder of rows. To begin, set `table`, and zero the rest. */
 struct row_encoder {
     const struct row_table *table;
     struct buffer bytes; /* the ended blocks; the caller takes them and clears it; a lack of memory shows here */
     bool not_utf8;       /* a byte was replaced */
 
     size_t column;                 /* of the next value */
-    size_t line_start;             /* in `lines` */
+    size_t line_start;             /* where the current line begins in `lines` */
     struct buffer lines;           /* the open block of a text format */
-    struct column_buffers *arrays; /* [n_columns] that of Parquet */
-    uint64_t n_rows;               /* of that block */
-    bool has_missing;              /* in that block */
+    struct column_buffers *arrays; /* [n_columns] the open block of Parquet */
+    uint64_t n_rows;               /* the rows of the open Parquet block */
+    bool has_missing;              /* the open block has a missing value */
 };
 
 void row_encoder_close(struct row_encoder *e);
 
-/* Each call gives the value of the next column, which must have that type. The last column ends the row. */
+/* Add the value of the next column, which must have the function's type. The last column ends the row. */
 void row_encoder_text(struct row_encoder *e, struct text value);
 void row_encoder_whole(struct row_encoder *e, uint64_t value);
-/* Gives one float, or the `width` of a vector. */
+/* Adds one float, or the `width` floats of a vector, as the next column. */
 void row_encoder_floats(struct row_encoder *e, const float *values);
 
 /* Adds the header line of CSV or TSV. Other formats have none. */

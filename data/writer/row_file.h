@@ -8,7 +8,8 @@
 
 struct row_file;
 
-/* The table is borrowed. ST_CANTCREATE, or ST_NOINPUT if Parquet is asked for and pyarrow is missing. */
+/* Opens the output file of a table, which is borrowed. ST_CANTCREATE, or ST_NOINPUT if Parquet is asked for and
+ * pyarrow is missing. */
 enum status row_file_open(const struct row_table *table, struct row_file **out, struct error *err) MUST_USE;
 /* Writes whole blocks, which may come from another process. */
 enum status row_file_write(struct row_file *f, struct text blocks, struct error *err) MUST_USE;

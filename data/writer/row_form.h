@@ -38,7 +38,7 @@ enum row_type {
     ROW_COUNT, /* int64, and not negative */
     ROW_KEY,   /* uint64 */
     ROW_FLOAT, /* float32; one that is not finite is written as a missing value */
-    ROW_VECTOR /* a list of such floats, or in CSV and TSV a column for each */
+    ROW_VECTOR /* a list of ROW_FLOAT, or in CSV and TSV a column for each */
 };
 
 struct row_column {
@@ -49,7 +49,7 @@ struct row_column {
 };
 
 struct row_table {
-    struct row_form form; /* complete */
+    struct row_form form; /* as row_form_complete() has left it */
     const struct row_column *columns;
     size_t n_columns; /* at least 1 */
 };

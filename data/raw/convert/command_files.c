@@ -1,4 +1,5 @@
-/* A line of a note has a file's stamp, the hash of its contents, its kind and its word in the command. */
+/* Writes and checks the notes of the files that a converter reads. A line of a note has a file's stamp, the hash of
+ * its contents, its kind and its word in the command. */
 #include "data/raw/convert/command_files.h"
 
 #include <ctype.h>
@@ -13,11 +14,11 @@
 #include "common/base/os/program_path.h"
 
 enum {
-    HASH_LIMIT = 64 << 20, /* of a larger file, only a sample is compared */
+    HASH_LIMIT = 64 << 20, /* bytes; of a larger file, only a sample is compared */
     KNOWN_HASHES = 256
 };
 
-/* How a word leads to a file. */
+/* How a word of the command leads to a file. */
 enum { AS_PATH = 'f', ON_PATH = 'p' };
 
 struct named_file {
@@ -83,7 +84,8 @@ static bool find(const struct named_file *f, struct found_file *out)
     return true;
 }
 
-/* Keeps the hashes by their stamps, because thousands of entries may note the same program. */
+/* Hashes a file's contents. The hashes are cached by the files' stamps, because thousands of entries may note the
+ * same program. */
 static bool hash_contents(const struct found_file *f, uint64_t *out)
 {
     static struct known_hash {
@@ -102,8 +104,8 @@ static bool hash_contents(const struct found_file *f, uint64_t *out)
     return true;
 }
 
-/* An empty file of this name says that the command writes `f`. It holds for all entries, because a
- * command may write to its log for only some inputs. */
+/* Gives the path of the empty marker file which says that the command writes `f`. It holds for all cache entries,
+ * because a command may write to its log for only some inputs. */
 static void name_mark(const struct source_cfg *source, const struct named_file *f, char path[PATH_MAX])
 {
     struct source_hash h = source_hash_contents();
@@ -127,7 +129,8 @@ static bool follows_redirection(const char *argument, const char *word)
     return word > argument && word[-1] == '>';
 }
 
-/* Splits the argument in several ways, because its language is unknown, and a name may have spaces. */
+/* Adds the words of an argument that may name files. It is split in several ways, because its language is unknown,
+ * and a name may have spaces. */
 static void add_words(const char *argument, struct text_set *words)
 {
     static const char *const separators[] = {"\n=", "\n'\"", "\n'\" \t;|&<>()`", "\n'\" \t;|&<>()`=,:@\\"};

@@ -13,11 +13,12 @@
 #include "common/config/settings.h"
 #include "data/raw/io/source_hash.h"
 
-/* Appends a note of the files as they are now. It is lines of text, and is empty without a command. */
+/* Appends a note of the present state of the files that the source's command names. It is lines of text, and is
+ * empty without a command. */
 void command_files_note(const struct source_cfg *source, struct buffer *note);
 
-/* Call this after the command has run, with the note from before. It records in the source's cache
- * which files the command has written, such as its log. Those count as unchanged in all entries. */
+/* Records in the source's cache which files the command has written, such as its log. Those count as unchanged in
+ * all entries. Call it after the command has run, with the note from before. */
 void command_files_record_written(const struct source_cfg *source, const char *note);
 
 /* Adds each noted file that now has other contents to the key, and returns whether there is one. */

@@ -7,13 +7,13 @@
 
 #include "common/config/settings.h"
 
-/* Whether the source has such a command, which foreign_command_adopt() has not allowed. */
+/* Whether the source has a command that another user has stored, and that foreign_command_adopt() has not allowed. */
 bool foreign_command_is(const struct source_cfg *source);
-/* ST_USAGE if it has. The message shows the command. */
+/* ST_USAGE if the source has another user's command that is not allowed. The message shows the command. */
 enum status foreign_command_check(const struct source_cfg *source, struct error *err) MUST_USE;
 
-/* For a command that stores these settings in a run of its own. It allows the commands that the user has given in
- * them, wherever they are stored too, and checks all others. Call it before threads read data. */
+/* Allows the commands that the user has given in these settings, wherever they are stored too, and checks all
+ * others. It is for an mtps command that stores the settings in a run of its own. Call it before threads read data. */
 enum status foreign_command_adopt(const struct settings *s, struct error *err) MUST_USE;
 
 #endif

@@ -17,7 +17,7 @@
 
 enum { BLOCK = 256 * 1024, POLL_MS = 200, TAIL = 900 };
 
-/* This is global because signals go to the whole process. */
+/* Tells whether the process was asked to stop. It is global because signals go to the whole process. */
 static _Atomic(bool (*)(void)) stopping;
 
 void raw_command_stop_when(bool (*when)(void))

@@ -18,8 +18,8 @@ struct raw_command {
     void *arg;
 };
 
-/* ST_NOINPUT if the program cannot be started or fails; the message then ends with its
- * standard error. ST_STOPPED if this process was asked to stop. */
+/* Runs the program, and passes its output to the sink. ST_NOINPUT if it cannot be started or fails; the message then
+ * ends with its standard error. ST_STOPPED if this process was asked to stop. */
 enum status raw_command_run(const struct raw_command *c, struct error *err) MUST_USE;
 
 /* Sets the function that tells whether this process was asked to stop. Without one,

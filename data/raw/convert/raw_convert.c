@@ -50,9 +50,9 @@ struct conversion {
     int scratch;   /* the descriptor of a temporary file, or -1 */
 };
 
-/* Standard input can be read only once and a command must run only once, so the
- * results are global: later callers get them whatever their configuration. */
-static pthread_mutex_t lock = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* `items` may read a converted file */
+/* Guards the conversions, which are global: standard input can be read only once and a command must run only once,
+ * so later callers get the results whatever their configuration. */
+static pthread_mutex_t lock = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* recursive: `items` may read a converted file */
 static struct conversion *conversions;
 static struct raw_convert_hold *holds;
 
@@ -71,7 +71,7 @@ static enum status starts_as_parquet(const char *path, bool *out, struct error *
     return st;
 }
 
-/* Without a look at the file, which alone tells PARQUET from PLAIN_TEXT. */
+/* Tells where a file's text comes from. It does not open the file, and so gives PLAIN_TEXT for Parquet too. */
 static enum input_kind kind_of(const struct source_cfg *source, const char *file)
 {
     if (source->items.given) return FROM_ITEMS;
@@ -79,7 +79,8 @@ static enum input_kind kind_of(const struct source_cfg *source, const char *file
     return source_command_takes_file(source) ? FROM_COMMAND : PLAIN_TEXT;
 }
 
-/* The reader of a file reports that it cannot be read. A store is not asked twice. */
+/* Finds whether a file is Parquet. If a local file cannot be read, its reader reports that. A store's failure is
+ * returned, so that it is not asked twice. */
 static enum status is_parquet(const struct source_cfg *source, const char *file, bool *out, struct error *err)
 {
     *out = false;
@@ -93,7 +94,7 @@ static bool needs_conversion(enum input_kind kind)
     return kind != PLAIN_TEXT && kind != PARQUET;
 }
 
-/* A source that raw_items_source() derived is converted from the original one. */
+/* Returns the source to convert from: for one that raw_items_source() derived, the original. */
 static const struct source_cfg *origin_of(const struct source_cfg *source)
 {
     return source->items.rows ? source->items.rows : source;
@@ -158,7 +159,8 @@ static void add_recipe(struct source_hash *h, const struct source_cfg *source, e
     source_hash_text(h, file);
 }
 
-/* Returns false if a later change of the file might go unnoticed. */
+/* Adds a file's contents to the hash, or its state if it is large. Returns false if a later change of the file might
+ * go unnoticed. */
 static bool add_contents(struct source_hash *h, const char *path)
 {
     struct source_guard state;
@@ -179,8 +181,8 @@ static bool add_contents(struct source_hash *h, const char *path)
     return is_read && n == state.bytes;
 }
 
-/* The key also covers files that the command names, such as its script. Returns false
- * if the text must not be cached. */
+/* Computes the cache key of a file's text, which also covers files that the command names, such as its script.
+ * Returns false if the text must not be cached. */
 static bool cache_key(const struct source_cfg *source, enum input_kind kind, const char *file, struct source_hash *h)
 {
     *h = source_hash_contents();
@@ -227,7 +229,7 @@ static enum status read_input(struct source_compressor *compressor, struct error
     return st;
 }
 
-/* The command would take a name that begins with "-" for an option. */
+/* Puts ./ before a name that begins with "-", which the command would take for an option. */
 static const char *safe_name(const char *file, char *buffer, size_t size)
 {
     if (file[0] != '-') return file;
@@ -235,7 +237,7 @@ static const char *safe_name(const char *file, char *buffer, size_t size)
     return buffer;
 }
 
-/* `path` has the bytes of `file`. */
+/* Runs the source's command on `path`, which has the bytes of `file`, and compresses its output. */
 static enum status run_command(const struct source_cfg *source, const char *file, const char *path,
                                struct source_compressor *compressor, struct error *err)
 {
@@ -258,7 +260,7 @@ static enum status run_command(const struct source_cfg *source, const char *file
     return st;
 }
 
-/* A command takes paths, so it gets a copy of an object, under the object's name. */
+/* Runs the source's command on a local copy of an object, under the object's name, since a command takes paths. */
 static enum status run_on_copy(const struct source_cfg *source, const char *address,
                                struct source_compressor *compressor, struct error *err)
 {
@@ -297,8 +299,8 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
 
 /* ---- storing ---- */
 
-/* Prefers data.cache, which is meant for large files. The descriptor stays open until
- * the process ends. */
+/* Converts into a temporary file, preferably in data.cache, which is meant for large files. The descriptor stays
+ * open until the process ends. */
 static enum status convert_to_scratch(const struct source_cfg *source, enum input_kind kind, const char *file,
                                       struct conversion *m, struct error *err)
 {
@@ -319,9 +321,9 @@ static enum status convert_to_scratch(const struct source_cfg *source, enum inpu
     return st;
 }
 
-/* KEY.rows is the compressed text. The first line of KEY.known holds its length, its hash and the
- * size of KEY.rows, and the note of command_files.h follows. KEY.known is written last, so it marks a
- * complete entry. Without it the text is converted again next time, so a failure is harmless. */
+/* Writes KEY.known, beside the compressed text in KEY.rows. Its first line holds the text's length, its hash and the
+ * size of KEY.rows, and the note of command_files.h follows. KEY.known is written last, so it marks a complete
+ * entry. Without it the text is converted again next time, so a failure is harmless. */
 static void write_info(const struct conversion *m, const char *info_path, uint64_t size, const struct buffer *note)
 {
     struct buffer info = {0};
@@ -332,8 +334,8 @@ static void write_info(const struct conversion *m, const char *info_path, uint64
     buffer_close(&info);
 }
 
-/* Gives a note to an entry without one, so that later changes are noticed. A colleague's entry stays
- * as it is, because our umask might hide it from its owner. */
+/* Gives the note of command_files.h to a cache entry without one, so that later changes are noticed. A colleague's
+ * entry stays as it is, because our umask might hide it from its owner. */
 static void add_note(const struct source_cfg *source, const struct conversion *m, const char *info_path,
                      const struct stat *rows)
 {
@@ -350,8 +352,8 @@ static void name_entry(const struct source_cfg *source, const struct source_hash
     snprintf(info_path, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache, key->a, key->b);
 }
 
-/* Sets m->path and info_path, whether or not that entry exists. The output of an edited converter gets an entry of its
- * own, because another job may still read the old one. */
+/* Looks for the cache entry of this key, and sets m->path and info_path whether or not it exists. The output of an
+ * edited converter gets an entry of its own, because another job may still read the old one. */
 static bool find_cached(const struct source_cfg *source, struct source_hash key, struct conversion *m,
                         char info_path[PATH_MAX])
 {
@@ -378,7 +380,7 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
     char info_path[PATH_MAX];
     struct atomic_file text;
     if (find_cached(source, *key, m, info_path)) return ST_OK;
-    /* Once per process: a source may have thousands of files, and a sweep lists all. */
+    /* The cache is swept once per process: a source may have thousands of files, and a sweep lists all. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
     if (file_mkdirs(source->cache, NULL) != ST_OK || atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)

@@ -18,7 +18,7 @@
 
 struct raw_converted {
     const char *path; /* of a regular file, compressed; valid until the process ends */
-    uint64_t bytes;   /* of the text */
+    uint64_t bytes;   /* the size of the uncompressed text */
     struct source_hash hash;
 };
 
@@ -28,7 +28,7 @@ struct raw_converted {
 struct raw_form {
     struct source_cfg source;
     const struct source_cfg *rows; /* the source before conversion; borrowed */
-    const char *first;             /* the file that decided */
+    const char *first;             /* the file whose first bytes decided the format */
     bool parquet;
 };
 enum status raw_convert_form(const struct source_cfg *source, const char *const *files, size_t n, struct raw_form *out,
@@ -46,8 +46,8 @@ enum status raw_convert_path(const struct raw_form *form, const char *file, cons
 /* Whether data.cache has the file's text, so that reading the file runs no command. */
 bool raw_convert_is_cached(const struct source_cfg *source, const char *file);
 
-/* For a process that reads ever new files: their text is forgotten when the last hold on a file is
- * released. A zeroed hold is released. */
+/* A hold on a file's converted text, for a process that reads ever new files. The text is forgotten when the last
+ * hold on the file is released. A zeroed hold is released. */
 struct raw_convert_hold {
     struct raw_convert_hold *next;
     uint64_t file;

@@ -67,21 +67,21 @@ struct ids {
 };
 
 struct items_writer {
-    struct source_cfg rows; /* without `items` */
+    struct source_cfg rows; /* the source without `items` */
     const struct items_cfg *items;
     const char *file;
     struct raw_names columns; /* columns of the file */
     const char **names;       /* [n]: the list, those it is compared with, then other columns */
     size_t n, n_lists;
     struct raw_reader *reader;
-    struct ids *in;  /* [n_lists] the first is not used */
+    struct ids *in;  /* [n_lists] the ids of each list; the first is not used */
     char *unescaped; /* the buffer of values_next() */
     size_t unescaped_capacity;
     struct buffer row_tail, out; /* cells repeated for each item; pending output */
     raw_sink *sink;
     void *arg;
-    /* For raw_items_origin(): */
-    uint64_t lines_left; /* of the output, up to the wanted one */
+    /* The search of raw_items_origin() for the origin of one output line. */
+    uint64_t lines_left; /* lines of the output up to the wanted one */
     uint64_t origin;     /* the file's line that gave it; 0 until it is reached */
 };
 
@@ -98,7 +98,7 @@ static enum status no_list(const struct items_writer *w, const char *file, const
                       w->rows.key ? w->rows.key : "data.train");
 }
 
-/* The output drops the list columns, and input columns that have a new column's name. */
+/* Whether the output drops this input column: it is a list column, or has a new column's name. */
 static bool is_replaced(const struct items_writer *w, const char *name)
 {
     bool replaced = !strcmp(name, w->items->name);
@@ -107,8 +107,8 @@ static bool is_replaced(const struct items_writer *w, const char *name)
     return replaced;
 }
 
-/* Rows to score have no labels. An indicator that has its list's name is then absent like any other
- * label, and a reader that needs it reports that name. */
+/* Whether an indicator has its list's name, and the file lacks that list, as rows to score lack labels. It is then
+ * absent like any other label, and a reader that needs it reports that name. */
 static bool is_absent(const struct items_writer *w, size_t indicator)
 {
     const char *list = w->items->in.value[indicator];

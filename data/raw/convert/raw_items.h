@@ -16,12 +16,12 @@
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/io/source_hash.h"
 
-/* Returns the settings that read this output. rows, the original source, is borrowed. */
+/* Returns the settings that read the exploded rows. `rows`, the original source, is borrowed. */
 struct source_cfg raw_items_source(const struct source_cfg *rows);
-/* Adds the settings that the output depends on: the file's format and `items`. */
+/* Hashes the settings that the exploded rows depend on: the file's format and `items`. */
 void raw_items_hash(struct source_hash *h, const struct source_cfg *rows);
 
-/* Sends the output for one file to sink. ST_DATA if the file has a bad row. */
+/* Sends the exploded rows of one file to sink. ST_DATA if the file has a bad row. */
 enum status raw_items_write(const struct source_cfg *rows, const char *file, raw_sink *sink, void *arg,
                             struct error *err) MUST_USE;
 /* The line of the file (in Parquet, the row) that gave this line of the output, or 0 if the file is

@@ -15,7 +15,7 @@ static bool is_long_fraction(struct text t)
     return false;
 }
 
-/* A number keeps its digits, since an id may have more than a double. */
+/* Makes a datum of a JSON number. It keeps its digits, since an id may have more than a double. */
 static struct datum number_of(const struct json_reading *how, struct text t)
 {
     static const struct values_cfg point = {.reading = READ_NORMALIZED, .typed = true};
@@ -40,7 +40,7 @@ static struct datum entry_of(const struct json_reading *how, struct jsonin *r, s
     return (struct datum){DATUM_LIST, 2, .items = entry};
 }
 
-/* With data.values: as_written, an inner list stays the text that it is. */
+/* Reads an item of a list. With data.values: as_written, an inner list stays the text that it is. */
 static struct datum item_of(const struct json_reading *how, struct jsonin *r)
 {
     if (jsonin_peek(r) < JSONIN_ARRAY || values_normalized(how->values)) return json_datum(how, r);

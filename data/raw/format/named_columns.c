@@ -23,7 +23,7 @@ static int compare_caseless(const void *x, const void *y)
     return nearest_compare(a->s, b->s, a->n);
 }
 
-/* Takes the names from `texts`, or else from `strings`. The caller frees out->v. */
+/* Sorts n names without regard to capitals. They come from `texts`, or else from `strings`. The caller frees out->v. */
 static enum status caseless_make(struct caseless_names *out, const struct text *texts, const char *const *strings,
                                  size_t n, struct error *err)
 {
@@ -48,7 +48,7 @@ static size_t caseless_bound(const struct caseless_names *all, struct text name,
     return low;
 }
 
-/* Those of the names that equal this one in any capitals. */
+/* Returns the names that equal `name` in any capitals. */
 static struct caseless_names alike(const struct caseless_names *all, struct text name)
 {
     const size_t first = caseless_bound(all, name, 0), end = caseless_bound(all, name, 1);
@@ -95,7 +95,8 @@ static void add_names(struct collecting *x, const struct list_cfg *names)
     for (size_t i = 0; i < names->n; i++) add_name(x, names->v[i]);
 }
 
-/* The whole text may be a column's name. The schema reports a faulty expression later. */
+/* Adds the columns of an expression, and its whole text, which may be a column's name. The schema reports a faulty
+ * expression later. */
 static void add_expression(struct collecting *x, const struct text_cfg *text)
 {
     struct expr *e;
@@ -214,8 +215,8 @@ static bool lacks_key(const struct header *h, const struct join_cfg *join)
     return false;
 }
 
-/* With side tables, `Price` of one file and `price` of another may be two columns. A file is
- * then respelt only if it could not be used as it is. */
+/* Whether the capitals of this header's names may be changed. With side tables, `Price` of one file and `price` of
+ * another may be two columns. A file is then respelt only if it could not be used as it is. */
 static bool may_respell(const struct named_columns *c, const struct header *h)
 {
     const struct data_cfg *d = &c->settings->data;
@@ -247,7 +248,7 @@ bool named_columns_has_pattern(const struct named_columns *c, struct text name)
     return name.n && c->patterns.n && fits_pattern(c, name, as_it_is, room);
 }
 
-/* NULL if the name stays. */
+/* Returns the configured spelling of a header's name, or NULL if the name stays. */
 static const char *spelling(const struct named_columns *c, const struct header *h, struct text name,
                             char room[NAME_BYTES])
 {

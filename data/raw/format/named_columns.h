@@ -12,16 +12,17 @@ struct caseless_names {
     size_t n;
 };
 
-/* A zeroed struct names nothing. */
+/* The columns and patterns that a configuration names for one source. A zeroed struct names nothing. */
 struct named_columns {
     const struct settings *settings;
     const struct source_cfg *source;
-    struct raw_names names;         /* without those of columns that mtps makes */
+    struct raw_names names;         /* the named columns, without those that mtps makes */
     struct raw_names patterns;      /* of groups of features */
-    struct caseless_names caseless; /* the same as `names` */
+    struct caseless_names caseless; /* `names`, sorted for a search in any capitals */
 };
 
-/* Borrows the source. Call named_columns_close() even if this fails. */
+/* Collects the columns that the configuration names for a source, which is borrowed. Call named_columns_close() even
+ * if this fails. */
 enum status named_columns_open(struct named_columns *c, const struct source_cfg *source, struct error *err) MUST_USE;
 void named_columns_close(struct named_columns *c);
 

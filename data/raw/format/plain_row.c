@@ -1,5 +1,5 @@
-/* No processor can predict how many cells a part of a line has, whether a number is missing, or
- * how many digits it has. These loops therefore do not branch on any of it. */
+/* Splits plain lines and parses their cells without branches, because no processor can predict how many cells a part
+ * of a line has, whether a number is missing, or how many digits it has. */
 #include "data/raw/format/plain_row.h"
 
 #include <endian.h>
@@ -99,13 +99,13 @@ static uint64_t short_digits(struct text t)
     return (le64toh(bytes) ^ UINT64_C(0x3030303030303030)) * top[t.n];
 }
 
-/* No byte is above 9. The line is ASCII, so the sum has no carries. */
+/* Whether no byte of short_digits() is above 9. The line is ASCII, so the sum has no carries. */
 static bool are_digits(uint64_t digits)
 {
     return !((digits + UINT64_C(0x7676767676767676)) & UINT64_C(0x8080808080808080));
 }
 
-/* Joins neighbouring digits, then pairs, then fours. */
+/* Turns the bytes of short_digits() into their number, by joining neighbouring digits, then pairs, then fours. */
 static int32_t value_of(uint64_t digits)
 {
     uint64_t pairs = digits * (10 << 8 | 1) >> 8 & UINT64_C(0x00ff00ff00ff00ff);

@@ -11,7 +11,7 @@
 #include "data/feature/values/values.h"
 
 enum {
-    PLAIN_ROW_COLUMNS = 32, /* at most, in one call */
+    PLAIN_ROW_COLUMNS = 32, /* the most columns in one call */
     PLAIN_ROW_SPARE = 80    /* entries of `starts` beyond the cells */
 };
 
@@ -22,14 +22,14 @@ struct plain_row {
     size_t length;
     char delimiter;
     uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
-    /* These four have an entry for each wanted column. */
+    /* `cell`, `missing`, `texts` and `fields` have an entry for each wanted column. */
     const uint32_t *cell;
     const struct list_cfg *const *missing;
     struct text *texts;
     struct raw_field *fields;
     const struct raw_wanted *want;
-    const struct values_screen *screen; /* of the source */
-    struct values_screen strict;        /* its list, with normalized values */
+    const struct values_screen *screen; /* for the source's missing values */
+    struct values_screen strict;        /* `screen` as with data.values: normalized */
     uint64_t missing_key;
     bool reads_digits; /* an empty cell is missing, and no digits are */
 };
@@ -49,8 +49,8 @@ static inline bool plain_row_has(const struct plain_row *r, char byte)
 /* Sets r->fields[column]. */
 void plain_row_set_field(const struct plain_row *r, size_t column);
 
-/* These compute a value for each of n columns that have the source's list of missing values.
- * Bit i of the result is set if column i has an unusual text, and so has no value yet. */
+/* Compute a key or a number for each of n columns that have the source's list of missing values. Bit i of the result
+ * is set if column i has an unusual text, and so has no value yet. */
 uint32_t plain_row_keys(const struct plain_row *r, const uint32_t *columns, size_t n, uint64_t *keys);
 uint32_t plain_row_numbers(const struct plain_row *r, const uint32_t *columns, size_t n, float *numbers);
 

@@ -73,9 +73,9 @@ size_t plain_row_find_starts_avx512(struct text line, char delimiter, size_t mos
 struct cells {
     __mmask8 wanted, found; /* the lanes that have a column, and a short text of it */
     lanes length;
-    lanes bytes;  /* from the start of the text on */
+    lanes bytes;  /* the line's bytes from the start of the cell's text on */
     lanes on_top; /* the text with its last byte on top, and zeros below its first */
-    lanes digits; /* the same with '0' taken off each byte of the text */
+    lanes digits; /* `on_top` with '0' taken off each byte of the text */
 };
 
 /* Element i of the result is starts[cells[i]], where cells[i] is below WINDOW_STARTS. */
@@ -110,26 +110,27 @@ ALWAYS_INLINE struct cells read_cells(const struct plain_row *r, const uint32_t 
 
 /* ---- values ---- */
 
-/* No byte is above 9. The line is ASCII, so the sum has no carries. */
+/* Returns the mask of the cells in which no byte of `digits` is above 9. The line is ASCII, so the sum has no
+ * carries. */
 ALWAYS_INLINE __mmask8 are_digits(const struct cells *c)
 {
     return (__mmask8)~has_any(c->digits + EACH_BYTE(0x76), EACH_BYTE(0x80));
 }
 
-/* As values_is_word(). */
+/* Returns the mask of the cells that pass the test of values_is_word(). */
 ALWAYS_INLINE __mmask8 are_words(const struct cells *c)
 {
     const lanes not_e = ((c->bytes ^ EACH_BYTE('e')) & EACH_BYTE(0x1f)) + EACH_BYTE(0x3f);
     return has_any(c->length, SHORT) & has_any(c->bytes & not_e, EACH_BYTE(0x40));
 }
 
-/* As values_screen_doubts(). */
+/* Returns the mask of the cells that may be missing or need trimming, as values_screen_doubts() does. */
 ALWAYS_INLINE __mmask8 are_doubted(const struct values_screen *s, const struct cells *c)
 {
     return has_any(look_up(s->first, c->bytes) & look_up(s->last, c->on_top >> 56), 0xff);
 }
 
-/* As hash_id(). XXH3 reads up to 3 bytes in another way than 4 to 8, and then takes the same
+/* Computes hash_id() of each cell. XXH3 reads up to 3 bytes in another way than 4 to 8, and then takes the same
  * steps with other constants. */
 ALWAYS_INLINE lanes hash_cells(const struct cells *c)
 {
@@ -167,7 +168,7 @@ uint32_t plain_row_keys_avx512(const struct plain_row *restrict r, const uint32_
     return unusual;
 }
 
-/* Joins neighbouring digits, then pairs, then fours. */
+/* Turns the cells' digits into numbers, by joining neighbouring digits, then pairs, then fours. */
 ALWAYS_INLINE __m256 values_of(const struct cells *c)
 {
     const __m512i pairs = _mm512_maddubs_epi16((__m512i)c->digits, _mm512_set1_epi16(1 << 8 | 10));

@@ -5,7 +5,7 @@
 
 enum {
     NEAR = 24 << 10, /* this many bytes of good rows are taken to be outside quotes */
-    ROWS_PER_BAD = 8 /* in text that still counts as good rows */
+    ROWS_PER_BAD = 8 /* text with so many rows per bad one still counts as good */
 };
 
 enum status raw_boundary_open(const struct source_cfg *source, const char *path, struct source_lines **out,
@@ -39,7 +39,7 @@ struct search {
     const struct source_cfg *source;
     const char *path;
     uint64_t rows;              /* the offset after the header */
-    struct probe first, second; /* the second is opened only for quotes */
+    struct probe first, second; /* `second` is opened only for quotes */
 };
 
 static enum status open_probe(const struct search *s, struct probe *p, struct error *err)

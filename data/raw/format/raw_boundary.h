@@ -28,8 +28,8 @@ enum status raw_boundary_header(const struct source_cfg *source, const char *pat
 /* The records of a byte range start in [begin, end). */
 struct raw_bounds {
     uint64_t begin, end;
-    uint64_t header_lines;     /* skipped lines included */
-    struct source_hash header; /* of their bytes and of the two offsets */
+    uint64_t header_lines;     /* lines before the first row, skipped ones included */
+    struct source_hash header; /* of the header's bytes, and of `begin` and `end` */
 };
 enum status raw_boundary_find(const struct source_cfg *source, const char *path, const struct raw_range *range,
                               struct raw_bounds *out, struct error *err) MUST_USE;

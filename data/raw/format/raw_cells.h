@@ -12,23 +12,23 @@ enum { RAW_NO_COLUMN = UINT32_MAX }; /* ends a chain of `next` */
 /* How the features read a column, as flags. */
 enum raw_readers {
     READ_KNOWN = 1,
-    READ_AS_IDS = 2,       /* one or several */
+    READ_AS_IDS = 2,       /* as one id or several */
     READ_AS_SINGLE = 4,    /* by a feature that names it and takes one id, and never as a list */
-    READ_AS_FLAT_LIST = 8, /* and never with weights */
+    READ_AS_FLAT_LIST = 8, /* as a list, and never with weights */
     READ_UNWRAPPED = 16    /* a list of at most one value is that value */
 };
 
 struct raw_cells {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
-    struct raw_names names;   /* distinct wanted names ... */
-    uint32_t *first;          /* [n] ... the first wanted column of each, */
-    uint32_t *next;           /* [n] then the next one of the same name */
+    struct raw_names names;   /* the distinct wanted names */
+    uint32_t *first;          /* [n] for each name, its first wanted column */
+    uint32_t *next;           /* [n] for each column, the next one of the same name */
     struct text *texts;       /* [n] */
     struct raw_field *fields; /* [n] */
-    size_t *offset;           /* [n] of the value in the record */
+    size_t *offset;           /* [n] where each value lies in the record */
     uint8_t *readers;         /* [names.n] enum raw_readers; 0 until it is asked for */
-    /* These are set by raw_cells_init_typed(). */
+    /* The memory for typed values, which raw_cells_init_typed() sets up. */
     struct field_form *forms; /* [n] */
     struct field_room *rooms; /* [n] */
     struct arena row;         /* the memory of the current row's data */
@@ -36,7 +36,7 @@ struct raw_cells {
     bool no_memory;
 };
 
-/* Call raw_cells_close() even if this fails. */
+/* Prepares the cells of the wanted columns. Call raw_cells_close() even if this fails. */
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want, struct error *err) MUST_USE;
 /* raw_cells_init() for a format with typed values. */
 enum status raw_cells_init_typed(struct raw_cells *c, const struct raw_wanted *want, struct error *err) MUST_USE;
@@ -67,7 +67,7 @@ enum status raw_cells_status(const struct raw_cells *c, struct error *err) MUST_
 
 /* The first feature that reads the column as a list, or NULL. */
 const struct feature_cfg *raw_cells_list_feature(const struct source_cfg *source, const char *column);
-/* The flags of the column with this index in `names`. Without data.typed_values, which lets
+/* Returns the enum raw_readers flags of the column with this index in `names`. Without data.typed_values, which lets
  * them decide about a value, only READ_KNOWN is set. */
 unsigned raw_cells_readers(struct raw_cells *c, size_t index);
 

@@ -134,7 +134,7 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n, s
     return ST_OK;
 }
 
-/* outer is the length of the enclosing object's name; 0 for the row itself. */
+/* Reads the members of an object. `outer` is the length of that object's name; 0 for the row itself. */
 static enum status read_members(struct raw_json *j, struct jsonin *r, size_t outer, struct error *err)
 {
     struct text key;

@@ -23,10 +23,10 @@ enum { NO_FRAGMENT = UINT32_MAX, WEIGHT_BYTES = 32 };
 
 /* The separators of a format. */
 struct syntax {
-    char plain;    /* between plain values, */
-    char items;    /* ... items, */
-    char name;     /* ... an item's column and the rest, */
-    char weight;   /* ... its id and its weight; '\0': the rest is one value */
+    char plain;    /* between plain values */
+    char items;    /* between items */
+    char name;     /* between an item's column and the rest */
+    char weight;   /* between an id and its weight; '\0': the rest is one value */
     bool all;      /* every plain value is required */
     bool comments; /* an item that begins with # starts a comment */
 };
@@ -40,7 +40,7 @@ static const struct syntax syntaxes[] = {
 /* A column's items may be scattered over the line; each occurrence is a fragment. */
 struct fragment {
     struct text text;
-    uint32_t next; /* of the same column */
+    uint32_t next; /* the next fragment of the same column */
 };
 
 /* The linked fragments of one column; first is NO_FRAGMENT if it has none. */
@@ -288,14 +288,15 @@ static enum status scale(struct raw_sparse *s, struct text *items, struct text f
     return ST_OK;
 }
 
-/* At worst every second byte of the record is an item that gets a weight. */
+/* Reserves room for the items with scaled weights. At worst every second byte of the record is an item that gets a
+ * weight. */
 static enum status reserve_scaled(struct raw_sparse *s, struct error *err)
 {
     size_t bytes = (s->record.n / 2 + 1) * (WEIGHT_BYTES + 4);
     return ARRAY_NEED(s->scaled, s->scaled_capacity, bytes, "items", err);
 }
 
-/* "user u1 age:3", "user:0.5 u1", or " u1 age:3" of the namespace without a name. */
+/* Reads a namespace of vw: "user u1 age:3", "user:0.5 u1", or " u1 age:3" of the one without a name. */
 static enum status read_namespace(struct raw_sparse *s, struct text items, struct error *err)
 {
     bool last;

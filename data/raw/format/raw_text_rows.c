@@ -17,27 +17,27 @@
 
 enum {
     NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
-    LATER_FILES = 8,           /* JSON Lines: further files that give columns ... */
-    LATER_ROWS = 500,          /* ... by this many rows each */
-    READ_AHEAD_FROM = 64 << 10 /* a smaller compressed file is not worth a thread */
+    LATER_FILES = 8,           /* JSON Lines: further files that give columns */
+    LATER_ROWS = 500,          /* the rows that are read of each further file */
+    READ_AHEAD_FROM = 64 << 10 /* bytes; a smaller compressed file is not worth a thread */
 };
 
 /* The first row of the source. It shows the csv parser which column holds numbers. */
 struct first_row {
     bool known, exists;
     size_t file, number;
-    uint64_t offset; /* after it, in a file that can be split */
+    uint64_t offset; /* after the first row, in a file that can be split */
 };
 
 struct text_rows {
     struct raw_kind_spec spec;
     const struct source_cfg *source;
-    struct raw_csv *csv; /* one of these four is set */
+    struct raw_csv *csv; /* exactly one of the four parsers is set */
     struct raw_slot *slot;
     struct raw_json *json;
     struct raw_sparse *sparse;
     struct first_row first;
-    pthread_mutex_t lock; /* guards `first` of an origin */
+    pthread_mutex_t lock; /* guards `first` while other readers share it */
 
     /* The current range. */
     const char *path;
@@ -46,7 +46,7 @@ struct text_rows {
     struct source_lines *lines;
     bool whole, hashed, ended;
     struct raw_bounds bounds; /* 0 and the size on disk for a whole file */
-    uint64_t offset;          /* from which its lines count */
+    uint64_t offset;          /* in the file, from which the range's lines count */
     uint64_t lines_before;    /* of the header, unless `lines` has counted them */
     struct text record;
 };
@@ -84,7 +84,7 @@ static enum status split(const struct raw_form *form, const char *path, const st
     return ST_OK;
 }
 
-/* A reader looks at the header and at both ends of its range before it reads the rows. */
+/* Prefetches the header and both ends of a range, at which a reader looks before it reads the rows. */
 static void expect(const char *path, const struct raw_range *range, uint64_t bytes)
 {
     const uint64_t begin = range->begin ? range->begin - 1 : 0;
@@ -94,7 +94,7 @@ static void expect(const char *path, const struct raw_range *range, uint64_t byt
     source_expect(path, 0, SOURCE_PEEK);
 }
 
-/* bounds is NULL for a whole file. */
+/* Gives the hash of the bytes that were read, and of the header. bounds is NULL for a whole file. */
 static enum status end_hash(struct source_file *file, const struct raw_bounds *bounds, struct source_hash *out,
                             struct error *err)
 {
@@ -159,8 +159,8 @@ static enum status add_bad(struct text_rows *r, const struct raw_fault *fault, s
     return bad_rows_check(r->spec.bad, false, err);
 }
 
-/* No limit of bad rows covers this: any number of rows is lost, and earlier ones may be
- * wrong. */
+/* Reports a truncated or corrupt compressed file. No limit of bad rows covers this: any number of rows is lost, and
+ * earlier ones may be wrong. */
 static enum status damaged(const struct text_rows *r, struct error *err)
 {
     error_set(err, ST_DATA, "%s: the compressed file is truncated or corrupt: %s", r->path,
@@ -191,7 +191,7 @@ static enum status open_lines(struct text_rows *r, const char *path, struct erro
     return ST_OK;
 }
 
-/* The range has ended if the file ends before its header. */
+/* Reads the file's header. The range has ended if the file ends before it. */
 static enum status read_header(struct text_rows *r, bool report, struct error *err)
 {
     enum source_line kind;
@@ -223,7 +223,8 @@ static enum status start_part(struct text_rows *r, const struct raw_range *range
     return r->hashed ? source_file_hash(source_lines_file(r->lines), r->bounds.end, err) : ST_OK;
 }
 
-/* The path is compared too, because the range may come from another list of files. */
+/* Whether the range begins after the source's first row. The path is compared too, because the range may come from
+ * another list of files. */
 static bool is_after_first_row(const struct text_rows *r, const struct raw_range *range)
 {
     const struct first_row *first = &r->first;
@@ -247,7 +248,8 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
 
 /* ---- rows ---- */
 
-/* Unless values are normalized, bytes that are not UTF-8 are an id like any other. */
+/* Whether the bytes are acceptable text. Unless values are normalized, bytes that are not UTF-8 are an id like any
+ * other. */
 static bool is_text(const struct text_rows *r, struct text t)
 {
     if (!values_normalized(r->source->values)) return true;
@@ -356,7 +358,7 @@ static double done(const void *self)
     return fmin(1, bytes / (double)(r->bounds.end - r->bounds.begin));
 }
 
-/* A stray quote has made the parser look at up to one record's length after the range. */
+/* Adds up to one record's length after the range to the hash, since a stray quote has made the parser look at it. */
 static enum status hash_overrun(struct text_rows *r, struct source_hash *hash, struct error *err)
 {
     const struct raw_bounds after = {
@@ -412,12 +414,12 @@ static enum status read_start(struct text_rows *r, size_t n, size_t *file, struc
     return ST_OK;
 }
 
-/* A log may gain a field on a later day. This reads the first rows of some files after `first`,
- * evenly spaced up to the last. A file without rows is replaced by the one before it. */
+/* Collects columns from the first rows of some files after `first`, evenly spaced up to the last, since a log may
+ * gain a field on a later day. A file without rows is replaced by the one before it. */
 static enum status read_later_files(struct text_rows *r, size_t first, struct error *err)
 {
     size_t n_later = first < r->spec.n_files ? r->spec.n_files - 1 - first : 0;
-    /* A command would have to run for each of them. */
+    /* With a command only one later file is read, since it would have to run for each. */
     size_t most = r->source->command.n ? 1 : LATER_FILES, done = first;
     size_t n = n_later < most ? n_later : most;
     for (size_t i = 1; i <= n; i++) {
@@ -434,8 +436,8 @@ static enum status read_later_files(struct text_rows *r, size_t first, struct er
     return ST_OK;
 }
 
-/* Listed names come first, whether or not these rows have them. The parser collects the
- * others. */
+/* Adds the source's column names. Listed names come first, whether or not the rows have them. The parser collects
+ * the others. */
 static enum status names(void *self, struct raw_names *out, struct error *err)
 {
     struct text_rows *r = self;
@@ -464,7 +466,7 @@ static enum status find_first_row(struct text_rows *r, struct error *err)
     return ST_OK;
 }
 
-/* The first row is read once for all readers, which may be thousands. */
+/* Takes the source's first row from `origin`, which reads it once for all readers. They may be thousands. */
 static enum status share_first_row(struct text_rows *r, struct text_rows *origin, struct error *err)
 {
     if (!origin->first.known) {

@@ -29,7 +29,7 @@ struct search {
 struct shape {
     size_t cells; /* 0 if its quotes are broken */
     size_t filled, numbers, of_patterns;
-    size_t names, exact_names; /* configured ones: in any capitals, and as they are spelt */
+    size_t names, exact_names; /* cells that name configured columns: in any capitals, and exactly */
     bool begins_with_number, has_open_quote;
 };
 
@@ -60,8 +60,8 @@ static enum status shape_of(struct search *s, struct text line, const char *deli
     return ST_OK;
 }
 
-/* A header below rows is that of a second file which was appended, so only lines that cannot be
- * rows are titles. A spreadsheet pads a title with empty cells. */
+/* Whether a line above the header is a title. A header below rows is that of a second file which was appended, so
+ * only lines that cannot be rows are titles. A spreadsheet pads a title with empty cells. */
 static bool is_title(struct text line, bool is_first, const struct shape *shape, const struct shape *header)
 {
     if (shape->cells != header->cells || !line.n || *line.s == '#') return true;
@@ -97,7 +97,8 @@ static void propose(struct start *best, struct start start, size_t cells)
         best->is_in_doubt = true;
 }
 
-/* Patterns name no column, so lines of equal length are the last resort. */
+/* Looks for a header with this delimiter, and updates *best. Patterns name no column, so lines of equal length are
+ * the last resort. */
 static enum status try_delimiter(struct search *s, const char *delimiter, struct start *best, struct error *err)
 {
     const size_t n = s->named->source->skip_lines ? 1 : s->n;

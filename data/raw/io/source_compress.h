@@ -7,7 +7,7 @@
 #include "data/raw/io/source_hash.h"
 
 struct source_compressor;
-/* fd is an empty file, borrowed until source_compress_close(). */
+/* Starts compressing into fd, an empty file, which is borrowed until source_compress_close(). */
 enum status source_compress_open(int fd, struct source_compressor **out, struct error *err) MUST_USE;
 enum status source_compress_add(struct source_compressor *p, const char *bytes, size_t n, struct error *err) MUST_USE;
 /* Completes the file, and gives the length and hash of the uncompressed text. */

@@ -18,7 +18,7 @@ struct source_decode {
     bool needs_order; /* UTF-16 whose first bytes have not come yet */
 };
 
-/* The names for iconv. Some are supersets, because that is what programs really write. */
+/* The encodings' names for iconv. Some are supersets, because that is what programs really write. */
 static const char *const names[] = {
     [ENCODING_UTF8] = "UTF-8",    [ENCODING_LATIN1] = "ISO-8859-1", [ENCODING_UTF16] = "UTF-16",
     [ENCODING_CP1252] = "CP1252", [ENCODING_CP1250] = "CP1250",     [ENCODING_CP1251] = "CP1251",
@@ -61,8 +61,8 @@ void source_decode_add(struct source_decode *d, size_t n, bool at_end)
     d->at_end = at_end;
 }
 
-/* UTF-16 without a byte order mark is little-endian, as Windows writes it. GNU libiconv would
- * assume the opposite, so it is given a mark. A mark of UTF-32 selects that instead. */
+/* Settles the byte order of UTF-16. Without a byte order mark it is little-endian, as Windows writes it. GNU
+ * libiconv would assume the opposite, so it is given a mark. A mark of UTF-32 selects that instead. */
 static void choose_order(struct source_decode *d)
 {
     char mark[] = "\xff\xfe", unused[8], *in = mark, *out = unused;

@@ -53,7 +53,7 @@ static bool matches(const struct foreign_format *f, const char *path, const char
     return n >= f->offset + f->n_magic && !memcmp(head + f->offset, f->magic, f->n_magic);
 }
 
-/* TFRecord has no magic number. A record begins with its length in 8 bytes, and their masked
+/* Recognises TFRecord, which has no magic number. A record begins with its length in 8 bytes, and their masked
  * CRC-32C. */
 static bool is_tfrecord(const unsigned char *head, size_t n)
 {

@@ -14,8 +14,8 @@
     "data.encoding: utf-16, and for another format set data.command to a program that "                                \
     "prints its rows"
 
-/* `head` is the first n bytes of the file after decompression. ST_DATA names the format and
- * says how to read it. */
+/* Refuses a file of a known foreign format with ST_DATA, which names the format and says how to read it. `head` is
+ * its first n bytes after decompression. */
 enum status source_foreign_check(const char *path, const char *head, size_t n, struct error *err) MUST_USE;
 
 #endif

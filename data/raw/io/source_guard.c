@@ -8,7 +8,7 @@
 #include "common/base/os/shared_file.h"
 #include "data/raw/objects/object_tree.h"
 
-/* Wraps around for dates after the year 2262, which is harmless in a comparison. */
+/* Converts a time to nanoseconds. It wraps around for dates after the year 2262, which is harmless in a comparison. */
 static int64_t nanoseconds(struct timespec t)
 {
     return (int64_t)((uint64_t)t.tv_sec * UINT64_C(1000000000) + (uint64_t)t.tv_nsec);
@@ -32,7 +32,7 @@ struct source_guard source_guard_of_object(const char *address, const struct obj
                                  .changed_ns = time + version->rewrites};
 }
 
-/* *exists is false also for a folder. */
+/* Gives the guard of an object, if it exists. *exists is false also for a folder. */
 static enum status find_object(const char *address, struct source_guard *out, bool *exists, struct error *err)
 {
     enum object_kind kind;
@@ -90,7 +90,7 @@ enum status source_guard_error(const char *path, struct error *err)
                       "of a file that is still being written");
 }
 
-/* `result` is that of the stat() or fstat() that filled `info`. */
+/* Fails unless `info` matches the guard. `result` is that of the stat() or fstat() that filled `info`. */
 static enum status compare(const struct source_guard *guard, int result, const struct stat *info, const char *path,
                            struct error *err)
 {

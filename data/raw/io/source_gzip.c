@@ -16,9 +16,9 @@ struct source_gzip {
     z_stream z;
     source_gzip_input *input;
     void *arg;
-    uint64_t bytes_given, n_members; /* the members that have begun */
+    uint64_t bytes_given, n_members; /* n_members counts the members that have begun */
     bool in_member, ended;
-    char damage[112]; /* "" if there is none */
+    char damage[112]; /* describes the damage; "" if there is none */
     unsigned char block[BLOCK];
 };
 

@@ -14,7 +14,7 @@
 typedef size_t source_gzip_input(void *arg, const void **block);
 
 struct source_gzip;
-/* Returns NULL when memory is short. */
+/* Starts decompressing the blocks that `input` gives. Returns NULL when memory is short. */
 struct source_gzip *source_gzip_open(source_gzip_input *input, void *arg);
 void source_gzip_close(struct source_gzip *g);
 

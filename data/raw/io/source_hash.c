@@ -78,7 +78,8 @@ enum status source_copy(const char *from, const char *to, struct source_hash *ha
     return st;
 }
 
-/* Objects are never changed in place, and the store has a checksum of most. */
+/* Implements source_sample() for an object. Objects are never changed in place, and the store has a checksum of
+ * most. */
 static enum status sample_object(const char *address, uint64_t *out, struct error *err)
 {
     struct object_version v;

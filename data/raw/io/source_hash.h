@@ -41,7 +41,7 @@ struct source_hashing {
     char *chunk; /* [SOURCE_HASH_CHUNK], of which n are filled */
     size_t n;
 };
-/* False when memory is short. */
+/* Starts hashing a file. Returns false when memory is short. */
 bool source_hashing_begin(struct source_hashing *h);
 void source_hashing_add(struct source_hashing *h, const char *bytes, size_t n);
 struct source_hash source_hashing_end(struct source_hashing *h);
@@ -57,7 +57,7 @@ enum status source_copy(const char *from, const char *to, struct source_hash *ha
 enum { SOURCE_SAMPLE = 256 << 10 };
 bool source_sample(const char *path, uint64_t *out);
 
-/* Adds that sample of an object, which stands for all its bytes. */
+/* Adds the source_sample() of an object to the hash, where it stands for all the object's bytes. */
 enum status source_hash_object(const char *address, struct source_hash *h, struct error *err) MUST_USE;
 
 /* Writes a fingerprint that all hosts agree on: size, modification time in whole

@@ -54,7 +54,7 @@ enum status source_input_read(struct source_input *in, uint64_t offset, void *to
     return ST_OK;
 }
 
-/* Objects need no check here, because their reader verifies every byte. */
+/* Checks only local files, because the reader of an object verifies every byte. */
 enum status source_input_check(const struct source_input *in, struct error *err)
 {
     return in->object ? ST_OK : source_guard_check_open(&in->guard, in->fd, in->path, err);

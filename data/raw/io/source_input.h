@@ -10,12 +10,12 @@
 
 struct source_input {
     const char *path;             /* borrowed; NULL while it is closed */
-    struct source_guard guard;    /* as it was opened */
+    struct source_guard guard;    /* the input's state when it was opened */
     int fd;                       /* of a file, or -1 */
     struct object_reader *object; /* of an object, or NULL */
 };
 
-/* ST_NOINPUT if it is missing or no regular file. After a failure *in is closed. */
+/* Opens a file or an object. ST_NOINPUT if it is missing or no regular file. After a failure *in is closed. */
 enum status source_input_open(const char *path, struct source_input *in, struct error *err) MUST_USE;
 void source_input_close(struct source_input *in);
 
@@ -27,16 +27,16 @@ enum status source_input_check(const struct source_input *in, struct error *err)
 
 /* ---- read-ahead ---- */
 
-/* These calls let an object be fetched before it is read. Local files ignore them. */
+/* The calls of this section prefetch objects. Local files ignore them. */
 
-/* Reading in order will end at this offset. */
+/* Ends prefetching at this offset, where reading in order will stop. */
 void source_input_limit(struct source_input *in, uint64_t end);
-/* Some reader will soon want these bytes; n may reach beyond the end. With n = 0 it will want
+/* Prefetches bytes that some reader will soon want; n may reach beyond the end. With n = 0 it prepares for
  * source_sample(). */
 void source_expect(const char *path, uint64_t offset, uint64_t n);
 enum {
-    SOURCE_PEEK = 64 << 10, /* the bytes that a look at a header, or at an offset, takes */
-    SOURCE_FILES_AHEAD = 16 /* a loop over files expects so many before it needs them */
+    SOURCE_PEEK = 64 << 10, /* the bytes that are read to inspect a header or an offset */
+    SOURCE_FILES_AHEAD = 16 /* a loop over files prefetches so many ahead */
 };
 
 #endif

@@ -24,7 +24,7 @@ struct source_readahead {
     char *bytes; /* [N_BLOCKS, READAHEAD_BLOCK] */
     struct read_result blocks[N_BLOCKS];
     uint64_t produced, consumed; /* counts of blocks; modulo N_BLOCKS they index the ring */
-    uint64_t bytes_in;           /* of the last block that was consumed */
+    uint64_t bytes_in;           /* compressed bytes up to the last consumed block */
     bool stop;
     struct background thread;
     pthread_mutex_t lock; /* guards produced, consumed and stop */

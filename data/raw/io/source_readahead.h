@@ -7,8 +7,8 @@
 enum { READAHEAD_BLOCK = 256 << 10 }; /* bytes of one read */
 
 struct source_readahead;
-/* The file must not be used otherwise until source_readahead_stop(). *out is NULL if the
- * system refuses the thread. */
+/* Starts the thread that reads the file, which must not be used otherwise until source_readahead_stop(). *out is
+ * NULL if the system refuses the thread. */
 enum status source_readahead_start(struct source_file *file, struct source_readahead **out, struct error *err) MUST_USE;
 /* Like source_file_read() with a capacity of READAHEAD_BLOCK bytes. */
 enum status source_readahead_read(struct source_readahead *a, char *to, size_t *n, const char **damage,

@@ -6,12 +6,12 @@
 #include "common/base/containers/sets.h"
 #include "common/base/mem.h"
 
-/* It starts zeroed. A `file` is that of raw_reader_file(). */
+/* The keys whose rows `where` has dropped. A zeroed struct is empty. A `file` is that of raw_reader_file(). */
 struct dropped_keys {
-    uint64_t n_harmless; /* the next rows hide nothing (replace_rule.h) */
+    uint64_t n_harmless; /* so many more dropped rows hide nothing (replace_rule.h) */
     struct key_set hashes;
-    const char *file;   /* of the last one */
-    size_t n_of_others; /* the first hashes, which come from other files than that */
+    const char *file;   /* the file of the last dropped key */
+    size_t n_of_others; /* so many first hashes come from other files than `file` */
 };
 
 static inline enum status dropped_keys_add(struct dropped_keys *d, const char *file, uint64_t hash, struct error *err)
@@ -26,7 +26,8 @@ static inline enum status dropped_keys_add(struct dropped_keys *d, const char *f
     return mem_error(err, "keys of a side table", d->hashes.n * sizeof hash);
 }
 
-/* Within one file, `where` may choose among the rows of a key. */
+/* Whether another file has dropped this key, and so hides its row. Within one file, `where` may choose among the
+ * rows of a key. */
 static inline bool dropped_keys_hide(const struct dropped_keys *d, const char *file, uint64_t hash)
 {
     const uint32_t at = key_set_find(&d->hashes, hash);

@@ -17,13 +17,13 @@
 #include "data/raw/raw_reader.h"
 
 enum {
-    EVENT_BYTES = 48, /* with its part of the directory, and room to merge */
+    EVENT_BYTES = 48, /* memory per event, with its part of the directory and room to merge */
     MISSING_CELL = UINT32_MAX
 };
 
 struct logged_event {
     struct moment at;
-    uint64_t cells; /* offset in its batch's: for each column 32 bits of length, and bytes */
+    uint64_t cells; /* offset in its batch's cells: per column a 32-bit length, and bytes */
     uint32_t batch;
     _Atomic uint32_t n_used; /* rows have taken at least so many events, from this one on */
 };
@@ -38,7 +38,7 @@ struct batch_of_events {
 struct events {
     const struct join_cfg *cfg;
     const char *const *names;
-    size_t n_names, flag; /* index of the flag among the names, or SIZE_MAX */
+    size_t n_names, flag; /* flag: its index among the names, or SIZE_MAX */
     uint64_t limit;
     struct logged_event *v;
     size_t n, capacity, n_sorted, cell_bytes;
@@ -121,7 +121,7 @@ const char *const *events_columns(const struct events *e, size_t *n)
 
 /* ---- the index ---- */
 
-/* Of two events at the same time, the one that was added first comes first. */
+/* Orders events by key and time. Of two at the same time, the one that was added first comes first. */
 static int compare_events(const void *a, const void *b)
 {
     const struct logged_event *x = a, *y = b;
@@ -338,7 +338,7 @@ void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id),
 
 /* ---- reading ---- */
 
-/* The columns that are read are those of the moments, of `where`, and the kept ones. */
+/* The reader of an event log's files. It reads the columns of the moments, those of `where`, and the kept ones. */
 struct events_reader {
     struct events *e;
     const struct events_batch *batch;
@@ -358,7 +358,8 @@ struct events_reader {
     struct arena arena;
 };
 
-/* A file of JSON Lines may have no row with some of the columns. */
+/* Lists the log's columns in r->known, and adds those of the key and of `match`, with which a file of JSON Lines may
+ * have no row. */
 static enum status list_known(struct events_reader *r, struct error *err)
 {
     const struct join_cfg *cfg = r->e->cfg;
@@ -439,7 +440,7 @@ static enum status note_time(struct time_list *l, double time, struct error *err
     return ST_OK;
 }
 
-/* ST_DATA means a bad row. */
+/* Adds the reader's current row as an event or a heartbeat. ST_DATA means a bad row. */
 static enum status add_row(struct events_reader *r, struct error *err)
 {
     const struct raw_field *fields = raw_reader_fields(r->rows);

@@ -14,8 +14,8 @@
 #include "data/raw/raw.h"
 
 struct events;
-/* names[n] are the columns to keep, which may include the flag. All is borrowed. `limit` is
- * the memory that the events may take. */
+/* Makes an empty table of events. names[n] are the columns to keep, which may include the flag. All is borrowed.
+ * `limit` is the memory that the events may take. */
 enum status events_create(const struct join_cfg *cfg, const char *const *names, size_t n, uint64_t limit,
                           struct events **out, struct error *err) MUST_USE;
 void events_destroy(struct events *e);
@@ -23,10 +23,11 @@ const char *const *events_columns(const struct events *e, size_t *n);
 
 /* What reading a batch has found. */
 struct events_read {
-    uint64_t n_rows;  /* that are not bad */
+    uint64_t n_rows;  /* rows that are not bad */
     uint64_t n;       /* events that have a key and a time, and pass `where` */
-    uint64_t n_until; /* those of them with a time up to events_batch.until */
-    /* Of all rows. One without any column of the key and of `match` is a heartbeat. */
+    uint64_t n_until; /* those events with a time up to events_batch.until */
+    /* The periods that the times of all rows cover. A row without any column of the key and of `match` is a
+     * heartbeat. */
     struct time_stretches stretches;
 };
 
@@ -49,7 +50,7 @@ void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id),
 enum status events_index(struct events *e, struct time_span period, struct time_spans unknown,
                          struct error *err) MUST_USE;
 
-/* What reading would refuse in the log's header and expressions. A log without a readable file passes. */
+/* Checks the event log's header and expressions, and fails as reading would. A log without a readable file passes. */
 enum status events_check(struct events *e, struct bad_rows *bad, struct error *err) MUST_USE;
 
 /* Reads an event log that is finished into an empty table, and indexes it. */
@@ -60,8 +61,8 @@ enum event_match {
     EVENT_NONE,
     EVENT_UNKNOWN /* the row lacks its key or time, or the log does not cover its window */
 };
-/* Gives a row's cells: texts[n], and fields[n] that point to them. *happened, unless that is NULL,
- * is the time of its event: INFINITY with EVENT_NONE, and NaN with EVENT_UNKNOWN. */
+/* Finds a row's event, and gives its cells: texts[n], and fields[n] that point to them. *happened, unless that is
+ * NULL, is the time of the event: INFINITY with EVENT_NONE, and NaN with EVENT_UNKNOWN. */
 enum event_match events_find(struct events *e, struct moment row, struct text *texts, struct raw_field *fields,
                              double *happened);
 
@@ -69,9 +70,9 @@ enum event_match events_find(struct events *e, struct moment row, struct text *t
 struct events_used {
     uint64_t joined, repeated;
 };
-/* These give their counts since the last call. */
+/* Returns how many events of the batch `id` rows have used since the last call. */
 struct events_used events_take_used(struct events *e, uint64_t id);
-/* Rows that got no labels only for lack of their key or time. */
+/* Returns how many rows since the last call got no labels only for lack of their key or time. */
 uint64_t events_take_unmatchable(struct events *e);
 
 /* Whether the table has all events of a row at this time. */
@@ -79,7 +80,7 @@ bool events_cover(const struct events *e, double time);
 
 /* Copies the result of stretches_doubtful(), which changes no label. */
 enum status events_set_doubtful(struct events *e, struct time_spans silences, struct error *err) MUST_USE;
-/* Whether a row at this time lies in one of those silences, and is covered all the same. */
+/* Whether a row at this time lies in a silence of events_set_doubtful(), and is covered all the same. */
 bool events_doubt(const struct events *e, double time);
 
 #endif

@@ -1,4 +1,5 @@
-/* An empty table is named as the cause, because the advice about keys would mislead. */
+/* Warns of side tables without matches. An empty table is named as the cause, because the advice about keys would
+ * mislead. */
 #include "data/raw/join/join_warnings.h"
 
 #include "common/base/log.h"

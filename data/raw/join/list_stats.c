@@ -22,7 +22,7 @@ struct list_stats {
     uint64_t *counts; /* [keys, 1 + n] all rows, then those with a 1 per column */
     uint64_t *totals; /* [1 + n] sums over all keys */
     size_t capacity;
-    char (*digits)[NUMBER_TEXT]; /* [n] these three hold the last row returned */
+    char (*digits)[NUMBER_TEXT]; /* [n] the numbers of the last row returned, as texts */
     struct text *texts;          /* [1 + n] */
     struct raw_field *fields;
 };

@@ -10,15 +10,15 @@
 #include "data/raw/raw.h"
 
 struct list_stats;
-/* names are the n columns to compute, items->count or keys of items->in; borrowed. */
+/* Makes an empty table. `names` are the n columns to compute, items->count or keys of items->in; they are borrowed. */
 enum status list_stats_create(const struct source_cfg *source, const char *const *names, size_t n,
                               struct list_stats **out, struct error *err) MUST_USE;
 void list_stats_destroy(struct list_stats *t);
 
 /* Counts a row. fields are the key and then the columns, each "1" or "0". */
 enum status list_stats_add(struct list_stats *t, const struct raw_field *fields, struct error *err) MUST_USE;
-/* Rows are numbered in the order in which their keys first appeared. A row's fields
- * are the key and then the columns; they are valid until the next call. */
+/* Give the table's rows, numbered in the order in which their keys first appeared. A row's fields are the key and
+ * then the columns; they are valid until the next call. */
 size_t list_stats_rows(const struct list_stats *t);
 const struct raw_field *list_stats_row(struct list_stats *t, size_t row);
 

@@ -17,7 +17,7 @@ struct moment_way {
     const struct values_cfg *values;
     uint64_t seed;
     bool trims; /* spaces around the key's values do not count, as in side tables */
-    /* Misread values give warnings. Those of the rows that look up events come from elsewhere. */
+    /* Whether misread values give warnings. For the rows that look up events, those come from elsewhere. */
     bool is_watched;
     struct moment_expr time, *of;
     size_t n_of;
@@ -66,7 +66,7 @@ static enum status parse_key(struct moments *m, struct moment_way *w, const stru
     return ST_OK;
 }
 
-/* The key is made of `first` and `more`. */
+/* Adds a way to read moments, whose key is made of `first` and `more`. */
 static enum status add(struct moments *m, struct moment_way way, const struct text_cfg *time,
                        const struct list_cfg *first, const struct list_cfg *more, const struct raw_columns *known,
                        struct error *err)

@@ -9,25 +9,26 @@
 #include "data/raw/raw_names.h"
 
 struct moment {
-    uint64_t key; /* 0: one of its values is missing */
+    uint64_t key; /* 0 if one of the key's values is missing */
     double time;  /* in seconds; NaN: missing */
 };
 
 /* The ways in which moments are read from a row, numbered in the order of adding. A zeroed
  * struct has none. Threads may share it once all are added. */
 struct moments {
-    struct raw_names columns; /* that they read */
+    struct raw_names columns; /* the columns that the ways read */
     struct moment_way *ways;
     size_t n, capacity;
     struct arena arena;
 };
 void moments_close(struct moments *m);
 
-/* These add a way. `known` has the columns of the rows, and the configuration is borrowed. */
-/* The key of an event log, with the time of either an event or a row. */
+/* The moments_add functions add a way to read a moment. `known` has the columns of the rows, and the configuration
+ * is borrowed. */
+/* Adds a way that reads the key of an event log, with the time of either an event or a row. */
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg, const struct text_cfg *time,
                                const struct raw_columns *known, struct error *err) MUST_USE;
-/* data.time, with a key that is never missing. */
+/* Adds a way that reads data.time, with a key that is never missing. */
 enum status moments_add_time(struct moments *m, const struct data_cfg *data, const struct raw_columns *known,
                              struct error *err) MUST_USE;
 
@@ -41,7 +42,7 @@ struct moment_scratch {
 };
 void moment_scratch_close(struct moment_scratch *s);
 
-/* Gives out[m->n] from the fields of m->columns. ST_DATA means a bad row. */
+/* Reads a row's moments into out[m->n], from the fields of m->columns. ST_DATA means a bad row. */
 enum status moments_read(const struct moments *m, const struct raw_field *fields, struct moment_scratch *s,
                          struct moment *out, struct error *err) MUST_USE;
 

@@ -26,14 +26,14 @@ enum replace_rule replace_rule_of(const struct join_cfg *join)
 /* The *tail* of a table is its last files, as far as `where` keeps none of their rows. */
 struct tail {
     uint64_t n_rows;
-    uint64_t n_kept, n_hidden; /* the rows that pass `where`, and those with a key of the tail */
+    uint64_t n_kept, n_hidden; /* the rows that pass `where`; those of them with a key of the tail */
 };
 
-/* It reads the key, the inputs of `as_of`, and then those of `where`. */
+/* A scan of a side table. It reads the key, the inputs of `as_of`, and then those of `where`. */
 struct scan {
     const struct join_cfg *join;
     struct raw_wanted want;
-    struct bad_rows unheeded; /* reading the table itself reports them */
+    struct bad_rows unheeded; /* ignored: reading the table itself reports bad rows */
     struct raw_reader *reader;
     struct expr *where, *as_of;
     struct expr_scratch *scratch;
@@ -74,7 +74,7 @@ static enum status open_scan(struct scan *s, struct error *err)
     return raw_reader_open(&s->want, &s->unheeded, &s->reader, err);
 }
 
-/* False if the row has no key. */
+/* Gives the hash of the current row's key, and whether `where` keeps the row. Returns false if it has no key. */
 static bool read_row(struct scan *s, uint64_t *hash, bool *is_kept)
 {
     const struct values_cfg *values = s->join->source.values;
@@ -152,7 +152,8 @@ static bool has_upper_bound(const char *text)
     return false;
 }
 
-/* An upper bound such as `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take down many items. */
+/* Whether the tail's files look like later snapshots, since they would hide most kept rows. An upper bound such as
+ * `day <= 2` suggests dates. `hidden == 0` or `stock > 0` may really take down many items. */
 static bool are_snapshots(const struct join_cfg *join, const struct tail *t)
 {
     const double most_hidden = has_upper_bound(join->source.where.text) ? 0.5 : 0.9;

@@ -9,7 +9,7 @@
 #include "data/raw/raw.h"
 
 enum replace_rule {
-    REPLACE_NEVER_HIDES, /* also for any table that lacks one of the two keys */
+    REPLACE_NEVER_HIDES, /* also for a table without both `where` and `replace` */
     REPLACE_ALWAYS_HIDES,
     REPLACE_SKIPS_SNAPSHOTS
 };
@@ -19,7 +19,8 @@ enum replace_rule replace_rule_of(const struct join_cfg *join);
 /* Gives the number of rows that hide nothing, among the rows that have a key and fail `where`. They are the
  * first ones when the last file is read first. Usually this reads only one row. */
 enum status replace_rule_count_harmless(const struct join_cfg *join, uint64_t *out, struct error *err) MUST_USE;
-/* Warns if files are taken for later snapshots, or if today's rule and a stored model's disagree on that. */
+/* Warns if a side table's files are taken for later snapshots, or if the current rule and a stored model's disagree
+ * on that. */
 void replace_rule_warn(const struct join_cfg *join);
 
 #endif

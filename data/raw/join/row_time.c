@@ -29,7 +29,7 @@ static bool is_known(const struct raw_columns *known, const char *name)
     return false;
 }
 
-/* An unknown column is no error yet, because the time may not be needed. */
+/* Accepts unknown columns for now, because the time may not be needed. */
 enum status row_time_open(struct row_time *t, const struct data_cfg *data, const struct raw_columns *known,
                           struct error *err)
 {

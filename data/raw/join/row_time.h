@@ -9,8 +9,8 @@
 struct row_time {
     const struct data_cfg *data;
     const struct expr *expr; /* NULL: no side table is dated */
-    size_t n;                /* its columns */
-    /* The owner sets these two once it knows which side tables it reads. */
+    size_t n;                /* the number of columns that `expr` reads */
+    /* Whether a dated table is read. The owner sets this and `places` once it knows which side tables it reads. */
     bool is_needed;
     size_t *places;     /* [n] of the columns among the fields of a main row */
     struct expr *owned; /* `expr`, unless it is shared */
@@ -19,18 +19,17 @@ struct row_time {
     struct arena arena;
 };
 
-/* *t is zeroed before, and the configuration is borrowed. Close it also after a failure.
- */
+/* Prepares to read data.time. *t is zeroed before, and the configuration is borrowed. Close it also after a failure. */
 enum status row_time_open(struct row_time *t, const struct data_cfg *data, const struct raw_columns *known,
                           struct error *err) MUST_USE;
-/* The same for another thread that reads the rows of `from`, which must outlive it. */
+/* Prepares *t as row_time_open() does, for another thread that reads the rows of `from`, which must outlive it. */
 enum status row_time_share(struct row_time *t, const struct row_time *from, struct error *err) MUST_USE;
 void row_time_close(struct row_time *t);
 
 /* Gives ST_USAGE for a column of data.time that the main rows do not have. */
 enum status row_time_lacks(const struct data_cfg *data, const char *column, struct error *err) MUST_USE;
 
-/* Gives Unix seconds, or NaN if the row has no time. ST_DATA means a bad row. */
+/* Gives a row's time in Unix seconds, or NaN if it has none. ST_DATA means a bad row. */
 enum status row_time_read(struct row_time *t, const struct raw_field *main, double *out, struct error *err) MUST_USE;
 
 #endif

@@ -7,7 +7,8 @@ static const uint32_t *entry_of(const struct side_table *t, uint64_t hash)
     return t->keys.directory + lookup_entry(hash_mix(hash), t->keys.bits);
 }
 
-/* The row of a dated table depends on a time that is not known yet. */
+/* Prefetches the cell offsets of a key's row, and returns the row or SIZE_MAX. A dated table gives SIZE_MAX, since
+ * its row depends on a time that is not known yet. */
 static size_t fetch_offsets(const struct side_table *t, uint64_t hash)
 {
     const size_t key = lookup_find(&t->keys, hash);
@@ -20,7 +21,8 @@ static size_t fetch_offsets(const struct side_table *t, uint64_t hash)
     return row;
 }
 
-/* GCC drops the call of a function that only prefetches. */
+/* Prefetches the keys at the directory's entry for this hash. It is inlined because GCC drops the call of a function
+ * that only prefetches. */
 ALWAYS_INLINE void fetch_keys(const struct side_table *t, uint64_t hash)
 {
     const size_t first = *entry_of(t, hash);

@@ -1,5 +1,5 @@
-/* A table with one row for each key is ordered by counting, in linear time. A key of a
- * dated table may have any number of rows, so these are sorted by comparing. */
+/* Sorts the rows of a side table by key. A table with one row for each key is ordered by counting, in linear time. A
+ * key of a dated table may have any number of rows, so these are sorted by comparing. */
 #include "data/raw/join/side_index.h"
 
 #include <assert.h>
@@ -9,7 +9,7 @@
 #include "common/base/parallel.h"
 #include "common/base/partition.h"
 
-enum { SLICE_ROWS = 1 << 14 }; /* that a thread takes at once */
+enum { SLICE_ROWS = 1 << 14 }; /* rows that a thread takes at once */
 
 void side_row_key_of(const struct side_table *t, size_t row, struct side_row_key *out)
 {
@@ -58,8 +58,7 @@ static enum status same_hash(const struct side_rows *rows, uint64_t hash, struct
 
 /* ---- one row for each key ---- */
 
-/* By insertion, since only the few keys of one entry of the directory are out of order.
- */
+/* Sorts hashes with their rows by insertion, since only the few keys of one entry of the directory are out of order. */
 static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
 {
     for (size_t i = 1; i < n; i++) {

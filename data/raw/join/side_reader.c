@@ -21,9 +21,10 @@
 #define WHAT "side table"
 
 enum {
-    BATCH_BYTES = 64 << 10, /* of a reader alone */
+    BATCH_BYTES = 64 << 10, /* the size of a batch when the caller reads alone */
     RANGE_BYTES = 256 << 10,
-    /* A compressed file is one range, whose rows may take any memory. */
+    /* The most memory for the rows of one range. A compressed file is one range, whose rows could otherwise take any
+     * amount. */
     MOST_RANGE_BYTES = 8 << 20,
     MOST_THREADS = 16 /* more would only wait for the caller */
 };
@@ -38,13 +39,14 @@ struct side_thread {
     struct side_batch batch;
     bool has_ended; /* its reader has no more rows */
 
-    /* Of a range. */
+    /* The bad rows of the thread's current range. */
     struct bad_rows bad_of_range;
     struct raw_range range;
     struct raw_range_end end;
 };
 
-/* The columns are those of the key, the wanted ones, and then the inputs of `where` and of `as_of`. */
+/* A reader of a side table. Its columns are those of the key, the wanted ones, and then the inputs of `where` and of
+ * `as_of`. */
 struct side_reader {
     const struct raw_join_spec *spec;
     enum side_reading how;
@@ -55,11 +57,11 @@ struct side_reader {
     struct expr *where; /* NULL: all rows */
     struct expr *as_of; /* NULL: the table is not dated */
 
-    struct side_thread alone; /* its reader is NULL if the table is a kept one */
-    enum status failure;      /* that follows the last batch */
+    struct side_thread alone; /* its reader is NULL if the table is stored statistics */
+    enum status failure;      /* to be returned after the last batch */
     struct error why;
 
-    /* Statistics: rows with the same key are one. */
+    /* For a table of list statistics: the counts, in which rows with the same key are one. */
     struct list_stats *tally;
     struct stored_stats kept;
     struct raw_field *kept_fields; /* [n_columns] */
@@ -119,7 +121,7 @@ static enum status reject_row(const struct side_thread *t, const char *why, stru
     return bad_rows_check(t->bad, false, err);
 }
 
-/* The inputs of the expression begin at this field. */
+/* Evaluates an expression whose inputs begin at `fields`. */
 static enum status evaluate(const struct side_thread *t, const struct expr *e, const struct raw_field *fields,
                             struct value *out, struct error *err)
 {
@@ -127,7 +129,7 @@ static enum status evaluate(const struct side_thread *t, const struct expr *e, c
     return expr_eval(e, t->inputs, t->scratch, out, err);
 }
 
-/* A row without a time is a bad one, since nothing says from when on it was known. */
+/* Adds a row with its `as_of` time. A row without a time is a bad one, since nothing says from when on it was known. */
 static enum status add_dated_row(struct side_thread *t, const struct raw_field *fields, struct side_row row,
                                  struct error *err)
 {
@@ -144,7 +146,7 @@ static enum status add_dated_row(struct side_thread *t, const struct raw_field *
     return st == ST_DATA ? reject_row(t, why.text, err) : error_set(err, st, "%s", why.text);
 }
 
-/* A row on which `where` cannot be worked out is a bad one. */
+/* Evaluates `where` for a row. If that fails, the row is a bad one. */
 static enum status find_if_wanted(const struct side_thread *t, const struct raw_field *fields, bool *out,
                                   struct error *err)
 {
@@ -189,7 +191,7 @@ static void clear_batch(struct side_batch *b)
 
 /* ---- the caller alone ---- */
 
-/* Gives NULL after the last one. */
+/* Returns the next row of list statistics, or NULL after the last one. */
 static const struct raw_field *next_statistics(struct side_reader *r)
 {
     if (r->tally) return r->n_given < list_stats_rows(r->tally) ? list_stats_row(r->tally, r->n_given++) : NULL;
@@ -240,7 +242,7 @@ static enum status read_range(void *reader, UNUSED size_t thread, size_t i, stru
         TRY(read_row(t, err));
     }
     TRY(raw_reader_finish(t->reader, &t->end, err));
-    /* Otherwise the ranges of a file might be from two of its versions. */
+    /* Check the file, since its ranges might otherwise be from two of its versions. */
     return source_guard_check(&r->guards[t->range.file], path, err);
 }
 
@@ -293,7 +295,8 @@ bool side_reader_gave_up(const struct side_reader *r)
 
 /* ---- the ranges ---- */
 
-/* An object is fetched ahead in larger parts, and each reader of Parquet has a decoding process. */
+/* Whether the source is local text with a file that is large enough for threads. An object is fetched ahead in
+ * larger parts, and each reader of Parquet has a decoding process. */
 static bool has_large_text_file(const struct source_cfg *source)
 {
     const char **files;
@@ -322,7 +325,7 @@ static void reverse_ranges(struct raw_range *v, size_t n)
     }
 }
 
-/* The ranges of each file keep their order. */
+/* Reverses the order of the files. The ranges of each file keep their order. */
 static void put_last_file_first(struct raw_ranges *all)
 {
     for (size_t i = 0; i < all->n_files / 2; i++) {
@@ -338,7 +341,7 @@ static void put_last_file_first(struct raw_ranges *all)
     }
 }
 
-/* False unless all ranges are small, and still cover their files. */
+/* Takes the guard of each file. Returns false unless all ranges are small, and still cover their files. */
 static bool guard_files(struct side_reader *r)
 {
     const struct raw_ranges *all = &r->ranges;
@@ -378,7 +381,8 @@ static void close_thread(struct side_thread *t)
     buffer_close(&t->batch.text);
 }
 
-/* Leaves the files to the caller alone if they do not suit threads. That reader also reports their faults. */
+/* Prepares the threads, or leaves the files to the caller alone if they do not suit threads. That reader also
+ * reports their faults. */
 static enum status open_threads(struct side_reader *r, struct error *err)
 {
     const struct source_cfg *source = &r->spec->cfg->source;
@@ -400,7 +404,7 @@ static enum status open_threads(struct side_reader *r, struct error *err)
     return ST_OK;
 }
 
-/* *out stays NULL if the text is not given. */
+/* Parses an optional expression. *out stays NULL if the text is not given. */
 static enum status parse_expression(const struct source_cfg *source, const struct text_cfg *text, struct expr **out,
                                     struct error *err)
 {

@@ -14,7 +14,7 @@ struct side_row {
     double time;   /* 0 in a table that is not dated */
     const char *file;
     uint64_t line;  /* 0 for statistics, which are of no one line */
-    bool is_wanted; /* by `where`; other rows come only with `replace` */
+    bool is_wanted; /* it passes `where`; other rows come only with `replace` */
 };
 
 struct side_cell {
@@ -22,7 +22,8 @@ struct side_cell {
     bool is_missing;
 };
 
-/* A row's cells are those of a struct side_table: the wanted columns, and then those of the key. */
+/* Some rows of a side table. A row's cells are those of a struct side_table: the wanted columns, and then those of
+ * the key. */
 struct side_batch {
     struct side_row *rows;   /* [n] */
     struct side_cell *cells; /* [n * stride] */
@@ -43,17 +44,18 @@ static inline struct text side_batch_cell(const struct side_batch *b, size_t cel
 
 enum side_reading {
     SIDE_ROW_BY_ROW, /* nothing is read beyond the rows that are given */
-    SIDE_IN_ORDER,   /* by the caller alone */
-    SIDE_IN_THREADS  /* if the files allow it */
+    SIDE_IN_ORDER,   /* the calling thread reads alone */
+    SIDE_IN_THREADS  /* threads share the reading, if the files allow it */
 };
 
 struct side_reader;
-/* The spec and the ledger are borrowed. Close *out also after a failure. */
+/* Opens a reader of a side table. The spec and the ledger are borrowed. Close *out also after a failure. */
 enum status side_reader_open(const struct raw_join_spec *spec, struct bad_rows *bad, enum side_reading how,
                              struct side_reader **out, struct error *err) MUST_USE;
 void side_reader_close(struct side_reader *r);
 
-/* *out is valid until the next call, and NULL at the end. The rows before a failure are given first. */
+/* Gives the next batch, which is valid until the next call, or NULL at the end. The rows before a failure are given
+ * first. */
 enum status side_reader_next(struct side_reader *r, const struct side_batch **out, struct error *err) MUST_USE;
 /* The share of the files that the batches so far stand for; 0 if that is unknown. */
 double side_reader_done(const struct side_reader *r);

@@ -12,7 +12,7 @@
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/join/raw_join.h"
 
-/* The columns are the key, those of items.in, and the count. */
+/* Returns the number of stored columns: the key, those of items.in, and the count. */
 static size_t width_of(const struct join_cfg *join)
 {
     return 1 + join->source.items.in.n + (join->source.items.count != NULL);

@@ -8,8 +8,8 @@ enum {
     LEAST_SILENCE_S = 3600,
     DAY_S = 24 * 3600,
     WEEK_S = 7 * DAY_S,
-    EVENTS_MISSED = 20, /* by chance, once in 500 million silences */
-    EVENTS_AT_EDGE = 8, /* the log may have been there for so long before its first event, or after its last */
+    EVENTS_MISSED = 20, /* events lacking in a long silence; by chance, once in 500 million */
+    EVENTS_AT_EDGE = 8, /* mean distances by which a log may extend beyond its first and last event */
     SLACK_S = 60,
     FEW = 8,
     SMALL = 20 /* a stretch is small below this part of the largest */
@@ -159,7 +159,7 @@ static struct time_span silence_at(const struct silences *all, double time)
     return is_silent ? all->spans.v[low] : (struct time_span){time, time};
 }
 
-/* MOSTLY means at least half of them, but not all. */
+/* How often a silence recurs on nearby days or weeks. MOSTLY means on at least half of them, but not all. */
 enum recurrence { RARELY, MOSTLY, ALWAYS };
 
 /* How many of the nearby days or weeks are silent at the same time. */

@@ -30,13 +30,13 @@ struct time_stretches stretches_find(struct time_list *times, struct time_list *
 void stretches_drop_strays(struct time_stretches *s);
 bool stretches_overlap(struct time_stretches s, struct time_span period);
 
-/* The times of the rows to which a whole log can give no label, if a row's events lie up to `early`
- * before it and `wait` after it. The first span is that before the log; the others may overlap or be
- * empty. The stretches are sorted here. The arena is as above. */
+/* Returns the times of the rows to which a whole log can give no label, if a row's events lie up to `early` before
+ * it and `wait` after it. The first span is that before the log; the others may overlap or be empty. The stretches
+ * are sorted here. The arena owns the result, and remembers a failure. */
 struct time_spans stretches_unlabelled(struct time_stretches s, double early, double wait, struct arena *arena);
-/* The silences that count as weekly closing hours, although a nearby week has events at that time. They
- * may be outages, but their rows keep their labels. The spans are in order and apart. The stretches and
- * the arena are as above. */
+/* Returns the silences that count as weekly closing hours, although a nearby week has events at that time. They may
+ * be outages, but their rows keep their labels. The spans are in order and apart. The stretches are sorted here. The
+ * arena owns the result, and remembers a failure. */
 struct time_spans stretches_doubtful(struct time_stretches s, struct arena *arena);
 /* Sorts and unites the spans, and keeps those that overlap the period. */
 void stretches_unite(struct time_spans *s, struct time_span period);

@@ -13,7 +13,7 @@
 
 struct pattern {
     char fixed[PATH_MAX]; /* the named file or folder, or the folder in which a glob begins */
-    const char *glob;     /* the rest, or "" */
+    const char *glob;     /* the rest of the pattern, or "" */
 };
 
 static void split(const char *text, struct pattern *out)
@@ -130,13 +130,14 @@ static bool guess_by_names(const struct list_cfg *then, size_t likely, const cha
     return most > 0;
 }
 
-/* Two patterns end alike when only the folders above them have changed. */
+/* Whether two patterns have the same last name, as when only the folders above it have changed. */
 static bool end_alike(const char *then, const char *now)
 {
     return *last_name(now) && !strcmp(last_name(then), last_name(now));
 }
 
-/* The names themselves may have another beginning, as with job-1-*.csv and job-2-*.csv. */
+/* Guesses the former path if the patterns differ only before their first wildcard, as job-1-*.csv and job-2-*.csv
+ * do. */
 static bool guess_by_beginning(const char *then, const char *now, const char *path, char out[PATH_MAX])
 {
     const size_t m = strcspn(then, "*?["), n = strcspn(now, "*?[");

@@ -20,19 +20,19 @@ bool former_patterns_name_same(const struct list_cfg *a, const struct list_cfg *
 /* Whether the patterns differ at most in the folders in which they begin. */
 bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cfg *now);
 
-/* A zeroed one is empty. */
+/* A map from the present paths of moved files to their former ones. A zeroed one is empty. */
 struct former_paths {
     struct key_set moved; /* hashes of a source's key and a present path */
-    const char **v;       /* by the number in that set */
+    const char **v;       /* the former paths, by their numbers in `moved` */
     size_t capacity;
 };
 
-/* `former` is borrowed. */
+/* Records that a file has moved from `former`, which is borrowed, to `path`. */
 enum status former_paths_add(struct former_paths *p, const struct source_cfg *source, const char *path,
                              const char *former, struct error *err) MUST_USE;
 void former_paths_close(struct former_paths *p);
 
-/* Gives `path` itself if the file has not moved, or if `p` is NULL. */
+/* Returns the path that a file had before it moved, or `path` itself if it has not moved, or if `p` is NULL. */
 const char *former_path(const struct former_paths *p, const struct source_cfg *source, const char *path);
 
 #endif

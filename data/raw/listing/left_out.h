@@ -10,12 +10,13 @@
 /* The hash by which a list knows a file of a source. */
 uint64_t left_out_entry(const struct source_cfg *source, const char *path);
 
-/* A list is a text, so ranks can send it and two lists can be joined. "" is the empty one. */
+/* Appends a file to a list of left-out files. A list is a text, so ranks can send it and two lists can be joined. ""
+ * is the empty one. */
 void left_out_append(struct buffer *list, const struct source_cfg *source, const char *path);
 
-/* Replaces the list with a copy of this one. NULL is empty too. */
+/* Replaces the process's list of left-out files with a copy of this one. NULL is empty too. */
 enum status left_out_set(const char *list, struct error *err) MUST_USE;
-/* Valid until the next left_out_set(). */
+/* Returns the process's list of left-out files, valid until the next left_out_set(). */
 const char *left_out_list(void);
 size_t left_out_count(void);
 

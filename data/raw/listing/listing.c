@@ -20,20 +20,20 @@ struct walk {
     const struct listing *l;
     double since; /* what was seen of a store before this time is asked for again */
     bool is_glob;
-    bool takes_folders; /* that the glob matches */
+    bool takes_folders; /* folders that the glob matches count too */
     size_t n_files, n_matches;
-    const struct table_format *table; /* the last one that was met */
+    const struct table_format *table; /* the format of the last table that was met */
     char path[PATH_MAX];
 };
 
 /* A folder that the walk is in. */
 struct folder {
     const struct folder *outer;
-    const char *rest; /* of the glob; NULL: all that is below counts */
+    const char *rest; /* the rest of the glob; NULL: all that is below counts */
     size_t length;    /* of its path, with the slash */
     struct source_guard state;
     int watch;
-    struct listed_file files; /* what they have in common */
+    struct listed_file files; /* what the folder's files have in common */
 };
 
 bool done_file_covers(const struct done_file *done, const struct source_guard *file)
@@ -77,8 +77,8 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 
 /* ---- tables ---- */
 
-/* A table whose log cannot be read is refused. With a glob it only gets a warning, because the user may
- * know that its rows were only ever appended. */
+/* Refuses a table whose log cannot be read. With a glob it only gets a warning, because the user may know that its
+ * rows were only ever appended. */
 static enum status without_log(const struct walk *w, const char *root, const char *why, struct error *err)
 {
     static atomic_flag warned = ATOMIC_FLAG_INIT;
@@ -180,7 +180,7 @@ static bool is_done_file(struct walk *w, const char *name)
 
 static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_table, struct error *err);
 
-/* `part` of the glob has matched the entry, and `rest` follows it. Either may be NULL. */
+/* Visits one entry of a folder. `part` of the glob has matched it, and `rest` follows. Either may be NULL. */
 static enum status walk_entry(struct walk *w, const struct folder *f, struct storage_entry e, const char *part,
                               const char *rest, struct error *err)
 {
@@ -232,7 +232,7 @@ static enum status walk_entries(struct walk *w, const struct folder *f, const st
     return ST_OK;
 }
 
-/* Links must not lead round for ever. */
+/* Whether a link has led back into a folder that the walk is already in. */
 static bool is_inside_itself(const struct folder *f)
 {
     for (const struct folder *o = f->outer; o && !o->rest; o = o->outer)
@@ -334,8 +334,8 @@ static enum status nothing_found(const struct walk *w, const char *pattern, stru
                       "temporary names such as *.tmp");
 }
 
-/* Sets *is_known unless the store has never answered. After that, the objects that are known
- * still count while it is away. */
+/* Starts to follow the store that a pattern names. Sets *is_known unless it has never answered. After that, the
+ * objects that are known still count while it is away. */
 static enum status follow_store(struct walk *w, const char *pattern, bool *is_known, struct error *err)
 {
     struct error why;

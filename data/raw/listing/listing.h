@@ -15,8 +15,8 @@
 /* The nearest done file in a file's folder or above it. */
 struct done_file {
     bool exists;
-    bool in_root;         /* that folder is the one in which the pattern begins */
-    size_t folder_length; /* of that folder's path */
+    bool in_root;         /* it lies in the folder in which the pattern begins */
+    size_t folder_length; /* the length of the path of its folder */
     int64_t modified_ns, changed_ns;
 };
 /* Whether the done file came after the file. Copying tools keep the times of modification, and
@@ -26,24 +26,24 @@ bool done_file_covers(const struct done_file *done, const struct source_guard *f
 struct listed_file {
     const char *path; /* valid during the call */
     bool temporary;   /* by its name, or that of a folder above it, so it does not count */
-    /* The format of the log that names it, or NULL. Such a file needs no done file. Nobody
-     * has looked whether it exists. */
+    /* The format of the table whose log names the file, or NULL. Such a file needs no done file. Nobody has looked
+     * whether it exists. */
     const struct table_format *table;
     struct done_file done;
     bool in_root;
-    bool local; /* as of storage_is_local() */
+    bool local; /* its times come from this host's clock */
     enum storage_change change;
 };
 
 struct listing {
-    /* A followed source may not be a table that rewrites its rows, and need not exist yet. Its
+    /* Whether the source is followed. It then may not be a table that rewrites its rows, and need not exist yet. Its
      * globs match files and folders alike; otherwise folders count where no file matches. */
     bool followed;
-    const struct list_cfg *done_files; /* or NULL */
+    const struct list_cfg *done_files; /* the names of done files, or NULL */
     struct storage_changes *changes;   /* is told of every folder; or NULL */
     enum status (*visit)(void *arg, const struct listed_file *f, struct error *err);
-    /* Is told of each folder or log that cannot be read, and the walk goes on. With NULL the
-     * first of them ends the walk. */
+    /* Is told of each folder or log that cannot be read, and the walk goes on. If it is NULL, the first of them ends
+     * the walk. */
     void (*unavailable)(void *arg, const struct error *why);
     void *arg;
     /* A listing of a store that is younger than this is used again. That of a followed source is
@@ -65,7 +65,7 @@ struct found_file {
     struct source_guard state;
     struct done_file done;
 };
-/* A zeroed struct is an empty list. */
+/* The files of a finished source. A zeroed struct is an empty list. */
 struct found_files {
     struct found_file *v;
     size_t n, capacity;
@@ -82,7 +82,7 @@ void found_files_close(struct found_files *f);
 enum absence {
     ABSENCE_NONE,           /* it is there, or nobody can tell now */
     ABSENCE_SOURCE_AWAY,    /* the pattern's folder is missing or empty, as if not mounted */
-    ABSENCE_SUBFOLDER_AWAY, /* so is the file's folder, which may also have been deleted */
+    ABSENCE_SUBFOLDER_AWAY, /* the file's folder is missing or empty, and may have been deleted */
     ABSENCE_DELETED         /* or renamed: its folder is there, with other files */
 };
 enum absence listing_absence(const struct list_cfg *patterns, const char *path);

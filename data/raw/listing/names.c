@@ -27,25 +27,25 @@ static const struct {
     {".download", NAME_TEMPORARY},   /* Safari */
     {"~", NAME_TEMPORARY},           /* editors, cp --backup */
     {".crc", NAME_AUXILIARY},        /* Hadoop's checksums */
-    {"_$folder$", NAME_AUXILIARY},   /* Hadoop's stand-in for a folder in a bucket */
+    {"_$folder$", NAME_AUXILIARY},   /* Hadoop's marker of a folder in a bucket */
     {"lost+found", NAME_AUXILIARY},
 };
 
-/* A folder of partitions may be called _day=5. */
+/* Whether a name is hidden. A folder of partitions, which may be called _day=5, is not. */
 static bool is_hidden(const char *name)
 {
     return name[0] == '.' || (name[0] == '_' && !strchr(name, '='));
 }
 
-/* The AWS tools append a dot and eight random hex digits. Without a letter among them, it is
- * more likely a date or a number, as in app.log.20260105. */
+/* Whether a name is that of an unfinished download of the AWS tools, which append a dot and eight random hex digits.
+ * Without a letter among them, it is more likely a date or a number, as in app.log.20260105. */
 static bool is_aws_download(const char *name)
 {
     const char *dot = strrchr(name, '.');
     return dot && strlen(dot + 1) == 8 && strspn(dot + 1, HEX_DIGITS) == 8 && strspn(dot + 1, "0123456789") < 8;
 }
 
-/* Fluentd's chunks are PREFIX.bID.SUFFIX while they fill, and PREFIX.qID.SUFFIX afterwards. */
+/* Whether a name is that of a Fluentd buffer: PREFIX.bID.SUFFIX while it fills, and PREFIX.qID.SUFFIX afterwards. */
 static bool is_fluentd_buffer(const char *name)
 {
     for (const char *dot = name; (dot = strchr(dot, '.')); dot++)

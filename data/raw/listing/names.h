@@ -9,8 +9,8 @@ enum name_kind {
     NAME_TEMPORARY  /* it gets another name when it is complete */
 };
 
-/* `pattern` is the part of a pattern that has matched the name, or NULL. One that spells out
- * what makes a name special, as "*.part" and "_*" do, asks for such files as data. */
+/* Classifies the name of a file or folder. `pattern` is the part of a pattern that has matched it, or NULL. One that
+ * spells out what makes a name special, as "*.part" and "_*" do, asks for such files as data. */
 enum name_kind name_kind_of(const char *name, const char *pattern);
 
 #endif

@@ -107,7 +107,7 @@ const char *present_paths_pattern(struct arena *arena, const char *folder, const
     return arena_printf(arena, "%s/%s", escaped, item);
 }
 
-/* A program without a slash comes from PATH. Any other word is a path if it names a file. */
+/* Anchors a word that names a file. A program without a slash comes from PATH. */
 const char *present_paths_word(struct arena *arena, const char *folder, const char *item, size_t place)
 {
     if (!present_paths_is_relative(item) || (!place && !strchr(item, '/'))) return item;

@@ -1,5 +1,5 @@
-/* A run's best or last checkpoint may be older than the move of its files (former_paths.h). Its config.yaml has
- * the paths that the newest resume has accepted. */
+/* Updates the paths in a checkpoint's configuration. A run's best or last checkpoint may be older than the move of
+ * its files (former_paths.h). Its config.yaml has the paths that the newest resume has accepted. */
 #ifndef MTPS_DATA_RAW_LISTING_PRESENT_PATHS_H
 #define MTPS_DATA_RAW_LISTING_PRESENT_PATHS_H
 
@@ -12,12 +12,12 @@
 enum status present_paths_parse(const char *config, const char *path, const char *const *sets, size_t n_sets,
                                 struct settings **out, struct error *err) MUST_USE;
 
-/* A source takes patterns, in which a name's own glob signs must be escaped. */
+/* Turns a path into a pattern for a source, by escaping its own glob signs. */
 void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 /* Whether a path or a pattern depends on the current folder. It may be NULL, an address or standard input. */
 bool present_paths_is_relative(const char *path);
-/* These give a source's pattern, or the word at `place` of its command, so that it means in any folder what it means in
- * `folder`. They return the item itself if it needs no change, and NULL without memory. */
+/* Rewrites a source's pattern, or the word at `place` of its command, so that it means in any folder what it means
+ * in `folder`. Returns the item itself if it needs no change, and NULL without memory. */
 typedef const char *present_paths_item(struct arena *arena, const char *folder, const char *item, size_t place);
 present_paths_item present_paths_pattern, present_paths_word;
 

@@ -6,7 +6,7 @@
 #include "common/base/os/privacy.h"
 #include "common/config/settings.h"
 
-/* Files that are not there are reported where they are read. */
+/* Notes the files of one source as inputs. Those that are not there are reported where they are read. */
 void private_logs_note_source(const struct source_cfg *source);
 /* Gives the readers of the prepared rows of one source, for privacy_limit_to(). Colleagues may share those rows even if
  * another input is private. The result is `room`, or NULL if counters bring other inputs into the rows. */
@@ -14,7 +14,8 @@ const struct readers *private_logs_of_rows(const struct settings *s, const struc
                                            struct readers *room);
 /* Notes all sources, and the run that a hot start reads. */
 void private_logs_note(const struct settings *s);
-/* Notes these, and guards the run directory, the cache and the folder of published versions. */
+/* Notes all inputs as private_logs_note() does, and guards the run directory, the cache and the folder of published
+ * versions. */
 void private_logs_guard(const struct settings *s);
 
 #endif

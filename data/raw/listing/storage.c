@@ -104,7 +104,7 @@ enum status storage_read(const char *path, char **text, size_t *n, struct error 
     return file_read_all(path, text, n, SIZE_MAX - 1, err);
 }
 
-/* NULL with errno 0 at the end. */
+/* Returns the next entry of a directory, or NULL with errno 0 at the end. */
 static const struct dirent *next_entry(DIR *dir)
 {
     for (;;) {
@@ -157,8 +157,8 @@ bool storage_has_entries(const char *path)
     return found;
 }
 
-/* A read lease is refused while any process of this host has the file open for writing. Only
- * its owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
+/* Whether a process of this host has the file open for writing, in which case a read lease is refused. Only the
+ * file's owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
 static bool has_writer(int fd)
 {
     if (fcntl(fd, F_SETSIG, SIGURG)) return false;

@@ -11,26 +11,27 @@
 
 enum storage_kind { STORAGE_UNKNOWN, STORAGE_FILE, STORAGE_FOLDER, STORAGE_OTHER };
 
-/* Sets the error for such a value. A store's own words are kept until this thread's next call. */
+/* Sets the error for an errno value that a storage function gave. A store's own words are kept until this thread's
+ * next call. */
 enum status storage_error(const char *path, int code, struct error *err);
 
-/* For an address the other functions answer from what this process has seen. This makes sure that
- * it has seen an object, or the list of a folder, since that time of clock_seconds(). `deep` says
- * that the subfolders will be wanted too. It does nothing for a path. */
+/* Makes sure that this process has seen an object, or the list of a folder, since that time of clock_seconds(). For
+ * an address, the other functions answer from what it has seen. `deep` says that the subfolders will be wanted too.
+ * It does nothing for a path. */
 int storage_survey(const char *path, bool deep, double since);
-/* The same for the folder of a file of which nothing is known, since more will be asked for. */
+/* Surveys the folder of an object of which nothing is known, since more of its objects will be asked for. */
 void storage_survey_beside(const char *path);
 
 struct storage_info {
     enum storage_kind kind;
     struct source_guard state;
 };
-/* Follows links. */
+/* Gives the kind and state of a path, and follows links. */
 int storage_stat(const char *path, struct storage_info *out);
 bool storage_has(const char *folder, const char *name);
 /* The absolute path without links. */
 int storage_resolve(const char *path, char out[PATH_MAX]);
-/* Whether the files there get their times from this host's clock. */
+/* Whether the files at this path get their times from this host's clock. */
 bool storage_is_local(const char *path);
 /* The seconds that have surely passed since one of the file's times; 0 or less if it proves
  * nothing. A file server's clock may be wrong, and some stores keep the times of the writer. */
@@ -47,10 +48,10 @@ struct storage_folder {
     size_t n, capacity;
     struct arena arena;
 };
-/* *out must be closed, also after a failure. */
+/* Lists a folder. *out must be closed, also after a failure. */
 int storage_list(const char *path, struct storage_folder *out);
 void storage_folder_close(struct storage_folder *f);
-/* False also if the folder is missing or unreadable. It does not list the whole folder. */
+/* Whether a folder has an entry; false also if it is missing or unreadable. It does not list the whole folder. */
 bool storage_has_entries(const char *path);
 
 /* Signs that a file is unfinished. One that cannot be opened has none. */
@@ -62,22 +63,21 @@ struct file_progress storage_progress(const char *path);
 
 /* ---- changes ---- */
 
-/* Hears of the changes that this host makes in some folders. Those of other hosts are found
- * only by listing again. One thread at a time, except for storage_changes_interrupt(). */
+/* A watcher of the changes that this host makes in some folders. Those of other hosts are found only by listing
+ * again. One thread at a time, except for storage_changes_interrupt(). */
 struct storage_changes;
 enum status storage_changes_open(double poll_seconds, struct storage_changes **out, struct error *err) MUST_USE;
 void storage_changes_close(struct storage_changes *c);
-/* Has the objects at and below an address looked for from now on, at most every
- * `poll_seconds`. Each call gives the outcome of the last look. It does nothing for a path.
- * ST_USAGE only if the first look is refused. */
+/* Polls the objects at and below an address from now on, at most every `poll_seconds`. Each call gives the outcome
+ * of the last poll. It does nothing for a path. ST_USAGE only if the first poll is refused. */
 enum status storage_changes_follow(struct storage_changes *c, const char *path, struct error *err) MUST_USE;
-/* Whether such a look has ever succeeded. */
+/* Whether a poll of this followed address has ever succeeded. */
 bool storage_changes_has_listed(const struct storage_changes *c, const char *path);
-/* Adds a folder, and gives its number. c may be NULL here and in the next function. */
+/* Watches a folder, and gives its number. c may be NULL here and in storage_changes_of(). */
 int storage_changes_add(struct storage_changes *c, const char *folder);
 
 enum storage_change { CHANGE_NONE, CHANGE_WRITTEN, CHANGE_RENAMED /* to this name */ };
-/* What was heard of a name since storage_changes_clear(). */
+/* Returns the change of a name in a watched folder since storage_changes_clear(). */
 enum storage_change storage_changes_of(const struct storage_changes *c, int folder, const char *name);
 void storage_changes_clear(struct storage_changes *c);
 /* Listens for up to so long, and returns true as soon as there is a change. */

@@ -115,7 +115,7 @@ static uint64_t key_of(enum storage_change change, int folder, const char *name)
 
 enum storage_change storage_changes_of(const struct storage_changes *c, int folder, const char *name)
 {
-    /* A look at an object takes no request, so each is looked at every time. */
+    /* Checking an object takes no request, so each counts as changed every time. */
     if (c && folder == FOLDER_OF_OBJECTS) return CHANGE_RENAMED;
     if (c && folder == FOLDER_OF_REMOTE_FILES) return CHANGE_WRITTEN;
     for (enum storage_change k = CHANGE_RENAMED; c && c->heard.n && k != CHANGE_NONE; k--)

@@ -10,7 +10,7 @@
 #include "data/raw/io/source_input.h"
 #include "data/raw/objects/object_tree.h"
 
-/* Like errno, but with the store's own words. */
+/* This thread's last failure: like errno, but with the store's own words. */
 static _Thread_local struct {
     enum status status;
     struct error why;
@@ -55,8 +55,8 @@ int objects_stat(const char *address, struct storage_info *out)
     return 0;
 }
 
-/* The names are those of folders, or of files in one. Keys whose rights end at a prefix are
- * refused above it, where they can see no table either. An outage must not pass for that answer,
+/* Whether the store has `name` in the folder. The names are those of folders, or of files in one. Keys whose rights
+ * end at a prefix are refused above it, where they can see no table either. An outage must not pass for that answer,
  * so it is left to the caller's next request to report. */
 bool objects_has(const char *folder, const char *name)
 {

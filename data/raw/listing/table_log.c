@@ -1,4 +1,4 @@
-/* Both logs are JSON Lines of actions, which name their files by URIs. */
+/* Parses the logs of Delta Lake and of Spark's sink. Both are JSON Lines of actions, which name their files by URIs. */
 #include "data/raw/listing/table_log.h"
 
 #include <ctype.h>
@@ -131,8 +131,8 @@ enum status table_log_apply_delta(struct table_log *log, char *commit, size_t n,
 
 /* ---- Spark's streaming file sink ---- */
 
-/* Spark records absolute addresses, and the folder may have been copied or mounted elsewhere
- * since. Then the part below it is known by its form: folders NAME=VALUE, and the file. */
+/* Returns the part of a path below the table's folder. Spark records absolute addresses, and the folder may have
+ * been copied or mounted elsewhere since. Then that part is known by its form: folders NAME=VALUE, and the file. */
 static struct text below_root(struct text path, const char *root)
 {
     const char *end = path.s + path.n, *slash = strrchr(root, '/');

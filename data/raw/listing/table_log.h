@@ -9,7 +9,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/status.h"
 
-/* A zeroed struct is an empty log. */
+/* The files that a table's log has added and removed so far. A zeroed struct is an empty log. */
 struct table_log {
     struct text_set paths; /* of all files that were ever added, relative to the table */
     bool *live;            /* [paths.n] */
@@ -19,10 +19,10 @@ struct table_log {
 };
 void table_log_close(struct table_log *log);
 
-/* These apply one file of a log: n bytes followed by a zero, which are overwritten. ST_DATA if
- * it is not valid. */
+/* Applies one commit of Delta Lake: n bytes followed by a zero, which are overwritten. ST_DATA if it is not valid. */
 enum status table_log_apply_delta(struct table_log *log, char *commit, size_t n, struct error *err) MUST_USE;
-/* `root` is the absolute path that the sink's folder has now. */
+/* Applies one batch of Spark's sink, with the rules of table_log_apply_delta(). `root` is the absolute path that the
+ * sink's folder has now. */
 enum status table_log_apply_spark(struct table_log *log, const char *root, char *batch, size_t n,
                                   struct error *err) MUST_USE;
 

@@ -11,7 +11,7 @@
 enum { DELTA, HUDI, PAIMON, ICEBERG, SPARK, N_FORMATS };
 enum { DELTA_DIGITS = 20, LOG_PATH = PATH_MAX + 64 };
 
-/* Delta Lake comes first, because such a table may also keep metadata for the others. */
+/* The known table formats. Delta Lake comes first, because such a table may also keep metadata for the others. */
 static const struct table_format formats[N_FORMATS] = {
     [DELTA] = {"a Delta Lake table", "_delta_log", true},
     [HUDI] = {"a Hudi table", ".hoodie", true},
@@ -33,7 +33,8 @@ static int list_log(const struct table_format *format, const char *root, struct 
     return storage_list(path, out);
 }
 
-/* Any folder may contain one that is called "schema" or "metadata". */
+/* Whether the folder is a table of this format. A subfolder called "schema" or "metadata" is not enough, since any
+ * folder may have one. */
 static bool has_format(const char *folder, const struct table_format *format)
 {
     if (format == &formats[PAIMON]) return storage_has(folder, "schema/schema-0");
@@ -75,8 +76,8 @@ static enum status apply(const struct table_format *format, const char *root, ui
     return st == ST_OK ? st : error_wrap(err, st, "%s", path);
 }
 
-/* Every file whose name begins with a version, such as a checkpoint, shows that this version
- * exists. */
+/* Applies all commits of a Delta Lake log, unless some are missing. Every file whose name begins with a version,
+ * such as a checkpoint, shows that this version exists. */
 static enum status read_delta(const char *root, const struct storage_folder *files, struct table_log *log,
                               struct error *err)
 {
@@ -93,7 +94,7 @@ static enum status read_delta(const char *root, const struct storage_folder *fil
     return ST_OK;
 }
 
-/* Batch N is the file N, or N.compact if it also repeats all batches before it. */
+/* Reads the log of Spark's sink. Batch N is the file N, or N.compact if it also repeats all batches before it. */
 static enum status read_spark(const char *root, const struct storage_folder *files, struct table_log *log,
                               struct error *err)
 {

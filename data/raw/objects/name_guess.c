@@ -14,7 +14,7 @@ enum { MOST_SERIES = 32, GUESSED_SERIES = 4, LONGEST_NUMBER = 18, TIME_DIGITS = 
 
 struct series {
     uint64_t shape;
-    const struct object_node *last, *before; /* by the value of their numbers */
+    const struct object_node *last, *before; /* the series' last two names, by their numbers */
 };
 
 static bool is_digit(char c)
@@ -108,7 +108,7 @@ static bool guess_time(const struct series *s, int steps, char out[GUESS_NAME])
 
 /* ---- numbers ---- */
 
-/* Each number goes on by `steps` times its last increase. With 0, the last number that has
+/* Guesses a name in which each number goes on by `steps` times its last increase. With 0, the last number that has
  * increased goes on by 1. */
 static bool guess_numbers(const struct series *s, int steps, char out[GUESS_NAME])
 {

@@ -12,8 +12,8 @@ struct name_guess {
     bool is_folder;
 };
 
-/* Names that differ only in their digits are a series, which goes on like its last two: as a
- * date and time, or as a number. Gives the likeliest guesses first, and none for random names. */
+/* Guesses the next names in a folder, the likeliest first, and returns their number; 0 for random names. Names that
+ * differ only in their digits are a series, which goes on like its last two: as a date and time, or as a number. */
 size_t name_guess(const struct object_folder *f, struct name_guess out[MOST_GUESSES]);
 
 #endif

@@ -13,7 +13,8 @@ void object_follower_change(enum object_follower from, enum object_follower to);
 /* Sets the function that tells whether this process was asked to stop. */
 void object_stop_when(bool (*stopping)(void));
 
-/* Calls request(arg, err) with that patience, unless the thread has set one of its own. */
+/* Calls request(arg, err), whose retries outlast any outage while a job follows a store, unless the thread has set a
+ * patience of its own. */
 enum status object_request(enum status (*request)(void *arg, struct error *err), void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -15,22 +15,22 @@
 enum {
     FETCHERS = 16,
     LARGEST_FETCH = 4 << 20,
-    LONGEST_WINDOW = 8 << 20, /* ahead of one reader */
-    WINDOW_GROWTH = 8,        /* times what it has read in order */
+    LONGEST_WINDOW = 8 << 20, /* the most bytes that are prefetched for one reader */
+    WINDOW_GROWTH = 8,        /* a reader prefetches so many times what it has read in order */
     MOST_AWAITED_BYTES = 256 << 20,
     MOST_AWAITED = 1024,
-    /* Bytes that have been read are kept for a while, because ranges share the header and their ends.
-     * There must be room for all ranges that one pass fetches ahead, or readers stall. */
+    /* The limits for bytes that have been read. They are kept for a while, because ranges share the header and their
+     * ends. There must be room for all ranges that one pass fetches ahead, or readers stall. */
     MOST_SPENT_BYTES = 96 << 20,
     MOST_SPENT = 512,
-    FORGOTTEN_SECONDS = 120 /* after which nobody seems to come for expected bytes */
+    FORGOTTEN_SECONDS = 120 /* prefetched bytes that stay unread so long are given up */
 };
 
 struct object {
     struct object *next;
     char *address;
     struct object_version version;
-    size_t refs;         /* readers and extents */
+    size_t refs;         /* the readers and extents that refer to the object */
     double confirmed_at; /* when the last request began that has found this version */
     bool is_confirming, has_changed;
 };
@@ -69,7 +69,7 @@ static uint64_t least(uint64_t a, uint64_t b)
 
 /* ---- objects ---- */
 
-/* NULL when memory is short. */
+/* Finds or adds the record of an object's version, and takes a reference. NULL when memory is short. */
 static struct object *hold_object(const char *address, const struct object_version *version)
 {
     struct object *o = all.objects;
@@ -185,7 +185,8 @@ static bool is_being_fetched(const struct object *o)
     return e;
 }
 
-/* A reader that needs the bytes of a failed fetch asks for them again, and gets the error. */
+/* The thread that fetches queued extents. A reader that needs the bytes of a failed fetch asks for them again, and
+ * gets the error. */
 static void *fetcher_main(void *unused)
 {
     pthread_mutex_lock(&all.lock);
@@ -206,7 +207,7 @@ static void *fetcher_main(void *unused)
     return unused;
 }
 
-/* Without a thread, the reader fetches its bytes itself. */
+/* Wakes a thread for a queued extent. Without a thread, the reader fetches its bytes itself. */
 static void wake_fetcher(void)
 {
     if (all.n_fetchers < FETCHERS)
@@ -267,7 +268,7 @@ static struct extent *extent_at(const struct object *o, uint64_t offset, uint64_
     return NULL;
 }
 
-/* NULL when memory is short. */
+/* Adds an extent for the bytes from begin to end. NULL when memory is short. */
 static struct extent *add_extent(struct object *o, uint64_t begin, uint64_t end, const struct object_reader *owner)
 {
     struct extent **at = &all.extents, *e = mem_alloc(sizeof *e);
@@ -341,7 +342,8 @@ void object_reader_limit(struct object_reader *r, uint64_t end)
     r->limit = end;
 }
 
-/* A look at a header, or at the lines around an offset, is too short to begin this. */
+/* Prefetches for a reader that reads in order. A read of a header, or of the lines around an offset, is too short to
+ * begin this. */
 static void read_ahead(struct object_reader *r, uint64_t offset, uint64_t end)
 {
     if (offset != r->run_end) r->run_begin = offset;
@@ -351,7 +353,7 @@ static void read_ahead(struct object_reader *r, uint64_t offset, uint64_t end)
     queue_missing(r->object, offset, end + window / 2, least(end + window, r->limit), r);
 }
 
-/* Afterwards the extent is confirmed, or has failed on another thread. */
+/* Fetches an extent or waits for it. Afterwards it is confirmed, or has failed on another thread. */
 static enum status await_extent(struct extent *e, struct error *err)
 {
     if (e->state == QUEUED) TRY(fetch(e, err));

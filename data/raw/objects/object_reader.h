@@ -22,11 +22,11 @@ void object_reader_close(struct object_reader *r);
 /* Reads n bytes, or fewer at the end. */
 enum status object_reader_read(struct object_reader *r, uint64_t offset, void *to, size_t n, size_t *got,
                                struct error *err) MUST_USE;
-/* Nothing from this offset on is fetched until it is read. */
+/* Ends prefetching at this offset. Later bytes are fetched only when they are read. */
 void object_reader_limit(struct object_reader *r, uint64_t end);
 
-/* Begins to fetch exactly these bytes, which some reader will want soon, unless much is waiting
- * to be read already. With n = 0 it only asks for the tag. A failure is left to that reader. */
+/* Prefetches exactly these bytes, which some reader will want soon, unless much is waiting to be read already. With
+ * n = 0 it only asks for the tag. A failure is left to that reader. */
 void object_expect(const char *address, uint64_t offset, uint64_t n);
 
 #endif

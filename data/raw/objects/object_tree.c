@@ -30,7 +30,7 @@ static int compare_name(struct text a, const char *b)
     return order ? order : -(b[a.n] != '\0');
 }
 
-/* Searches the first n children. Without a match *place is where it would be. */
+/* Finds a name among the first n children. Without a match *place is where it would be. */
 static struct object_node *child_of(const struct object_folder *f, size_t n, struct text name, size_t *place)
 {
     for (*place = 0; *place < n;) {
@@ -45,7 +45,8 @@ static struct object_node *child_of(const struct object_folder *f, size_t n, str
     return NULL;
 }
 
-/* The next two give NULL when memory is short. */
+/* Returns a node's list of children, and makes it if need be. Like the next function, it gives NULL when memory is
+ * short. */
 static struct object_folder *folder_of(struct object_node *node)
 {
     if (!node->folder) node->folder = mem_zeroed(1, sizeof *node->folder);
@@ -82,7 +83,7 @@ static struct text first_part(const char *address)
     return (struct text){address, (size_t)(end - address)};
 }
 
-/* Empty after the last one. */
+/* Returns the next name in an address, or an empty text after the last one. */
 static struct text next_part(struct text part)
 {
     do {
@@ -92,7 +93,8 @@ static struct text next_part(struct text part)
     return part;
 }
 
-/* Sets *is_settled if a listing above has shown whether there is such a node. */
+/* Returns the node of an address, or NULL. Sets *is_settled if a listing above has shown whether there is such a
+ * node. */
 static struct object_node *look_up(const char *address, bool *is_settled)
 {
     struct object_node *node = &top;
@@ -186,7 +188,7 @@ static size_t group_size(const struct remote_entry *e, const struct remote_entry
     return n;
 }
 
-/* A folder takes the place of the object with its name, which is harmless only if that is empty. */
+/* Warns that a folder takes the place of the object with its name, which is harmless only if that is empty. */
 static void warn_of_hidden_object(struct object_node *node, const struct answer *a, struct text path)
 {
     const size_t n = strlen(a->address) - (a->address[strlen(a->address) - 1] == '/');
@@ -210,7 +212,7 @@ static bool lists_object(const struct remote_listing *l, struct text path)
     return low < l->n && !compare_name(path, l->v[low].name) && l->v[low].info.bytes;
 }
 
-/* Takes entries whose first `skip` bytes name this folder. False when memory is short. */
+/* Adds a listing's entries, whose first `skip` bytes name this folder, to the tree. False when memory is short. */
 static bool take_entries(struct object_node *parent, const struct remote_entry *e, const struct remote_entry *end,
                          size_t skip, struct answer *a)
 {
@@ -279,7 +281,8 @@ enum status object_tree_list(const char *folder, bool deep, bool *changed, struc
     return st;
 }
 
-/* A missing object is an answer, and ST_NOINPUT from object_request() is not. */
+/* Asks the store about one object. A missing object gives ST_OK, because it is an answer, and ST_NOINPUT from
+ * object_request() is not. */
 static enum status request_stat(void *answer, struct error *err)
 {
     struct answer *a = answer;
@@ -289,7 +292,7 @@ static enum status request_stat(void *answer, struct error *err)
     return st == ST_NOINPUT ? ST_OK : st;
 }
 
-/* *out is a node that is no file if the object is missing. */
+/* Asks the store about an object, and updates its node. *out is a copy, which is no file if the object is missing. */
 static enum status stat_node(const char *address, struct object_node *out, bool *changed, struct error *err)
 {
     struct answer a = {.address = address};
@@ -321,8 +324,8 @@ enum status object_tree_stat(const char *address, struct object_version *out, bo
     return node.is_file ? ST_OK : error_set(err, ST_NOINPUT, "%s: there is no such object", address);
 }
 
-/* An address without a final slash means the object, if there is one with contents. The keys may not
- * allow the listing, so its failure is no error. A file system cannot have both. */
+/* Warns if an object hides a folder with its name. An address without a final slash means the object, if there is
+ * one with contents. The keys may not allow the listing, so its failure is no error. A file system cannot have both. */
 static void warn_of_hidden_folder(const char *address)
 {
     static const double PATIENCE_SECONDS = 1;
@@ -357,7 +360,7 @@ enum status object_tree_refresh(const char *address, bool deep, double since, st
     return ST_OK;
 }
 
-/* False if it is not known. */
+/* Gives what the tree knows of an address, without a request. False if it is not known. */
 static bool recall(const char *address, enum object_kind *kind, struct object_version *version)
 {
     bool is_settled = false;

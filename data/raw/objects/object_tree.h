@@ -12,16 +12,16 @@
 struct object_version {
     struct remote_info info; /* its tag counts only with `has_tag` */
     uint32_t rewrites;       /* seen replacements that kept the size and the second */
-    bool has_tag;            /* the store was asked for it; it may still be 0 */
+    bool has_tag;            /* the store was asked for the tag, which may still be 0 */
 };
 bool object_version_equal(const struct object_version *a, const struct object_version *b);
 
 enum object_kind { OBJECT_MISSING, OBJECT_FILE, OBJECT_FOLDER };
-/* *version is set for a file. */
+/* Finds whether an address is a file, a folder or missing. *version is set for a file. */
 enum status object_tree_find(const char *address, enum object_kind *kind, struct object_version *version,
                              struct error *err) MUST_USE;
 
-/* For an object that should exist, and that another worker may have listed later than this one.
+/* Gives the version of an object that should exist, and that another worker may have listed later than this one.
  * ST_NOINPUT if the store does not have it either. */
 enum status object_tree_file(const char *address, struct object_version *out, struct error *err) MUST_USE;
 /* As remote_checksum(), of the version that object_tree_file() gives. */
@@ -29,14 +29,14 @@ enum status object_tree_checksum(const char *address, struct object_version *ver
                                  struct error *err) MUST_USE;
 /* Whether object_tree_find() takes no request. */
 bool object_tree_knows(const char *address);
-/* Takes a folder that may not be listed for an empty one. */
+/* Records a folder as empty, because listing it is not allowed. */
 void object_tree_rule_out(const char *folder);
 
-/* The next two always ask the store, and set *changed if the answer was news. */
-/* ST_NOINPUT if there is no such object. */
+/* object_tree_stat() and object_tree_list() always ask the store, and set *changed if the answer was news. */
+/* Asks the store for an object's version. ST_NOINPUT if there is no such object. */
 enum status object_tree_stat(const char *address, struct object_version *out, bool *changed,
                              struct error *err) MUST_USE;
-/* With `deep` all that is below the folder is listed, at one request for REMOTE_PAGE objects. */
+/* Lists a folder in the store. With `deep` all that is below it is listed, at one request for REMOTE_PAGE objects. */
 enum status object_tree_list(const char *folder, bool deep, bool *changed, struct error *err) MUST_USE;
 /* Makes sure that an object, or the list of a folder, has been looked at since that time of
  * clock_seconds(). */
@@ -47,16 +47,16 @@ enum status object_tree_refresh(const char *address, bool deep, double since, st
 struct object_node {
     char *name;
     bool is_file, is_folder;       /* neither: it was looked for, and is not there */
-    bool is_reported;              /* a warning has said that it is both */
+    bool is_reported;              /* a warning has said that it is both file and folder */
     struct object_version version; /* of a file */
     double seen_at;                /* when the last request about it began */
     struct object_folder {
         struct object_node *v; /* sorted by strcmp() of the names */
         size_t n, capacity;
         double listed_at; /* 0: never, so other children may exist */
-    } * folder;           /* or NULL */
+    } * folder;           /* the node's children, or NULL */
 };
-/* Locks the tree and gives a node, or NULL. Nothing above may be called until it is unlocked. */
+/* Locks the tree and gives a node, or NULL. No other object_tree function may be called before object_tree_unlock(). */
 const struct object_node *object_tree_lock(const char *address);
 void object_tree_unlock(void);
 

@@ -11,11 +11,11 @@
 
 enum {
     SMALL_PAGES = 2,   /* a listing of so many pages is made as often as it is wanted */
-    MEDIUM_PAGES = 20, /* one of so many still fits into the requests of a minute */
+    MEDIUM_PAGES = 20, /* a listing of so many pages still fits into a minute's requests */
     NEWEST_FOLDERS = 8,
     TURNS = 6 /* one of so many steps goes to the folders that take turns */
 };
-/* 90 requests a minute for the steps. That leaves 30 for medium listings, of which the pause
+/* The pace of polling: 90 requests a minute for the steps. That leaves 30 for medium listings, of which the pause
  * allows one of 20 pages in a minute, or several smaller ones. */
 static const double SECONDS_PER_REQUEST = 60.0 / 88, SECONDS_PER_MEDIUM_PAGE = 6;
 static const double FULL_SECONDS_PER_PAGE = 0.9, LEAST_FULL_SECONDS = 300;
@@ -23,10 +23,10 @@ static const double FULL_SECONDS_PER_PAGE = 0.9, LEAST_FULL_SECONDS = 300;
 /* A folder below the prefix, or the prefix itself. */
 struct place {
     const char *address;
-    size_t parent; /* SIZE_MAX for the prefix */
+    size_t parent; /* the parent folder's index; SIZE_MAX for the prefix */
     size_t pages;
-    int64_t newest;   /* of its own objects */
-    bool is_unlisted; /* it is new */
+    int64_t newest;   /* the time of the folder's own newest object */
+    bool is_unlisted; /* the folder is new, and has never been listed */
     double weight;    /* how likely new objects are; 0: it takes turns */
     double listed_at;
 };
@@ -44,8 +44,8 @@ struct prefix_plan {
     bool is_file, is_surveyed, has_warned;
     size_t n_objects;
     uint64_t n_steps;
-    double full_at, medium_at; /* of the last such listing, and when the next may be made */
-    size_t turn;               /* the place that had the last one */
+    double full_at, medium_at; /* the times of the last full listing and the next medium one */
+    size_t turn;               /* the folder that had the last turn */
 
     struct arena arena; /* holds the addresses until the next survey */
     struct place *places;
@@ -120,14 +120,14 @@ static void add_place(struct prefix_plan *p, const struct object_node *node, con
     }
 }
 
-/* Of folders with equally new objects the later one counts as newer. */
+/* Whether folder a has a newer object than b. Of folders with equally new objects the later one counts as newer. */
 static bool is_newer(const struct place *a, const struct place *b)
 {
     return a->newest != b->newest ? a->newest > b->newest : a > b;
 }
 
-/* The folder with the newest object gets half of the weight. A new folder comes less often than a
- * new object, so the folders above get less. */
+/* Sets how likely new objects are in each folder. The one with the newest object gets half of the weight. A new
+ * folder comes less often than a new object, so the folders above get less. */
 static void weigh_places(struct prefix_plan *p)
 {
     const struct place *previous = NULL;
@@ -210,7 +210,8 @@ static bool list_new_folder(struct prefix_plan *p, struct prefix_step *out)
     return false;
 }
 
-/* Likely folders of medium size take turns, on requests of their own. */
+/* Plans the listing of a likely folder of medium size, if one is due. Such folders take turns, on requests of their
+ * own. */
 static bool list_medium_folder(struct prefix_plan *p, double now, struct prefix_step *out)
 {
     struct place *best = NULL;
@@ -225,7 +226,8 @@ static bool list_medium_folder(struct prefix_plan *p, double now, struct prefix_
     return set_step(out, STEP_LIST, best->address, 0);
 }
 
-/* Backwards, since late objects mostly belong to recent folders. */
+/* Plans the listing of the next unlikely folder. The turns go backwards, since late objects mostly belong to recent
+ * folders. */
 static bool take_turn(struct prefix_plan *p, struct prefix_step *out)
 {
     for (size_t i = 0; i < p->n_places; i++) {

@@ -20,11 +20,11 @@ struct prefix_step {
 };
 
 struct prefix_plan;
-/* The prefix has just been listed in full. NULL when memory is short. */
+/* Makes the plan for a prefix that has just been listed in full. NULL when memory is short. */
 struct prefix_plan *prefix_plan_create(const char *prefix, double now);
 void prefix_plan_destroy(struct prefix_plan *p);
 
-/* `changed` says whether the last step has found something. */
+/* Chooses the next request. `changed` says whether the last one has found something. */
 void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct prefix_step *out);
 
 #endif

@@ -12,7 +12,7 @@
 #include "common/base/work.h"
 #include "data/raw/objects/prefix_plan.h"
 
-/* A shorter outage is only a matter of retries. */
+/* How long a request is retried before the watch reports an outage. */
 static const double PATIENCE_SECONDS = 10;
 
 struct prefix_watch {

@@ -101,7 +101,8 @@ static bool check_offsets(struct arrow_column *c, size_t bytes, size_t limit)
     return ordered && last - c->base <= limit;
 }
 
-/* A quick test for the usual dictionary, in which the indices of nulls are in range too. */
+/* Whether all indices are below the limit: a quick test for the usual dictionary, in which the indices of nulls are
+ * in range too. */
 static bool all_below(const struct arrow_column *c, size_t limit)
 {
     uint32_t most = 0;

@@ -51,9 +51,9 @@ struct arrow_column {
     size_t width; /* bytes of a value or an offset; items of a fixed list */
     int scale;    /* decimal digits after the point, of decimals and of seconds */
     bool zoned;   /* a timestamp is an instant, not a local time */
-    bool ascii;   /* all strings are */
+    bool ascii;   /* all the column's strings are ASCII */
     size_t n, first_bit;
-    const uint8_t *valid; /* NULL if there are no nulls */
+    const uint8_t *valid; /* the validity bitmap; NULL if there are no nulls */
     const char *values, *data;
     uint64_t base; /* the first offset */
     struct text name, format;
@@ -62,15 +62,15 @@ struct arrow_column {
     size_t n_children;
 };
 
-/* A zeroed struct is ready for parsing. */
+/* The columns of a record batch. A zeroed struct is ready for parsing. */
 struct arrow_batch {
     struct arrow_column *columns; /* the root is the first */
     size_t n, capacity;
     bool from_frame;
 };
 
-/* Checks all sizes, offsets and indices, so that the functions below need no checks.
- * ST_DATA if the bytes are not a batch. The result points into them. */
+/* Parses a batch, and checks all sizes, offsets and indices, so that the accessors need no checks. ST_DATA if the
+ * bytes are not a batch. The result points into them. */
 enum status arrow_batch_parse(struct arrow_batch *b, struct text bytes, struct error *err) MUST_USE;
 void arrow_batch_close(struct arrow_batch *b);
 

@@ -9,7 +9,7 @@ enum { DECIMAL_BYTES = 192, NANOSECONDS = 1000000000 }; /* a decimal has up to 7
 
 static const struct datum missing = {DATUM_MISSING};
 
-/* `s` is NULL if memory was short. */
+/* Makes a datum of a string. `s` is NULL if memory was short, which gives a missing value. */
 static struct datum of_string(enum datum_kind kind, const char *s)
 {
     return s ? (struct datum){kind, strlen(s), .s = s} : missing;
@@ -22,7 +22,8 @@ static bool is_typed(const struct arrow_reading *r)
 
 /* ---- numbers ---- */
 
-/* Stored models have a large float as the integer that it equals, and with data.values: as_written a whole one as 5.0. */
+/* Makes a datum of a float. Stored models have a large float as the integer that it equals, and with data.values:
+ * as_written a whole one as 5.0. */
 static struct datum of_float(const struct arrow_reading *r, struct arrow_value v)
 {
     const size_t width = v.column->width;
@@ -106,7 +107,7 @@ static struct datum of_time(const struct arrow_reading *r, struct arrow_value v)
     return (struct datum){kind, (size_t)(ticks * (NANOSECONDS / per_second(c))), .i = seconds};
 }
 
-/* A time of day is a text, whose hour may be 24. */
+/* Gives a time of day as a text, whose hour may be 24. */
 static struct datum of_clock(const struct arrow_reading *r, struct arrow_value v)
 {
     char buf[VALUES_ID];
@@ -153,7 +154,8 @@ static struct datum of_text(struct arrow_reading *r, struct text t, bool is_asci
 
 /* ---- nested values ---- */
 
-/* Dictionaries can make a value much larger than its batch, so this counts the memory of n items. */
+/* Allocates n items, or gives NULL once the value exceeds DATUM_TEXT_LIMIT. Dictionaries can make a value much
+ * larger than its batch. */
 static struct datum *take_items(struct arrow_reading *r, size_t n)
 {
     r->bytes += n < DATUM_TEXT_LIMIT ? 2 * n : DATUM_TEXT_LIMIT + 1;

@@ -10,12 +10,12 @@ struct arrow_reading {
     struct arena *arena; /* holds the results, and remembers a failure */
     bool from_frame;     /* values are read as mtps_infer sends them: 1 for true, 5 for 5.0, and a date for midnight */
     bool has_weights;    /* the value holds ids with weights, so a struct's null members are absent */
-    /* These two are results, which the caller clears. */
-    size_t bytes;    /* that the lists would at least have as texts */
-    const char *why; /* makes the row a bad one, or is NULL */
+    /* `bytes` and `why` are results, which the caller clears. */
+    size_t bytes;    /* the least size that the lists would have as texts */
+    const char *why; /* why the row is a bad one, or NULL */
 };
 
-/* A struct becomes a map. Types that a datum lacks, such as a UUID, become texts. */
+/* Reads a value as a datum. A struct becomes a map. Types that a datum lacks, such as a UUID, become texts. */
 struct datum arrow_datum(struct arrow_reading *r, struct arrow_value v);
 
 #endif

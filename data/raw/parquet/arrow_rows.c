@@ -25,7 +25,7 @@ struct plain_column {
     const struct arrow_column *column;
     const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
     const char *values;  /* numbers, or the offsets of strings */
-    size_t width;        /* of one of them */
+    size_t width;        /* bytes of one number or offset */
     const char *data;
     uint64_t base;
     struct raw_field *field;
@@ -42,7 +42,7 @@ struct arrow_rows {
     /* The batch's columns whose members differ from row to row. */
     struct varying_column {
         const struct arrow_column *column;
-        size_t name; /* index into outer */
+        size_t name; /* the column's index into `outer` */
     } * varying;
     size_t n_varying, varying_capacity;
     /* The cells by their kind in the current batch; each array is [cells.names.n]. */
@@ -291,7 +291,7 @@ static bool find_keys(struct arrow_rows *r, struct cell *cell, const struct arro
     return true;
 }
 
-/* Returns false if the cell needs the general path. */
+/* Registers a cell for the fast path of plain columns. Returns false if it needs the general path. */
 static bool add_plain(struct arrow_rows *r, size_t index)
 {
     struct cell *cell = &r->v[index];
@@ -419,7 +419,8 @@ static struct arrow_value value_in_row(const struct arrow_column *c, size_t row)
     return arrow_at(c, row);
 }
 
-/* A row reads too many buffers side by side for the processor to notice their order. */
+/* How far ahead each buffer is prefetched. A row reads too many buffers side by side for the processor to notice
+ * their order. */
 enum { PREFETCH_BYTES = 128 };
 
 static void put_strings(struct arrow_rows *r, size_t row)
@@ -451,7 +452,7 @@ static void put_keys(struct arrow_rows *r, size_t row)
     }
 }
 
-/* Nulls follow no pattern, so this has no branch. */
+/* Sets the field of a number, or makes it missing. Nulls follow no pattern, so this has no branch. */
 static void set_number(const struct plain_column *p, enum datum_kind kind, bool is_there)
 {
     const struct datum *const typed[] = {NULL, &p->room->datum};

@@ -16,10 +16,10 @@ void arrow_rows_destroy(struct arrow_rows *r);
 /* Finds the wanted columns in a batch, which is borrowed. ST_DATA if one occurs twice or
  * has a type that is not supported. */
 enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batch, struct error *err) MUST_USE;
-/* Returns a wanted column that this batch lacks and that cannot be a map's key, or NULL. */
+/* Returns a wanted column that the bound batch lacks and that cannot be a map's key, or NULL. */
 const char *arrow_rows_absent(const struct arrow_rows *r);
-/* Reads a row of that batch. The fields are valid until the next call. For a bad row they
- * are NULL, and *fault says why. */
+/* Reads a row of the batch of arrow_rows_bind(). The fields are valid until the next call. For a bad row they are
+ * NULL, and *fault says why. */
 enum status arrow_rows_get(struct arrow_rows *r, size_t row, const struct raw_field **fields, struct raw_fault *fault,
                            struct error *err) MUST_USE;
 

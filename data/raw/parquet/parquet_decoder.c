@@ -16,7 +16,8 @@
 #include "common/base/os/memory_use.h"
 #include "common/base/text/raw_text.h"
 
-/* The current folder holds data, so no module is imported from it. */
+/* The Python code that loads the decoder from standard input. The current folder holds data, so no module is
+ * imported from it. */
 static const char bootstrap[] = "# the Parquet decoder of mtps\n"
                                 "import sys\n"
                                 "sys.path[:] = filter(None, sys.path)\n"
@@ -33,12 +34,12 @@ struct parquet_connection {
     bool answering, broken;
 };
 
-/* Importing the library takes longer than reading most files, so a process has only one
- * decoder, whatever its configurations. */
+/* The process's only decoder, whatever its configurations. Importing the library takes longer than reading most
+ * files. */
 static struct {
     pthread_mutex_t lock;
     pid_t pid;
-    int control;                     /* -1: it is not running */
+    int control;                     /* the socket to the decoder; -1 if it is not running */
     struct parquet_connection *idle; /* a connection without a request, or NULL */
     bool stops_at_exit;
     size_t busy, most_busy;   /* connections with a request */

@@ -29,7 +29,7 @@
 #include "common/base/text/text.h"
 
 enum parquet_message_kind {
-    MESSAGE_BATCH = 1, /* arrow_batch.h */
+    MESSAGE_BATCH = 1, /* a record batch (arrow_batch.h) */
     MESSAGE_END,
     MESSAGE_ERROR,  /* a line of text */
     MESSAGE_GROUPS, /* the rows before the first group, then a parquet_group for each */
@@ -40,7 +40,7 @@ enum { MESSAGE_FROM_FRAME = 1 };
 
 struct parquet_message {
     uint32_t kind, flags;
-    uint64_t bytes; /* that follow */
+    uint64_t bytes; /* the size of the body that follows */
 };
 
 struct parquet_group {
@@ -71,7 +71,7 @@ void parquet_decoder_drop(struct parquet_connection *c);
 struct parquet_memory {
     uint64_t library;    /* bytes of the first process, which the others share */
     uint64_t connection; /* the most bytes that a connection's process has added */
-    size_t connections;  /* the most that were open at once */
+    size_t connections;  /* the most connections that were open at once */
 };
 struct parquet_memory parquet_decoder_memory(void);
 

@@ -26,7 +26,7 @@ static enum status check_unchanged(const struct parquet_file *f, struct error *e
     return source_guard_check(&f->guard, f->path, err);
 }
 
-/* A file that is being overwritten also looks damaged. */
+/* Reports a damaged file, unless it has changed: a file that is being overwritten also looks damaged. */
 static enum status damaged(const struct parquet_file *f, struct text why, struct error *err)
 {
     char shown[1024];

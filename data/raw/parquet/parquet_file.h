@@ -19,7 +19,7 @@ bool parquet_file_has_magic(const char *head, size_t n);
 
 struct parquet_selection {
     uint64_t begin, end;        /* row groups; `end` may be beyond the last one */
-    const char *const *columns; /* [n_columns] at least these are in the batches */
+    const char *const *columns; /* [n_columns] the batches have at least these columns */
     size_t n_columns;
     bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
     bool only_groups; /* no batches are wanted */
@@ -27,31 +27,31 @@ struct parquet_selection {
     uint64_t sample;
 };
 
-/* A zeroed struct is closed. It keeps its memory from file to file. */
+/* A reader of one file's batches. A zeroed struct is closed. It keeps its memory from file to file. */
 struct parquet_file {
-    struct parquet_group *groups; /* [n_groups] that were selected; none for a sample */
+    struct parquet_group *groups; /* [n_groups] the selected row groups; none for a sample */
     size_t n_groups;
-    uint64_t rows_before, rows; /* of these groups */
+    uint64_t rows_before, rows; /* the rows before the selected groups, and in them */
     struct source_guard guard;
 
     /* private */
     const char *path; /* NULL: no file is open */
     struct source_input input;
-    struct parquet_sparse sparse; /* of an object */
+    struct parquet_sparse sparse; /* the local copy of an object's needed parts */
     struct parquet_connection *connection;
     bool is_frame, ended;
     size_t next_group, groups_capacity;
     uint64_t rows_read, sample;
-    const char *message; /* the bytes of the last one */
+    const char *message; /* the bytes of the last message */
     char *buffer;        /* for what is read from the file itself */
     size_t buffer_capacity;
     struct arrow_batch batch;
 };
 
-/* Leaves the previous file, if there is one. The path is borrowed. */
+/* Opens a file, and leaves the previous one, if there is one. The path is borrowed. */
 enum status parquet_file_open(struct parquet_file *f, const char *path, const struct parquet_selection *selection,
                               struct error *err) MUST_USE;
-/* The batch is valid until the next call. It is NULL at the end. */
+/* Gives the next batch, which is valid until the next call, or NULL at the end. */
 enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch **batch, struct error *err) MUST_USE;
 /* Hashes the bytes of the selected row groups and the footer. For an object, its checksum
  * stands for them. */

@@ -12,7 +12,7 @@
 
 enum {
     MAGIC = 4,
-    HEAD = 8,    /* tells Parquet from other files */
+    HEAD = 8,    /* the first bytes, which tell Parquet from other files */
     TRAILER = 8, /* the footer's length and the magic number */
     BLOCK = 256 << 10
 };

@@ -9,7 +9,7 @@
 
 struct parquet_sparse {
     int fd;
-    uint64_t footer; /* the offset at which it begins */
+    uint64_t footer; /* the offset at which the footer begins */
 };
 
 /* Makes the file with the footer. The caller closes out->fd, unless that is -1. */

@@ -10,10 +10,10 @@
 #include "data/raw/parquet/parquet_file.h"
 
 enum {
-    SPREAD_FILES = 48, /* whose names are read, evenly spaced ... */
-    LAST_FILES = 16,   /* ... and at the end, where new columns appear */
+    SPREAD_FILES = 48, /* evenly spaced files whose column names are read */
+    LAST_FILES = 16,   /* last files whose names are read, since new columns appear there */
     KEYS_FROM_ROWS = 10000,
-    KEYS_FROM_LATER_ROWS = 256 /* of each further file */
+    KEYS_FROM_LATER_ROWS = 256 /* rows of each further file that are sampled for map keys */
 };
 
 struct parquet_rows {
@@ -22,7 +22,7 @@ struct parquet_rows {
     struct arrow_rows *rows;
     const char *path;
     const struct arrow_column *root; /* of the current batch */
-    size_t next, n;                  /* its rows */
+    size_t next, n;                  /* the batch's next row, and its number of rows */
     uint64_t given;                  /* rows of the range so far, including bad ones */
 };
 
@@ -35,7 +35,7 @@ static enum status open_groups(struct parquet_file *f, const char *path, const s
     return parquet_file_open(f, path, &groups, err);
 }
 
-/* A range ends with the row group that brings it nearest to the size. */
+/* Splits a file into ranges of about `size` bytes. A range ends with the row group that brings it nearest to that. */
 static enum status add_ranges(const struct parquet_file *f, const struct raw_range *whole, uint64_t size,
                               struct raw_range_list *out, struct error *err)
 {
@@ -75,7 +75,7 @@ static enum status hash(const struct raw_form *form UNUSED, const char *path, co
     return st;
 }
 
-/* Only the decoder knows where the columns are. */
+/* Prefetches only the ends of the file, since only the decoder knows where the columns are. */
 static void expect(const char *path, UNUSED const struct raw_range *range, UNUSED uint64_t bytes)
 {
     parquet_sparse_expect(path);
@@ -157,8 +157,8 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
     return parquet_file_open(&r->file, path, &wanted, err);
 }
 
-/* A column may have been added on a later day, but also renamed. One line is enough for a
- * process, however many files and threads it has. */
+/* Warns of a wanted column that the file lacks. It may have been added on a later day, but also renamed. One line is
+ * enough for a process, however many files and threads it has. */
 static void warn_of_absent_column(const struct parquet_rows *r)
 {
     const char *name = arrow_rows_absent(r->rows);
@@ -167,7 +167,7 @@ static void warn_of_absent_column(const struct parquet_rows *r)
                   WARNED_PATH " has no column '%s': its values are missing in all rows without it", name);
 }
 
-/* Afterwards r->n is 0 only at the end of the range. */
+/* Reads and binds the next batch with rows. Afterwards r->n is 0 only at the end of the range. */
 static enum status next_batch(struct parquet_rows *r, struct error *err)
 {
     const struct arrow_batch *batch;

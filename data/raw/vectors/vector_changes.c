@@ -1,5 +1,5 @@
-/* One encoder gives slightly different numbers on other hardware or in half precision, so
- * only a distance can tell it from another one. */
+/* Compares vectors by the distance of their sketches. One encoder gives slightly different numbers on other hardware
+ * or in half precision, so only a distance can tell it from another one. */
 #include "data/raw/vectors/vector_changes.h"
 
 #include "common/base/hash.h"

@@ -4,8 +4,8 @@
 
 #include "data/raw/vectors/vector_reader.h"
 
-/* Stands for a row, so that a whole table can be compared in little memory. That of "no
- * vector" is all zeros. */
+/* A sketch is a small summary of a row, so that a whole table can be compared in little memory. That of "no vector"
+ * is all zeros. */
 enum { VECTOR_SKETCH_SUMS = 8 };
 struct vector_sketch {
     uint64_t hash;
@@ -13,19 +13,19 @@ struct vector_sketch {
 };
 struct vector_sketch vector_sketch_of(const float *row, size_t dim);
 
-/* Numbers of ids. */
+/* The numbers of ids by how their vectors have changed. */
 struct vector_counts {
     uint64_t added, changed, same;
-    uint64_t empty;   /* that the files list without a vector */
-    uint64_t removed; /* that had a vector, and have none now */
-    uint64_t unlike;  /* of the changed ones: they differ by more than rounding explains */
+    uint64_t empty;   /* ids that the files list without a vector */
+    uint64_t removed; /* ids that had a vector, and have none now */
+    uint64_t unlike;  /* changed ids that differ by more than rounding explains */
 };
 
 /* Counts one id, and returns whether its row must be replaced. */
 bool vector_counts_note(struct vector_counts *c, struct vector_sketch stored, struct vector_sketch read);
 void vector_counts_add(struct vector_counts *to, const struct vector_counts *more);
 
-/* ST_MISMATCH if most of the known ids have got unlike vectors. Unless the files are the
+/* Detects a new encoder: ST_MISMATCH if most of the known ids have got unlike vectors. Unless the files are the
  * whole table, a few such ids are taken for corrections. */
 enum status vector_counts_check(const struct vector_counts *c, const struct vector_source *source, bool is_whole,
                                 struct error *err) MUST_USE;

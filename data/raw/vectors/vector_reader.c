@@ -1,4 +1,5 @@
-/* The columns that are read are the key, the vector, and then the inputs of `where`. */
+/* Reads vectors from a side table. The columns that are read are the key, the vector, and then the inputs of
+ * `where`. */
 #include "data/raw/vectors/vector_reader.h"
 
 #include <float.h>
@@ -40,10 +41,10 @@ struct reading {
 
     struct dropped_keys dropped;
     struct key_set seen;
-    const char *file;            /* that is being read */
+    const char *file;            /* the file that is being read */
     size_t n_of_others;          /* the first keys of `seen`, which come from other files */
     struct pending_row *pending; /* [batch.n] in the order of the files */
-    float *rows;                 /* that they point to */
+    float *rows;                 /* the vectors that `pending` points to */
     struct vector_batch batch;
     struct arena arena;
 };
@@ -86,7 +87,7 @@ static enum status open_files(struct reading *r, struct error *err)
     return raw_reader_open(&r->wanted, &r->bad, &r->reader, err);
 }
 
-/* As in any side table, a row on which `where` cannot be computed is a bad one. */
+/* Evaluates `where` for a row. As in any side table, a row on which that fails is a bad one. */
 static enum status is_wanted(struct reading *r, const struct raw_field *fields, bool *wanted, struct error *err)
 {
     *wanted = fields[KEY_FIELD].n > 0;
@@ -225,7 +226,7 @@ enum status vector_read_mean(struct vector_source source, float *mean, struct er
     if (!sum.v) return mem_error(err, "vectors", cfg->dim * sizeof *sum.v);
     source.mean = NULL;
     const enum status st = vector_read(&source, add_to_sum, &sum, err);
-    /* A single vector would lose all of itself. */
+    /* Centring a single vector would leave nothing of it. */
     for (size_t j = 0; j < cfg->dim; j++) mean[j] = sum.n > 1 ? (float)(sum.v[j] / (double)sum.n) : 0;
     if (cfg->dtype == ROWS_BF16) bfloat16_round(cfg->dim, mean);
     /* Zeros are not stored, and later files would then get another mean. */

@@ -5,10 +5,10 @@
 
 #include "data/feature/vector_tables.h"
 
-/* Everything is borrowed. */
+/* Where the rows of one table of vectors come from. Everything is borrowed. */
 struct vector_source {
     const struct schema *schema;
-    size_t table; /* of the schema */
+    size_t table; /* the table's index in the schema */
     const struct join_cfg *files;
     const float *mean; /* [dim] of a centred table; NULL gives the vectors as they are written */
     /* Whether `mtps forget` has erased the id with this hash_id() from the column. May be NULL. */
@@ -22,10 +22,11 @@ struct vector_batch {
     uint64_t *keys;
     float *rows; /* [n, dim]; zeros for an id without a vector */
 };
-enum { VECTOR_BATCH_ROWS = 1024 }; /* at most */
+enum { VECTOR_BATCH_ROWS = 1024 }; /* the most rows of a batch */
 typedef enum status vector_visitor(void *arg, const struct vector_batch *batch, struct error *err);
 
-/* ST_DATA, with the file, the row and the id, for a bad vector or an id that appears twice. */
+/* Visits all rows of the files, in batches. ST_DATA, with the file, the row and the id, for a bad vector or an id
+ * that appears twice. */
 enum status vector_read(const struct vector_source *source, vector_visitor *visit, void *arg,
                         struct error *err) MUST_USE;
 
