@@ -14,8 +14,8 @@
 enum status bundle_cells_read(const struct schema *schema, struct raw_join_spec spec, const bool *is_plain,
                               struct bad_rows *bad, struct raw_join **out, struct error *err) MUST_USE;
 
-/* Whether a column of the table that it has read has nulls, and no text is missing for all its readers. The bundle
- * then has the empty text there, which some feature takes for a value. */
+/* Whether a column of a table from bundle_cells_read() has nulls, and no text is missing for all its readers. The
+ * bundle then has the empty text there, which some feature takes for a value. */
 bool bundle_cells_lose_nulls(const struct schema *schema, const struct raw_join_spec *spec, const bool *is_plain,
                              const struct raw_join *table, size_t column);
 

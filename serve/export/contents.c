@@ -1,4 +1,5 @@
-/* Everything but the embedding rows is in memory, and goes into the plan with its data. */
+/* Plans and writes the sections of a bundle. Everything but the embedding rows is in memory, and goes into the plan
+ * with its data. */
 #include "serve/export/contents.h"
 
 #include <stdio.h>
@@ -33,7 +34,7 @@ static const char *side_section(const struct side_contents *s, const char *array
     return name;
 }
 
-/* The cells of a row lie one after another. */
+/* Returns the bytes of all cells of a row, which lie one after another. */
 static struct text cells_of(const struct side_table *t, size_t row)
 {
     uint64_t begin = side_table_offset(t, row * t->stride);
@@ -102,7 +103,7 @@ static enum status plan_all(struct bundle_plan *p, const struct contents *c, str
     return c->rows ? table_write_plan(c->rows, p, err) : ST_OK;
 }
 
-/* The rows go to the file in the order of their keys, straight from where they lie. */
+/* Writes the rows of a side table in the order of their keys, straight from where they lie. */
 static enum status stream_side(const struct side_contents *s, struct bundle_writer *w, struct error *err)
 {
     const struct side_table *t = s->table;

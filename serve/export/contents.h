@@ -8,7 +8,8 @@
 #include "serve/export/packed_write.h"
 #include "serve/export/table_write.h"
 
-/* Arrays of the state that serving does not need are left out. */
+/* The named arrays of a checkpoint that go into a bundle. Arrays of the state that serving does not need are left
+ * out. */
 struct dense_arrays {
     const struct named_array *state, *tensors;
     size_t n_state, n_tensors;
@@ -24,25 +25,25 @@ struct side_contents {
 
 /* A copy of the catalogue, as serve/infer/recommend/loaded_catalogue.h describes it. */
 struct catalogue_contents {
-    size_t n, n_columns; /* without columns, there is none */
-    uint32_t *counts;    /* [n] */
-    float *lately;       /* [n]; NULL if the checkpoint has no latest rows */
-    uint64_t *offsets;   /* [n * n_columns + 1] */
+    size_t n, n_columns; /* 0 columns: there is no catalogue */
+    uint32_t *counts;    /* [n] the number of each item's rows */
+    float *lately;       /* [n] the weight of its latest rows; NULL if the checkpoint has none */
+    uint64_t *offsets;   /* [n * n_columns + 1] where each cell begins in `bytes` */
     uint32_t *places;    /* [n] if these are only the changed rows, and else NULL */
     uint64_t *erased;    /* [n_erased] */
     size_t n_erased;
     struct buffer bytes;
-    struct json_t *member; /* of the header */
+    struct json_t *member; /* the catalogue's member of the header */
     struct arena arena;
 };
 
 struct contents {
     const char *head; /* members of the header as JSON, without braces */
-    bool shares;      /* it is a part, or needs other files */
+    bool shares;      /* the file is a part, or needs other files */
     struct dense_arrays dense;
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;
-    const struct table_source *rows; /* or NULL */
+    const struct table_source *rows; /* the embedding rows, or NULL */
     const struct packed_source *packed;
     const double *counters_until;               /* of a bundle with counters, else NULL */
     const struct catalogue_contents *catalogue; /* or NULL */

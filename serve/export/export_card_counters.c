@@ -66,7 +66,7 @@ static void put_counter(struct buffer *b, const struct counter_cfg *c)
         buffer_puts(b, " | never |\n");
 }
 
-/* Those with states in the bundle, or the others. Nothing is written if there is none. */
+/* Writes a table of the counters with states in the bundle, or of the others. Nothing is written if there is none. */
 static void put_table(struct buffer *b, const struct export *e, const struct mtps_model *m, bool with_states,
                       const char *introduction)
 {
@@ -83,7 +83,7 @@ static void put_table(struct buffer *b, const struct export *e, const struct mtp
     }
 }
 
-/* The columns that the counters read in these roles, without those that the bundle provides. */
+/* Lists the columns that the counters read in these roles, without those that the bundle provides. */
 static void put_columns(struct buffer *b, const struct export *e, unsigned roles)
 {
     const struct export_counters *c = &e->counters;

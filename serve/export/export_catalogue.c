@@ -84,7 +84,7 @@ static void choose_columns(struct export *e, const struct catalogue *from, size_
     }
 }
 
-/* The bundle takes its items from the side table, which may still list these. */
+/* Copies the marks of erased items, if the bundle takes its items from the side table, which may still list them. */
 static void copy_erased(struct export *e, const struct catalogue *from)
 {
     struct catalogue_contents *c = &e->catalogue;
@@ -123,7 +123,8 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 
-/* A rest cannot be divided, so one with a row after --counters-before is left out whole. */
+/* Whether the bundle gets this part of the catalogue from catalogue_rest(). Such a part cannot be divided, so one
+ * with a row after --counters-before is left out whole. */
 static bool takes_rest(const struct export *e, const struct catalogue *from, enum rest_kind kind)
 {
     const struct catalogue *rest = catalogue_rest(from, kind);

@@ -23,7 +23,7 @@
 #include "serve/export/packing_team.h"
 #include "serve/infer/packed_states.h"
 
-/* Those of data.counters, and the one that retrieve.seen may add. */
+/* The most counters: those of data.counters, and the one that retrieve.seen may add. */
 enum { MOST_COUNTERS = 256 + 1 };
 /* States of so many bytes are packed. Fewer are quickly sorted into tables that need no decoding. */
 enum { PACKED_BYTES = 32 << 20 };
@@ -57,8 +57,8 @@ static bool filters_may_read(const struct export *e, const struct counter_cfg *c
     return c->of.n > 0 && owner_in_training(e, c->name) == COLUMN_OF_COUNTER;
 }
 
-/* If the files had a counter's column, training has read that, and mtps cannot vouch that it would
- * compute the same values. */
+/* Chooses the counters whose states the bundle gets. If the files had a counter's column, training has read that,
+ * and mtps cannot vouch that it would compute the same values. */
 static void choose_counters(struct export *e)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -143,7 +143,8 @@ static bool differs_from_column(const struct export *e, const char *counter)
     return differs;
 }
 
-/* Of those counters, names the ones that training has computed. For the others, the files had a column. */
+/* Names in the header the counters with differs_from_column() that training has computed. For the others, the files
+ * had a column. */
 static void put_computed(const struct export *e, struct header_members *h)
 {
     const struct data_cfg *data = &e->settings->data;
@@ -223,9 +224,9 @@ static bool is_split_by_time(const struct export *e, const struct data_cfg *data
     return !isnan(e->counters.split);
 }
 
-/* Counters take in all rows of a file, whatever `where` selects. If that is what holds the rows of
- * data.eval back from training, *before becomes the time that divides the two. Without such a time,
- * *out becomes the condition for the training and validation rows. */
+/* Keeps the rows of data.eval out of the counters, which take in all rows of a file, whatever `where` selects. If
+ * `where` is what holds those rows back from training, *before becomes the time that divides the two. Without such a
+ * time, *out becomes the condition for the training and validation rows. */
 static enum status find_earlier_rows(const struct export *e, const struct data_cfg *data, double *before,
                                      struct text_cfg *out, struct error *err)
 {
@@ -241,7 +242,7 @@ static enum status find_earlier_rows(const struct export *e, const struct data_c
     return arena_status(e->settings->arena, "counters", err);
 }
 
-/* Such rows may be real, so only the user can leave them out. */
+/* Warns of a few rows whose times lie far ahead of the log. They may be real, so only the user can leave them out. */
 static void warn_of_rows_ahead(const struct export *e, double usual_end)
 {
     bool fades = false;
@@ -270,10 +271,11 @@ struct counted_rows {
     double before;
     size_t which[MOST_COUNTERS], n;
     bool packs;
-    const struct packing_team *team; /* which helps with that, or NULL */
+    const struct packing_team *team; /* the workers that help with packing, or NULL */
 };
 
-/* Evaluation files that go on from the training files are the newest part of the same log. */
+/* Chooses the sources that the counters take in. Evaluation files that go on from the training files are the newest
+ * part of the same log. */
 static enum status choose_rows(const struct export *e, const struct data_cfg *data, struct counted_rows *r,
                                struct error *err)
 {
@@ -289,7 +291,8 @@ static enum status choose_rows(const struct export *e, const struct data_cfg *da
     return find_earlier_rows(e, data, &r->before, &r->where, err);
 }
 
-/* Groups that are known by their keys lack the names by which packed ones are found. */
+/* Whether the states are written in the packed form. Groups that are known only by their keys cannot be, since they
+ * lack the names by which packed ones are found. */
 static bool are_packed(const struct export *e, struct text snapshots, const struct mtps_model *like)
 {
     uint64_t bytes = 0;
@@ -320,8 +323,8 @@ static enum status list_priors(const struct counter_keeper *k, struct file_listi
     return ST_OK;
 }
 
-/* A checkpoint's blocks cannot simply be copied: they have marks, more pending events than a server should fold
- * in each request, and counters that the model does not read. */
+/* Computes the packed states. A checkpoint's blocks cannot simply be copied: they have marks, more pending events
+ * than a server should fold in each request, and counters that the model does not read. */
 static enum status count_packed(struct finished_counts_states spec, const struct packing_team *team,
                                 struct file_listing *l, struct snapshot_times *times, struct error *err)
 {

@@ -5,8 +5,8 @@
 #include "serve/export/export_impl.h"
 
 enum {
-    ROWS_PER_FREQUENT_ROW = 8, /* at least */
-    LEAST_LEAD = 3,            /* of their mean count over that of the others, or the copy is no use */
+    ROWS_PER_FREQUENT_ROW = 8, /* at most one in so many rows is copied */
+    LEAST_LEAD = 3,            /* the least ratio of their mean count to the others', or no copy */
     LEVEL_BITS = 4,
     LEVELS = 64 << LEVEL_BITS
 };
@@ -17,7 +17,7 @@ struct count_level {
     double sum;
 };
 
-/* Each count below 32 has a level of its own, and each doubling above has 16. */
+/* Returns the level of a count. Each count below 32 has a level of its own, and each doubling above has 16. */
 static size_t level_of(uint64_t count)
 {
     size_t shift = 0;
@@ -79,7 +79,7 @@ enum status export_choose_frequent(struct export *e, struct error *err)
     e->frequent = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent);
     e->frequent_count = mem_zeroed(e->kinds->n + 1, sizeof *e->frequent_count);
     if (!e->frequent || !e->frequent_count) return mem_error(err, "tables", e->kinds->n);
-    /* A delta has few of the rows, and the other two are not scored from these rows. */
+    /* A delta has few of the rows, and projected bundles and ONNX graphs are not scored from these rows. */
     if (e->base || e->spec->project || e->spec->onnx) return ST_OK;
     for (size_t t = 0; t < e->kinds->n; t++)
         if (table_write_is_large(e->shape.type, e->shape.dim[t], e->kept[t])) TRY(choose_rows(e, t, err));

@@ -4,7 +4,8 @@
 
 #include "serve/export/export_impl.h"
 
-/* `column` is among e->columns. A feed's items always have their tables. */
+/* Whether the model reads a column of e->columns whose side table or states the export leaves out. A feed's items
+ * always have their tables. */
 static bool is_left_out(const struct export *e, size_t column)
 {
     const int owner = e->columns.owner[column];

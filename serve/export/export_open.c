@@ -7,8 +7,8 @@
 #include "serve/export/export_impl.h"
 #include "serve/infer/damage.h"
 
-/* Recommending reads every row of a table of vectors, so a mapping would make the whole table resident,
- * beside the servers' copy. The file has just been written, so its pieces need no check. */
+/* Makes lookups read large tables of vectors from the file. Recommending reads every row, so a mapping would make
+ * the whole table resident, beside the servers' copy. The file has just been written, so its pieces need no check. */
 static void leave_vectors_in_file(struct mtps_model *m)
 {
     for (size_t t = 0; t < m->kinds->n; t++) {
@@ -19,7 +19,8 @@ static void leave_vectors_in_file(struct mtps_model *m)
     }
 }
 
-/* The model stays open when its file is gone. */
+/* Exports into a scratch folder with these --set values, and opens the result. The model stays open when its file is
+ * gone. */
 static enum status open_with(const struct export_opening *spec, const char *const *sets, size_t n_sets,
                              struct mtps_model **out, struct error *err)
 {
@@ -48,7 +49,7 @@ static enum status open_with(const struct export_opening *spec, const char *cons
     return st == ST_OK ? removed : st;
 }
 
-/* The caller's settings may shape the lists otherwise than the checkpoint's do. */
+/* Passes on the caller's `keep_seen` and `candidates`, which may shape the lists otherwise than the checkpoint's do. */
 enum status export_open_for_tests(const struct export_opening *spec, struct mtps_model **out, struct error *err)
 {
     const struct retrieve_cfg *r = spec->settings->retrieve;

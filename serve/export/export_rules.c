@@ -6,7 +6,7 @@
 #include "common/config/config.h"
 #include "common/config/rules/rules.h"
 
-/* Tasks and named scores are the outputs of an ONNX graph. */
+/* Whether the name is that of a task or a named score, which are the outputs of an ONNX graph. */
 static bool is_output(const struct settings *s, const char *name)
 {
     for (size_t k = 0; k < s->n_tasks; k++)

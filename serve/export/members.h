@@ -14,7 +14,7 @@ struct header_members {
 };
 
 void members_set(struct header_members *h, const char *key, json_t *value);
-/* Gives a list without a reference to it. It is added if it is absent. */
+/* Returns the list with this key, and adds it if it is absent. The caller gets no reference to it. */
 json_t *members_list(struct header_members *h, const char *key);
 void members_append(struct header_members *h, json_t *list, json_t *item);
 /* Appends to a list that is left out unless it has items. */

@@ -1,4 +1,5 @@
-/* The checkpoint's rows are reduced to sketches, with which the files are then compared. */
+/* Finds the vectors that have changed. The checkpoint's rows are reduced to sketches, with which the files are then
+ * compared. */
 #include "serve/export/newer_vectors.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@
 struct comparing {
     struct vector_source source;
     size_t dim;
-    struct key_set keys;            /* of the checkpoint */
+    struct key_set keys;            /* the keys of the checkpoint's rows */
     struct vector_sketch *sketches; /* [keys.n] */
     size_t max_sketches;
     float *mean;

@@ -10,7 +10,7 @@ struct newer_vector {
     const float *row; /* NULL: the id has lost its vector */
 };
 
-/* Of one table. They take the place of the checkpoint's rows. */
+/* The newer vectors of one table, which take the place of the checkpoint's rows. */
 struct newer_vectors {
     struct newer_vector *v; /* in (bucket, key) order */
     size_t n, capacity;

@@ -15,9 +15,9 @@
 #define WHAT "the states of counters"
 
 enum { WRITTEN_BYTES = 512 << 10, MOST_LAYERS = 64 };
-/* Threads read blocks in *waves*. More of them would only wait for the writing. */
+/* The limits of a *wave*, in which threads read blocks together. More threads would only wait for the writing. */
 enum { MOST_THREADS = 8, WAVE_BLOCKS = 64, WAVE_BYTES_OF_THREAD = 1 << 20 };
-enum { LARGE_BYTES = 1 << 20 }; /* of groups; a mapped family of this size is checked as it is used */
+enum { LARGE_BYTES = 1 << 20 }; /* of groups; a mapped family so large is checked as it is used */
 
 struct packed_source {
     struct arena arena;
@@ -27,9 +27,9 @@ struct packed_source {
     struct snapshot_block *blocks;
     size_t n_blocks;
     struct state_files files;
-    const struct packed_family *base; /* or NULL */
+    const struct packed_family *base; /* the base version's family, or NULL */
     size_t threads;                   /* as parallel_for() takes them */
-    /* Of what is written. The number of groups only sizes the directory, and may be too low. */
+    /* The sizes of what is written. The number of groups only sizes the directory, and may be too low. */
     uint64_t n_groups, n_states, bytes;
     struct packed_source *next;
 };
@@ -55,7 +55,7 @@ static enum status add_family(struct packed_source **list, const struct counter_
     return ST_OK;
 }
 
-/* A keeper lists the counters of a family one after another. */
+/* Relies on the keeper listing the counters of a family one after another. */
 enum status packed_source_add(struct packed_source **list, const struct data_cfg *data,
                               const struct counter_keeper *keeper, struct error *err)
 {
@@ -97,8 +97,8 @@ uint64_t packed_source_states(const struct packed_source *list)
 struct layer_walk {
     size_t n, n_name;
     struct text rest[MOST_LAYERS];
-    struct coded_group heads[MOST_LAYERS]; /* without bytes at the end of a layer */
-    struct coded_group group;              /* the current one; the same */
+    struct coded_group heads[MOST_LAYERS]; /* each layer's next group; without bytes at its end */
+    struct coded_group group;              /* the current group; without bytes at the end */
 };
 
 static void advance_layer(struct layer_walk *w, size_t i)
@@ -106,7 +106,7 @@ static void advance_layer(struct layer_walk *w, size_t i)
     if (!group_code_next(&w->rest[i], w->n_name, &w->heads[i])) w->heads[i] = (struct coded_group){0};
 }
 
-/* The newest layer with a group speaks for it. */
+/* Moves on to the next group of all layers, which comes from the newest layer that has it. */
 static void walk_on(struct layer_walk *w)
 {
     w->group = (struct coded_group){0};
@@ -230,7 +230,8 @@ static enum status compare_group(void *comparison, const struct coded_group *g, 
     return ST_OK;
 }
 
-/* States are looked up as a server does, so the model may have divided the counters into other families. */
+/* Compares one family's states with a model's. They are looked up as a server does, so the model may have divided
+ * the counters into other families. */
 static enum status compare_family(struct comparison *c, const struct mtps_model *m, struct error *err)
 {
     struct layer_walk w;
@@ -272,7 +273,7 @@ static const char *section_name(const struct packed_source *f, const char *part,
     return name;
 }
 
-/* An entry has two to four groups. */
+/* Chooses the size of the directory, so that an entry has two to four groups. */
 static unsigned directory_bits(const struct packed_source *f)
 {
     return lookup_bits(f->n_groups / 2);
@@ -333,11 +334,12 @@ static enum status write_group(void *output, const struct coded_group *g, struct
     return o->groups.n < WRITTEN_BYTES ? ST_OK : flush(o, err);
 }
 
-/* Without a base, the blocks are written as they are, and only the directory needs their groups. */
+/* A block that a thread has read. Without a base, the blocks are written as they are, and only the directory needs
+ * their groups. */
 struct read_block {
     struct buffer groups;
     uint64_t first_entry;
-    struct buffer starts; /* in the block, of the entries after that one */
+    struct buffer starts; /* where the entries after first_entry begin in the block */
 };
 
 struct wave {

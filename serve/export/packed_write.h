@@ -9,7 +9,7 @@
 struct counter_keeper;
 struct mtps_model;
 
-/* A list of families. NULL is the empty one. */
+/* A list of the families of counters whose packed states are to be written. NULL is the empty one. */
 struct packed_source;
 /* Adds the families of a keeper's result. `data` is borrowed. Destroy the list also after a failure. */
 enum status packed_source_add(struct packed_source **list, const struct data_cfg *data,

@@ -25,7 +25,7 @@ static bool is_shared(const struct packing_team *p)
     return p && team_size(p->team) > 1 && p->data->n_counters;
 }
 
-/* Collective. The leader's keeper gets the result. */
+/* Packs the states with all members. Collective. The leader's keeper gets the result. */
 static enum status pack_together(const struct packing_team *p, struct finished_counts_states spec, const char *folder,
                                  struct snapshot_times *times, struct error *err)
 {
@@ -97,7 +97,8 @@ static enum status give_order(const struct packing_team *p, const struct finishe
     return st;
 }
 
-/* The folder has a name that the next start sweeps away. Its files stay open, so it can go at once. */
+/* Orders the members to pack into a temporary folder, and takes part. The folder has a name that the next start
+ * sweeps away. Its files stay open, so it can go at once. */
 static enum status lead_packing(const struct packing_team *p, const struct finished_counts_states *spec,
                                 struct snapshot_times *times, struct error *err)
 {

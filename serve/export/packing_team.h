@@ -17,8 +17,8 @@ typedef enum status packing_work(void *arg, struct error *err);
  * The other members help until it ends, and fail only if a member is lost. */
 enum status packing_team_lead(const struct packing_team *p, packing_work *work, void *arg, struct error *err) MUST_USE;
 
-/* finished_counts_final_states() into a keeper for a bundle. `p` is NULL outside such work. If another member cannot
- * read or write its files, the leader packs alone. */
+/* Runs finished_counts_final_states() into a keeper for a bundle. `p` is NULL outside the work of
+ * packing_team_lead(). If another member cannot read or write its files, the leader packs alone. */
 enum status packing_team_pack(const struct packing_team *p, const struct finished_counts_states *spec,
                               struct snapshot_times *times, struct error *err) MUST_USE;
 

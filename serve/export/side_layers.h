@@ -6,11 +6,11 @@
 #include "common/base/mem.h"
 #include "data/feature/values/side_table.h"
 
-/* The newest rows of each key. The arrays of *out are in the arena. */
+/* Merges layers into one, with the newest rows of each key. The arrays of *out are in the arena. */
 enum status side_layers_merge(const struct side_table *layers, size_t n, struct arena *arena, struct side_table *out,
                               struct error *err) MUST_USE;
-/* The layer that turns `layers` into `whole`. ST_MISMATCH if there is none, because `whole` lacks a key,
- * or if it would have more than half of the keys. */
+/* Makes the layer that turns `layers` into `whole`. ST_MISMATCH if there is none, because `whole` lacks a key, or if
+ * it would have more than half of the keys. */
 enum status side_layers_subtract(const struct side_table *whole, const struct side_table *layers, size_t n,
                                  struct arena *arena, struct side_table *out, struct error *err) MUST_USE;
 /* Copies a single layer without some rows. `leaves` gives NaN for a key that keeps all. Otherwise a dated key loses its

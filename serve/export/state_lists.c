@@ -74,7 +74,7 @@ struct sorted_state {
     const struct listed_state *listed;
 };
 
-/* It is valid until the lists change. */
+/* The states of one bin in sorted order, valid until the lists change. */
 struct sorted_bin {
     struct sorted_state *v;
     size_t n, capacity;
@@ -119,7 +119,7 @@ static enum status sort_bin(const struct state_lists *l, size_t bin, struct sort
 
 /* ---- against a base ---- */
 
-/* The newest layer with a key speaks for it, so each group of the base is found once. */
+/* Whether a layer's state is not empty, and no newer layer has its key. So each group of the base is found once. */
 static bool is_current(const struct counter_states *base, const struct counter_states *layer, size_t place)
 {
     uint64_t key = layer->keys.keys[place];

@@ -14,17 +14,18 @@ struct state_lists {
     struct spool spool; /* each counter has 2^bits bins, in the order of the bundle */
     unsigned bits;
     struct state_size *sizes;     /* [n] */
-    double until;                 /* as in struct loaded_counters */
+    double until;                 /* the time of the latest row that the states have taken in */
     struct packed_source *packed; /* the groups that are not in the lists */
 };
 
-/* Close the result also after a failure. A zeroed struct is closed already. */
+/* Makes an empty list for each counter. Close the result also after a failure. A zeroed struct is closed already. */
 enum status state_lists_open(size_t n_counters, struct state_lists *out, struct error *err) MUST_USE;
-/* Comes before any state. What exceeds this memory goes to a temporary file in `dir`, which is borrowed. */
+/* Limits the lists' memory; call it before any state is added. The excess goes to a temporary file in `dir`, which
+ * is borrowed. */
 void state_lists_limit(struct state_lists *l, uint64_t memory, const char *dir);
 void state_lists_close(struct state_lists *l);
 
-/* A key may be added once. An empty state says that the group has none any more. */
+/* Adds the state of a group. A key may be added once. An empty state says that the group has none any more. */
 enum status state_lists_add(struct state_lists *l, size_t counter, uint64_t key, struct text state,
                             struct error *err) MUST_USE;
 /* Turns a counter's list of all its groups into the list of its differences from `base`. */
@@ -32,7 +33,7 @@ enum status state_lists_subtract(struct state_lists *l, size_t counter, const st
                                  struct error *err) MUST_USE;
 uint64_t state_lists_groups(const struct state_lists *l);
 
-/* What a file is written from. The lists are sorted while it is being written. */
+/* Returns the source from which a file's states are written. The lists are sorted while it is being written. */
 struct state_source state_lists_source(struct state_lists *l);
 
 #endif

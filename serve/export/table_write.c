@@ -21,7 +21,7 @@ enum {
     INDEX_SHIFT = 6        /* an entry of an index stands for 64 of a directory */
 };
 
-/* The index of a large table, or of its frequent rows. Zeroed, there is none. */
+/* The index of a large table, or of its frequent rows. A zeroed struct means that there is none. */
 struct index_output {
     uint32_t *entries; /* [2^bits + 1] the rows of each entry, counted in the next one */
     unsigned bits;
@@ -33,7 +33,7 @@ struct table_output {
     const char *kind, *name;
     size_t dim;
     uint64_t count;               /* of the table's rows */
-    uint64_t n_rows, state_bytes; /* so far */
+    uint64_t n_rows, state_bytes; /* written so far */
     /* The directory is written in pieces. The open piece begins at first_entry, has rows_before
      * rows before it, and counts the rows of each of its entries. */
     uint64_t first_entry;

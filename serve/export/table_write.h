@@ -14,7 +14,7 @@ struct row_shape {
     const char *const *name; /* [n_tables] */
     const size_t *dim;       /* [n_tables] */
     enum section_type type;
-    size_t n_counters;                         /* whose states the bundle has */
+    size_t n_counters;                         /* the counters whose states the bundle has */
     const struct counter_cfg *const *counters; /* [n_counters] */
 };
 
@@ -24,10 +24,10 @@ struct row_piece {
     const uint64_t *keys;
     const uint8_t *removed; /* if the source has_removed */
     const void *rows;       /* [n, dim] of the shape's type */
-    const float *scales;    /* of SECTION_I8 */
+    const float *scales;    /* the scale of each row, with SECTION_I8 */
 };
 
-/* Consecutive groups of a counter, in the same order. An empty state hides older ones. */
+/* Consecutive groups of a counter, in the order of their mixed hash. An empty state hides older ones. */
 struct state_piece {
     size_t n;
     const uint64_t *keys;
@@ -36,9 +36,9 @@ struct state_piece {
 
 struct table_output;
 enum status table_write_rows(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
-/* The same for f32 rows, which are converted. ST_DATA if a weight is not finite. */
+/* Writes a piece of f32 rows, which are converted to the table's type. ST_DATA if a weight is not finite. */
 enum status table_write_floats(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
-/* Copies of some of the rows of a large table, in the same order (table_source.frequent). */
+/* Writes copies of the frequent rows of a large table, in the order of their mixed hash (table_source.frequent). */
 enum status table_write_frequent(struct table_output *t, const struct row_piece *piece, struct error *err) MUST_USE;
 enum status table_write_states(struct table_output *t, const struct state_piece *piece, struct error *err) MUST_USE;
 /* Whether a table of this size gets what lookups on disk need (serve/infer/paged.h). */
@@ -60,7 +60,7 @@ struct state_source {
 
 struct table_source {
     const struct row_shape *shape;
-    const uint64_t *counts; /* [n_tables] */
+    const uint64_t *counts; /* [n_tables] the number of each table's rows */
     bool has_removed;       /* rows can hide those of older parts */
     row_feed *feed;
     void *arg;

@@ -20,18 +20,18 @@
 
 enum {
     START_WAIT_MS = 3000,
-    MOST_SERVERS = 1024, /* of one address that share a cache */
-    MOST_REFUSALS = 4096 /* that are remembered, so as to report each only once */
+    MOST_SERVERS = 1024, /* the most servers of one address that share a cache */
+    MOST_REFUSALS = 4096 /* refused versions that are remembered, to report each only once */
 };
-/* The next look tries again anyway. */
+/* How long a request to the store is retried. The next poll tries again anyway. */
 static const double PATIENCE_S = 5;
 
 struct bucket_watch {
     struct bucket_watch_spec spec;
     struct bucket_cache cache;
     struct models *models;
-    struct models_item *item; /* NULL until it has started */
-    struct key_set refused;   /* numbers of versions */
+    struct models_item *item; /* the served model; NULL until the watch has started */
+    struct key_set refused;   /* the numbers of the versions that were refused */
     enum status failure;      /* of the last update */
     int requests;             /* an eventfd, or -1 */
     atomic_bool look, stop;   /* what is requested */
@@ -89,7 +89,7 @@ static void note_damage(struct bucket_watch *w)
     atomic_store(&w->item->newest_is_damaged, was_refused && !is_open(w, newest));
 }
 
-/* A failure is reported when it begins or becomes one of another kind, and when it ends. */
+/* Reports a failure of the store when it begins or becomes one of another kind, and when it ends. */
 static void report(struct bucket_watch *w, enum status st, const struct error *why)
 {
     if (st != ST_OK && st != w->failure)
@@ -100,8 +100,8 @@ static void report(struct bucket_watch *w, enum status st, const struct error *w
     if (w->item) atomic_store(&w->item->fetch_fails, st != ST_OK);
 }
 
-/* Files are verified when they arrive, so damage in an open version has happened on this disk.
- * The next update fetches what this removes. */
+/* Removes damaged files from the cache, which the next update fetches again. Files are verified when they arrive, so
+ * damage in an open version has happened on this disk. */
 static void remove_damaged_copies(struct bucket_watch *w)
 {
     struct error why;
@@ -189,8 +189,8 @@ static enum status find_cache(const char *given, char out[PATH_MAX], struct erro
     return error_set(err, ST_USAGE, "HOME is not set, so fetched versions have no folder");
 }
 
-/* The servers of one address take the first free one of its folders, so a server that is restarted
- * finds the versions of its predecessor. They may hold users' histories, and are private. */
+/* Takes the first free one of the address's cache folders, so a server that is restarted finds the versions of its
+ * predecessor. The folders may hold users' histories, and are private. */
 static enum status take_folder(struct bucket_watch *w, struct error *err)
 {
     char cache[PATH_MAX], address[PATH_MAX], name[40], dir[PATH_MAX];
@@ -228,8 +228,8 @@ static void *update_first(void *arg)
     return NULL;
 }
 
-/* A server that has versions from an earlier start waits only a moment for newer ones, whether the
- * store is down or they are large. The watch then goes on where this has stopped. */
+/* Fetches the versions at the start. A server that has some from an earlier start waits only a moment for newer
+ * ones, whether the store is down or they are large. The watch then goes on where this has stopped. */
 static enum status fetch_first(struct bucket_watch *w, struct error *err)
 {
     struct first_update update = {.watch = w, .err = err};

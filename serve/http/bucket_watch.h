@@ -11,7 +11,7 @@ struct bucket_watch_spec {
     const char *address; /* borrowed */
     const char *cache;   /* NULL: mtps/bundles in the user's cache folder */
     size_t n_versions;
-    uint64_t poll_s; /* 0: it looks only on request */
+    uint64_t poll_s; /* seconds between polls; 0: only on request */
     void (*say)(void *arg, bool failed, const char *text);
     void *arg;
 };
@@ -29,7 +29,7 @@ void bucket_watch_close(struct bucket_watch *w); /* NULL is fine */
  * The item may stay without a version. Call it before any other thread looks at the models. */
 enum status bucket_watch_start(struct bucket_watch *w, struct models *models, struct models_item *item,
                                struct error *err) MUST_USE;
-/* Requests a look, also at versions that could not be used. */
+/* Asks the thread to poll the store now, and to retry versions that could not be used. */
 void bucket_watch_look(struct bucket_watch *w);
 /* Abandons a download, and ends the thread. */
 void bucket_watch_stop(struct bucket_watch *w);

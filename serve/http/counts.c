@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* The final 0 counts every other status. */
+/* The HTTP statuses that are counted. The final 0 counts every other status. */
 static const int codes[COUNTS_CODES] = {200, 400, 401, 403, 404, 405, 408, 411, 413,
                                         414, 415, 421, 431, 500, 501, 503, 505, 0};
 /* The upper bounds of the histogram's buckets, in microseconds. */

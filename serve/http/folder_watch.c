@@ -14,14 +14,14 @@
 
 struct folder_watch {
     struct models *models;
-    int timeout_ms;         /* -1: none */
+    int timeout_ms;         /* between two polls; -1: none */
     int requests, renames;  /* an eventfd; an inotify instance, or -1 */
     int *watches;           /* [n_items] of inotify; -1: none */
     atomic_bool look, stop; /* what is requested */
     struct background thread;
 };
 
-/* A path may have become another folder since the last look, for example through a link. */
+/* Renews the inotify watches. A path may have become another folder since the last time, for example through a link. */
 static void renew_watches(struct folder_watch *w)
 {
     if (w->renames < 0) return;
@@ -38,7 +38,7 @@ static void drain(int fd)
     while (fd >= 0 && read(fd, events, sizeof events) > 0) continue;
 }
 
-/* The first look finds what arrived between opening the models and watching them. */
+/* The thread's loop. Its first listing finds what arrived between opening the models and watching them. */
 static void *watch(void *arg)
 {
     struct folder_watch *w = arg;

@@ -6,10 +6,10 @@
 #include "serve/http/models.h"
 
 struct folder_watch;
-/* models is borrowed. With poll_s 0, it looks only on request. */
+/* Starts the thread. `models` is borrowed. With poll_s 0, it looks at the folders only on request. */
 enum status folder_watch_start(struct models *models, uint64_t poll_s, struct folder_watch **out,
                                struct error *err) MUST_USE;
-/* Requests a look, also at versions that could not be used. */
+/* Asks the thread to list the folders now, and to retry versions that could not be used. */
 void folder_watch_look(struct folder_watch *w);
 void folder_watch_stop(struct folder_watch *w); /* NULL is fine */
 

@@ -17,7 +17,7 @@ static const struct {
                         "Geometric mean of the absolute values of its other numbers"},
     [SKEW_SCORE] = {"score", "mtps_score_mean", "Mean score of a task"}};
 
-/* Names are users' text, of any length. */
+/* Writes a label with its value escaped, since names are users' text, of any length. */
 static void put_label(const char *name, const char *value, struct jsonout *out)
 {
     counts_print(out, ",%s=\"", name);
@@ -34,7 +34,7 @@ struct series {
     size_t subject;
 };
 
-/* `last` is the label that tells the series of one subject apart. */
+/* Writes one series. `last` is the label that tells the series of one feature or task apart. */
 static void put_series(const struct series *s, const char *last, const char *last_value, double value,
                        struct jsonout *out)
 {

@@ -4,7 +4,7 @@
 enum {
     LEAST_ROWS = 200,
     LEAST_REQUESTS = 16,
-    /* Scores, and shares that training has not recorded, need more. */
+    /* The requests that are needed to judge scores, and shares that training has not recorded. */
     MANY_REQUESTS = 50
 };
 
@@ -17,8 +17,8 @@ enum {
 
 /* ---- shares ---- */
 
-/* Among n observations, a share so far above the expected one has a chance of at most
- * exp(-n * divergence), by Chernoff's bound. */
+/* Whether a share of n observations is too far above the expected one to be chance, which is at most exp(-n *
+ * divergence), by Chernoff's bound. */
 static bool is_surely_above(double share, double expected, double n)
 {
     if (!(share > expected)) return false;
@@ -27,8 +27,8 @@ static bool is_surely_above(double share, double expected, double n)
     return n * divergence >= SURPRISE;
 }
 
-/* A share that was high in training cannot rise by the margin, but it can still reach all rows.
- * A lower share than in training is never a fault. */
+/* Whether a share is surely higher than in training. One that was high there cannot rise by the margin, but it can
+ * still reach all rows. A lower share than in training is never a fault. */
 static bool share_has_risen(const struct skew_evidence *e, double margin)
 {
     double served = skew_mean(e->served), training = skew_mean(e->training);
@@ -40,8 +40,8 @@ static bool share_has_risen(const struct skew_evidence *e, double margin)
 
 /* ---- numbers ---- */
 
-/* Another unit moves all logarithms alike. A few users or items may be far from the mean too, so
- * the limit is 3 deviations for the fewest requests, and falls towards 2. */
+/* Whether the numbers seem to have another unit, which moves all logarithms alike. A few users or items may be far
+ * from the mean too, so the limit is 3 deviations for the fewest requests, and falls towards 2. */
 static bool magnitude_has_moved(const struct skew_evidence *e)
 {
     double distance = fabs(skew_mean(e->served) - skew_mean(e->training));
@@ -54,8 +54,8 @@ static bool is_within_factor(double ratio)
     return ratio >= 1 / SCORE_FACTOR && ratio <= SCORE_FACTOR;
 }
 
-/* Probabilities are compared by their odds. Other scores may have a mean near 0, where a ratio
- * alone says nothing. */
+/* Whether a task's mean score is far from that of training. Probabilities are compared by their odds. Other scores
+ * may have a mean near 0, where a ratio alone says nothing. */
 static bool score_has_moved(const struct skew_evidence *e)
 {
     double served = skew_mean(e->served), training = skew_mean(e->training);

@@ -6,14 +6,14 @@
 
 #include "data/feature/skew.h"
 
-/* One measure of one subject. */
+/* What training and requests show for one measure of one feature or task. */
 struct skew_evidence {
     struct skew_sums training, served;
-    /* The rows of a request share a user, so each request counts as one observation. This is the
-     * number of equally large requests that would be as precise as those in `served`. */
+    /* The number of equally large requests that would be as precise as those in `served`. The rows of a request
+     * share a user, so each request counts as one observation. */
     double requests;
-    uint64_t rows;       /* that were sampled */
-    bool is_probability; /* of a score */
+    uint64_t rows;       /* the rows that were sampled */
+    bool is_probability; /* the measure is a score that is a probability */
 };
 
 bool skew_is_found(enum skew_measure measure, const struct skew_evidence *e);

@@ -10,11 +10,11 @@
 #include "serve/infer/scorer.h"
 #include "serve/infer/training_profile.h"
 
-enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* of one request */
+enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* the most that is sampled of one request */
 
 /* ---- training ---- */
 
-/* A bundle without a profile still tells two things. An id was never missing if that value has no
+/* Deduces two measures for a bundle without a profile of training. An id was never missing if that value has no
  * embedding row, and the mean probability of a task is about its base rate. */
 static void deduce_training(struct skew_sampler *s)
 {
@@ -55,7 +55,7 @@ void skew_sampler_close(struct skew_sampler *s)
 
 /* ---- requests ---- */
 
-/* How a feature depends on a recommended item. The later values say more. */
+/* How a feature depends on a recommended item. Of two uses, the later one wins. */
 enum item_use { NOT_OF_ITEM, OF_ITEM_COLUMN, OF_ITEM_COUNTER };
 
 static enum item_use more_of(enum item_use a, enum item_use b)
@@ -82,8 +82,8 @@ static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
     return use;
 }
 
-/* Recommended items may well be newer or dearer than those of the log, and the user has not had
- * them yet. The only fault that they can show is a column that they lack. */
+/* Clears the measures of features that depend on recommended items. Those may well be newer or dearer than the
+ * log's, and the user has not had them yet. The only fault that they can show is a column that they lack. */
 static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {
@@ -135,7 +135,7 @@ static void count_scores(struct skew_sampler *s, const struct scored_request *r)
     }
 }
 
-/* The rows are divided into equal stretches, and one of each stands for its stretch. */
+/* Divides the rows into equal stretches, and reads one row of each. */
 bool skew_sampler_read(struct skew_sampler *s, const struct scored_request *r, uint64_t seed)
 {
     struct error err;

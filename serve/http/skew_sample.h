@@ -10,22 +10,21 @@
 /* A request that `scorer` has just scored. */
 struct scored_request {
     struct mtps_scorer *scorer;
-    const struct mtps_value *rows;   /* as for mtps_score, or else ... */
-    const struct mtps_request *rank; /* ... as for mtps_rank */
+    const struct mtps_value *rows;   /* the rows of a request to mtps_score */
+    const struct mtps_request *rank; /* or else the request to mtps_rank */
     size_t n_rows;
-    /* Of all rows; those of the tasks come first in each. NULL for a recommended list, whose
-     * items the model has chosen, so that neither they nor their scores are like a log's. */
+    /* The scores of all rows; those of the tasks come first in each. NULL for a recommended list, whose items the
+     * model has chosen, so that neither they nor their scores are like a log's. */
     const float *scores;
     size_t scores_per_row;
 };
 
-/* It belongs to one version of a model. `training` never changes; one thread at a time may use
- * the rest. */
+/* The sampler of one version of a model. `training` never changes; one thread at a time may use the rest. */
 struct skew_sampler {
     const struct mtps_model *model;
     struct skew_profile training;
-    struct skew_profile request; /* the last one, with the weight of all its rows */
-    size_t n_rows, n_values;     /* that were read of it */
+    struct skew_profile request; /* the last request, with the weight of all its rows */
+    size_t n_rows, n_values;     /* the rows and values that were read of that request */
     struct mtps_value *row;
     float *durations;
     double weight; /* of the row that is being read */
@@ -33,7 +32,7 @@ struct skew_sampler {
     struct arena arena;
 };
 
-/* *s is zeroed before, and borrows the model. Close it also after a failure. */
+/* Opens the sampler of a model, which is borrowed. *s is zeroed before. Close it also after a failure. */
 enum status skew_sampler_open(struct skew_sampler *s, const struct mtps_model *model, struct error *err) MUST_USE;
 void skew_sampler_close(struct skew_sampler *s);
 

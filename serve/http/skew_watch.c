@@ -13,18 +13,18 @@
 
 enum {
     HALF_LIFE_REQUESTS = 256,
-    /* Parsing so many values takes a few milliseconds, however busy the server is. */
+    /* The budget of sampling. Parsing so many values takes a few milliseconds, however busy the server is. */
     VALUES_PER_SECOND = 50000,
-    SAVED_SECONDS = 5, /* of that allowance, which a quiet server may use at once */
-    MOST_NAMED = 8,    /* subjects in one warning */
-    /* The users of lists are judged in blocks. */
+    SAVED_SECONDS = 5, /* of the sampling budget, which a quiet server may use at once */
+    MOST_NAMED = 8,    /* the most features or tasks in one warning */
+    /* The users of lists are checked for being unknown in blocks of this size. */
     BLOCK_USERS = 100,
     NEARLY_ALL_USERS = 95
 };
 
 #define NS_PER_SECOND INT64_C(1000000000)
 
-/* One measure of one subject in the sampled requests. */
+/* One measure of one feature or task in the sampled requests. */
 struct recent {
     struct skew_sums sums;
     double squared_weights; /* of the requests */
@@ -43,7 +43,7 @@ struct skew_watch {
     _Atomic int64_t next_sample; /* no request is sampled before this time */
     _Atomic uint64_t n_users, n_unknown_in_block, n_incomplete_events;
     atomic_bool has_warned_of_users;
-    pthread_mutex_t lock; /* of the rest, and of the samplers */
+    pthread_mutex_t lock; /* guards the following members, and the samplers */
     uint64_t n_requests;
     struct key_set hashes; /* of the subjects of all versions so far */
     struct subject *subjects;
@@ -73,7 +73,7 @@ void skew_watch_destroy(struct skew_watch *w)
 
 /* ---- the sums ---- */
 
-/* NULL if no request has had the subject. */
+/* Returns the recent sums of one measure of a feature or task, or NULL if no request has had it. */
 static struct recent *find_recent(const struct skew_watch *w, const struct skew_sampler *version, size_t subject,
                                   enum skew_measure measure)
 {
@@ -81,7 +81,7 @@ static struct recent *find_recent(const struct skew_watch *w, const struct skew_
     return i == SET_NONE ? NULL : &w->subjects[i].measures[measure];
 }
 
-/* NULL if memory is short. */
+/* Returns the record of the feature or task with this hash, and adds it if it is new. NULL if memory is short. */
 static struct subject *add_subject(struct skew_watch *w, uint64_t hash)
 {
     size_t n = w->hashes.n;
@@ -91,7 +91,8 @@ static struct subject *add_subject(struct skew_watch *w, uint64_t hash)
     return i == SET_NONE ? NULL : &w->subjects[i];
 }
 
-/* A measure fades only with the requests that have it, so a rare feature keeps its evidence. */
+/* Adds the sampled request to the fading sums. A measure fades only with the requests that have it, so a rare
+ * feature keeps its evidence. */
 static void add_request(struct skew_watch *w, const struct skew_sampler *version)
 {
     const double keep = exp2(-1.0 / HALF_LIFE_REQUESTS);
@@ -188,8 +189,8 @@ static void put_reading(struct skew_reading r, enum skew_measure measure, struct
         buffer_printf(out, " (%.0f%%, in training %.0f%%)", 100 * r.served, 100 * r.training);
 }
 
-/* One mistake, such as a wrong key of a side table, shows in many features at once. They share a
- * line. */
+/* Warns of the features or tasks that are newly skewed in one measure. They share a line, since one mistake, such as
+ * a wrong key of a side table, shows in many at once. */
 static void warn_of(struct skew_watch *w, const struct skew_sampler *version, enum skew_measure measure)
 {
     struct buffer text = {0};
@@ -215,7 +216,7 @@ static void warn_of(struct skew_watch *w, const struct skew_sampler *version, en
 
 /* ---- requests ---- */
 
-/* Each sample postpones the next by what it has cost. */
+/* Postpones the next sample by what this one has cost. */
 static void pay(struct skew_watch *w, size_t n_values, int64_t now)
 {
     int64_t from = atomic_load(&w->next_sample);

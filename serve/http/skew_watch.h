@@ -13,7 +13,7 @@
 typedef void skew_warn(void *arg, const char *model, const char *text);
 
 struct skew_watch;
-/* The model's name is borrowed. */
+/* Makes the watch of one model, whose name is borrowed. */
 enum status skew_watch_create(const char *model, skew_warn *warn, void *arg, struct skew_watch **out,
                               struct error *err) MUST_USE;
 void skew_watch_destroy(struct skew_watch *w);
@@ -29,7 +29,7 @@ void skew_watch_user(struct skew_watch *w, bool is_unknown);
 void skew_watch_events(struct skew_watch *w, size_t n, const char *warning);
 uint64_t skew_watch_incomplete_events(struct skew_watch *w);
 
-/* One measure of one subject. A mean is NaN if it is not known. */
+/* The means of one measure of one feature or task, in requests and in training. A mean is NaN if it is not known. */
 struct skew_reading {
     double served, training;
     bool is_skewed;

@@ -11,7 +11,7 @@
 
 struct batch_reader {
     struct names all_names;
-    bool *is_vector;   /* [n_wide] its numbers are only rounded to float32 */
+    bool *is_vector;   /* [n_wide] the input's numbers are only rounded to float32 */
     uint64_t *lacking; /* [n_joins] rows of the current table without a match */
     char warning[1024];
     struct arena arena;
@@ -19,7 +19,7 @@ struct batch_reader {
     struct mtps_batch *batch;
     struct arrow_batch arrow;
     const struct names *names;
-    struct arena *memory; /* of the values */
+    struct arena *memory; /* holds the values */
     size_t *slots;        /* [n_wide] where each input is in a packed row; NULL unless rows are packed */
     size_t last_input;
     size_t row; /* after a failure, the one at fault */
@@ -47,7 +47,8 @@ static struct text text_of(const struct batch_reader *r, const struct datum *d)
     return t.s ? t : (struct text){"", 0};
 }
 
-/* A time, a long integer or a decimal. A fraction that a double holds becomes one, unless it would print differently. */
+/* Converts a time, a long integer or a decimal. A fraction that a double holds becomes one, unless it would print
+ * differently. */
 static struct mtps_value of_other(const struct batch_reader *r, struct arrow_value v)
 {
     const struct datum d = read_datum(r, v);
@@ -65,7 +66,7 @@ static inline struct mtps_value of_float(struct arrow_value v, bool is_rounded_l
     return (struct mtps_value){MTPS_REAL, 0, {.real = is_exact ? x : shortest_of(x, width).value}};
 }
 
-/* The value is not nested. */
+/* Converts an Arrow value that is not nested. */
 static inline struct mtps_value of_scalar(struct batch_reader *r, struct arrow_value v, bool is_rounded_later)
 {
     const struct arrow_column *c = v.column;
@@ -90,7 +91,7 @@ static bool is_missing(struct arrow_value v)
     return !v.column || (v.column->type == ARROW_FLOAT && !isfinite(arrow_float(v)));
 }
 
-/* The items of a list, or the values of a map or a struct. */
+/* Counts the items of a list, or the values of a map or a struct. */
 static size_t count_parts(struct arrow_value v)
 {
     return v.column->type == ARROW_STRUCT ? v.column->n_children : arrow_items(v).end - arrow_items(v).begin;
@@ -152,7 +153,8 @@ static enum status read_entry(struct batch_reader *r, struct arrow_value v, size
     return ST_OK;
 }
 
-/* Weights by id, or a list whose items may be pairs. The null members of a struct are absent. */
+/* Reads ids with weights: a map or a struct, or a list whose items may be pairs. The null members of a struct are
+ * absent. */
 static enum status read_weighted(struct batch_reader *r, struct arrow_value v, struct mtps_value *out,
                                  struct error *err)
 {
@@ -224,7 +226,8 @@ static enum status put_named(struct batch_reader *r, struct text name, struct ar
     return is_ignored || (r->batch->flags & MTPS_BATCH_SKIP_UNKNOWN) ? ST_OK : names_unknown_input(r->names, name, err);
 }
 
-/* The members of a map or a struct are named OUTER.MEMBER, or MEMBER if `outer` is empty. */
+/* Gives the members of a map or a struct to their inputs, which are named OUTER.MEMBER, or MEMBER if `outer` is
+ * empty. */
 static enum status put_members(struct batch_reader *r, struct text outer, struct arrow_value v, struct mtps_value *row,
                                struct error *err)
 {

@@ -5,14 +5,15 @@
 
 #include "serve/infer/row_parser.h"
 
-/* A zeroed one is ready for use. */
+/* The arrays that mtps_make_keys() returns. A zeroed struct is ready for use. */
 struct capture {
     struct captured_feature *features; /* [n_features]; NULL before the first call */
     size_t n_features;
     float *durations; /* [n_tasks] of the current row */
 };
 
-/* After a failure, *row is the one at fault. durations[n_rows, n_outputs] may be NULL. */
+/* Parses the rows, and points `columns` at their keys and numbers. After a failure, *row is the one at fault.
+ * durations[n_rows, n_outputs] may be NULL. */
 enum status capture_rows(struct capture *capture, struct row_parser *parser, const struct mtps_value *rows,
                          size_t n_rows, struct mtps_column *columns, float *durations, size_t *row,
                          struct error *err) MUST_USE;

@@ -1,5 +1,5 @@
-/* Single wrong times are common, both in requests and in the log that the bundle has counted. So
- * every verdict here rests on a share or a median. */
+/* Judges the ages of counters. Single wrong times are common, both in requests and in the log that the bundle has
+ * counted. So every verdict here rests on a share or a median. */
 #include "serve/infer/counter_ages.h"
 
 #include <assert.h>
@@ -19,14 +19,14 @@
 
 enum {
     KEPT_AGES = 31,
-    STALE_ONE_IN = 10, /* rows; a smaller share is not reported */
+    STALE_ONE_IN = 10, /* a smaller share of stale rows is not reported */
     VOTES = 15,
     LEAST_VOTES = 3,
     SAMPLED_GROUPS = 512,
     HOUR_S = 3600,
     DAY_S = 86400,
     SLOW_HALF_LIFE_S = 6 * HOUR_S,
-    DAILY_AGE_S = 2 * DAY_S, /* that the bundles of a daily training may reach */
+    DAILY_AGE_S = 2 * DAY_S, /* the age that the bundles of a daily training may reach */
     FIRST_DATE_S = 100000000 /* smaller times count from some other origin than 1970 */
 };
 
@@ -35,8 +35,8 @@ struct age_tally {
     bool ignores_clock;
     double usual_end; /* find_usual_end(), or NaN until it is needed */
     uint64_t n_rows, n_stale;
-    double ages[KEPT_AGES]; /* a ring of those of the latest stale rows */
-    bool is_by_clock;       /* the last of these rows had no time */
+    double ages[KEPT_AGES]; /* a ring of the ages of the latest stale rows */
+    bool is_by_clock;       /* the latest stale row had no time */
 };
 
 static bool is_same_text(struct text_cfg a, struct text_cfg b)
@@ -60,8 +60,8 @@ static bool scores_read_slower(const struct mtps_model *m, const struct counter_
     return false;
 }
 
-/* A network fails on inputs that it has never seen. In a named score, all items fade alike, and a
- * slower count takes over from a faster one. */
+/* Makes a counter's tally, with the age at which it is stale. A network fails on inputs that it has never seen. In a
+ * named score, all items fade alike, and a slower count takes over from a faster one. */
 static struct age_tally tally_for(const struct mtps_model *m, const struct loaded_counter *c)
 {
     struct age_tally t = {.max_age = counter_max_age(c->cfg), .usual_end = NAN};
@@ -104,8 +104,8 @@ static size_t sample_latest(const struct loaded_counter *c, double times[SAMPLED
     return n;
 }
 
-/* The newest groups tell how long a silence is usual, and `until` must follow on from them. It is NaN if the
- * groups are too few to outvote a wrong time. */
+/* Estimates the end of the log from a counter's newest groups. They tell how long a silence is usual, and `until`
+ * must follow on from them. The result is NaN if the groups are too few to outvote a wrong time. */
 static double end_of_newest(const struct loaded_counter *c, double until)
 {
     enum { LEAST_GROUPS = 3, NEWEST_GROUPS = 64 };
@@ -117,7 +117,8 @@ static double end_of_newest(const struct loaded_counter *c, double until)
     return times_span(times + first, n - first, 2 * HOUR_S).last;
 }
 
-/* A counter with `where` may have had no row for long, so it can only show that the log went on. */
+/* Prefers the counters without `where`. One with it may have had no row for long, so it can only show that the log
+ * went on. */
 double counter_ages_log_end(const struct mtps_model *m)
 {
     double of_all_rows = NAN, of_some_rows = NAN;
@@ -142,7 +143,8 @@ static double find_usual_end(const struct loaded_counter *c, double until)
     return until - end > DAY_S ? end : until;
 }
 
-/* The bundle's latest time is doubted only if the row comes well before it. */
+/* Returns the end of the log from which a row's age is counted. The bundle's latest time is doubted only if the row
+ * comes well before it. */
 static double end_for_row(struct age_tally *t, const struct loaded_counter *c, double until, double row_time)
 {
     if (row_time > until - HOUR_S) return until;

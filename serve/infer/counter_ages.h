@@ -15,12 +15,12 @@ enum { COUNTER_WARNING_SIZE = 640 };
 struct counter_ages {
     const struct mtps_model *model;
     struct age_tally *tallies; /* [history.n_counters] */
-    /* The caller keeps the user's counters fresh, and need not send events each time. */
+    /* Whether the caller keeps the user's counters fresh, and so need not send events each time. */
     bool gets_events;
     char warning[COUNTER_WARNING_SIZE];
 };
 
-/* The caller checks the arena's status. */
+/* Prepares the tallies in the arena, whose status the caller checks. */
 void counter_ages_init(struct counter_ages *a, const struct mtps_model *m, struct arena *arena);
 void counter_ages_clear(struct counter_ages *a);
 
@@ -37,7 +37,8 @@ void counter_ages_add(struct counter_ages *a, const struct counter_ages *other);
  * than a few rows. It is valid until the next call. */
 const char *counter_ages_warning(struct counter_ages *a);
 
-/* The same finding as plain data, for rows that several threads and hosts share. A zeroed struct is ready. */
+/* The finding of counter_ages_warning() as plain data, for rows that several threads and hosts share. A zeroed
+ * struct is ready. */
 struct stale_counter {
     uint64_t n_rows, n_stale;
     char warning[COUNTER_WARNING_SIZE];
@@ -45,7 +46,7 @@ struct stale_counter {
 /* Describes the counter with the shortest life among those that rows have read. */
 void counter_ages_summarise(const struct counter_ages *a, struct stale_counter *out);
 void counter_ages_merge(struct stale_counter *to, const struct stale_counter *later);
-/* NULL unless the counter was stale for more than a few rows. */
+/* Returns the warning, or NULL unless the counter was stale for more than a few rows. */
 const char *counter_ages_merged_warning(const struct stale_counter *s);
 
 /* Which of a server's latest requests have met stale counters. A zeroed struct is ready. */
@@ -55,7 +56,7 @@ struct age_votes {
 };
 /* Adds the request that `a` has noted, unless it has read no counter that can be stale. */
 void counter_ages_vote(const struct counter_ages *a, struct age_votes *votes);
-/* Whether most of these requests have, and at least three. */
+/* Whether most of the latest requests, and at least three, have met stale counters. */
 bool counter_ages_are_stale(const struct age_votes *votes);
 
 /* The time up to which the bundle has counted its log. It is counters.until, unless the states show that only

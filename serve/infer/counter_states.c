@@ -12,7 +12,7 @@
 #include "serve/infer/loaded_impl.h"
 #include "serve/infer/packed_states.h"
 
-enum { BLOCK = 128 }; /* keys whose memory is asked for together */
+enum { BLOCK = 128 }; /* keys that are prefetched together */
 enum { WINDOW = 4 };  /* stored keys that find_key() compares at once */
 
 /* ---- finding ---- */
@@ -49,8 +49,7 @@ static size_t find_key(const struct lookup_keys *k, uint64_t key, size_t entry)
     return (first + (size_t)__builtin_ctz(equal | 1u << WINDOW)) | -(size_t)!equal;
 }
 
-/* Answers the keys that a layer has, and leaves the others open. Each loop asks for the memory
- * that the next one reads. */
+/* Answers the keys that a layer has, and leaves the others open. Each loop prefetches what the next one reads. */
 static void search_layer(const struct counter_states *layer, struct open_keys *open)
 {
     const struct lookup_keys k = layer->keys;
@@ -153,8 +152,8 @@ const struct counter_states *counter_states_named(const struct mtps_model *m, co
     return i == SIZE_MAX ? NULL : m->counters.states[i];
 }
 
-/* The states of a delta's base are read by the delta's rules, so both must have the same. A base
- * without this counter adds no layer. */
+/* Finds a counter's layer in a delta's base, or NULL if the base lacks it. Its states are read by the delta's rules,
+ * so both must have the same definition. */
 static enum status find_below(const struct mtps_model *m, const struct counter_cfg *cfg,
                               const struct counter_states **out, struct error *err)
 {
@@ -163,7 +162,7 @@ static enum status find_below(const struct mtps_model *m, const struct counter_c
     return error_set(err, ST_DATA, "%s: counter %s differs in this delta's base version", m->bundle->path, cfg->name);
 }
 
-/* A published version has one layer in each part of rows that is no slice. */
+/* Opens all layers of a counter. A published version has one in each part of rows that is no slice. */
 static enum status open_layers(struct mtps_model *m, size_t counter, bool check, struct error *err)
 {
     const struct counter_cfg *cfg = &m->settings->data.counters[counter];

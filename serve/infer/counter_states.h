@@ -33,24 +33,25 @@ struct counter_states {
     const uint64_t *offsets;
     const char *bytes;
     size_t n_bytes;
-    bool is_checked;                   /* else each state is checked when it is found */
+    bool is_checked;                   /* if false, each state is checked when it is found */
     const struct counter_states *base; /* the next older layer, or NULL */
-    /* If the newest layer has this, the groups are there (packed_states.h), and the layers have only the prior. */
+    /* The counter's packed family (packed_states.h), if the newest layer has one. The groups are then there, and the
+     * layers have only the prior. */
     const struct packed_family *packed;
-    size_t slot; /* in that family */
+    size_t slot; /* the counter's index in the packed family */
 };
 
 /* The counters of an open model. The arrays are in its arena. */
 struct loaded_counters {
-    size_t n; /* that have states; 0: requests must send the values of all counters */
+    size_t n; /* counters with states; 0: requests must send the values of all */
     /* [data.n_counters] the newest layer of each, or NULL for one without states. A bundle with
      * counters has the states of all that scoring reads. */
     struct counter_states **states;
     /* The time of the latest row that the states have taken in, in seconds; -INFINITY if there
      * was none. A later row is in none of them, unless it lay far ahead of the log. */
     double until;
-    /* The columns that the expressions of these counters read, with their owners. If the bundle
-     * has side tables, it has those of the columns that they own. */
+    /* The columns that the expressions of the bundle's counters read, with their owners. If the bundle has side
+     * tables, it has those of the columns that they own. */
     struct raw_columns columns;
 };
 
@@ -58,7 +59,7 @@ struct mtps_model;
 /* Fills m->counters, once the model's parts and its base are open. check: look at every key and
  * every state of the files that no other model has checked. */
 enum status counter_states_load(struct mtps_model *m, bool check, struct error *err) MUST_USE;
-/* One layer: the sections of a counter in one file. ST_DATA names the section. */
+/* Opens one layer: the sections of a counter in one file. ST_DATA names the section. */
 enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg, bool check,
                                 struct counter_states *out, struct error *err) MUST_USE;
 
@@ -70,7 +71,7 @@ struct text counter_states_at(const struct counter_states *layer, size_t place);
 /* The state of a group, which is safe for the functions of data/counters/arithmetic. It is empty if the
  * group has none, or if a file that was opened without its checks has a damaged one. */
 struct text counter_states_find(const struct counter_states *s, uint64_t key);
-/* The same for keys[n], and faster, because memory is asked for ahead. */
+/* Finds the states of keys[n] as counter_states_find() does, but faster, because it prefetches. */
 void counter_states_find_all(const struct counter_states *s, const uint64_t *keys, size_t n, struct text *out);
 
 #endif

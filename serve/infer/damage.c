@@ -13,14 +13,15 @@
 
 #define NOWHERE UINT64_MAX
 
-/* A write sets the file's time before it changes the bytes, and that clock ticks coarsely. */
+/* How long a change of a file may take to settle. A write sets the file's time before it changes the bytes, and that
+ * clock ticks coarsely. */
 enum { SETTLING_NS = 20 * 1000 * 1000 };
 
 struct damage_watch {
     struct mapped_file *file;
     pthread_mutex_t checking;
     _Atomic uint64_t stamp;              /* of the file when its checked bytes were last known to be right */
-    _Atomic uint64_t changed, bad_piece; /* offsets, or NOWHERE */
+    _Atomic uint64_t changed, bad_piece; /* offsets of a change and of a bad piece, or NOWHERE */
 };
 
 enum status damage_watch_open(struct bundle *b, int fd, struct error *err)

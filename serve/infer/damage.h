@@ -15,19 +15,19 @@
 
 /* Maps the file, and sets b->contents and b->watch. */
 enum status damage_watch_open(struct bundle *b, int fd, struct error *err) MUST_USE;
-/* For a bundle whose readers will not confirm their results. */
+/* Stops guarding the mapping, for a bundle whose readers will not confirm their results. */
 void damage_watch_end(struct bundle *b);
 void damage_watch_close(struct bundle *b);
-/* NULL unless the bundle is mapped. */
+/* Returns the bundle's mapped file, or NULL unless it is mapped. */
 const struct mapped_file *damage_watched_file(const struct bundle *b);
 void damage_note_piece(const struct bundle *b, uint64_t offset);
 
 /* ---- for readers ---- */
 
-/* ST_IO if the file is spoilt. If its size or time has changed, all that was checked is checked
- * again, so that a mere `touch` does no harm. */
+/* Confirms that the file is not spoilt, or gives ST_IO. If its size or time has changed, all that was checked is
+ * checked again, so that a mere `touch` does no harm. */
 enum status damage_confirm_file(const struct bundle *b, struct error *err) MUST_USE;
-/* The same for all files of a model. If none is spoilt, it returns st and leaves *err alone. */
+/* Runs damage_confirm_file() on all files of a model. If none is spoilt, it returns st and leaves *err alone. */
 struct mtps_model;
 enum status damage_confirm(const struct mtps_model *m, enum status st, struct error *err) MUST_USE;
 
@@ -44,7 +44,7 @@ struct damage_places {
     size_t n_added;
     bool is_fresh; /* damage has been collected since the owner last cleared this */
 };
-/* Whether a file of the model has shown damage of either kind. Adds its places to `met`. */
+/* Whether a file of the model is spoilt or has a bad piece. Adds the places of the damage to `met`. */
 bool damage_collect(const struct mtps_model *m, struct damage_places *met);
 /* ST_IO if the model's files are still damaged at one of these places. */
 enum status damage_probe(const struct mtps_model *m, const struct damage_places *met, struct error *err) MUST_USE;

@@ -7,7 +7,7 @@
 
 _Static_assert((int)CHUNK_ROWS <= (int)TOTALS_ROWS && (int)CHUNK_ROWS <= (int)HISTORY_BATCH, "a chunk is one batch");
 
-enum { COUNTER_STEPS = 40 }; /* for the meter, of one row */
+enum { COUNTER_STEPS = 40 }; /* the meter's steps for one counter of one row */
 
 /* An expression of `of`, which several counters may have. */
 struct noted_part {
@@ -24,8 +24,8 @@ struct deferred_counter {
 };
 
 struct noted_clock {
-    double asked[CHUNK_ROWS]; /* as in row_history.times */
-    double times[CHUNK_ROWS]; /* at which those rows read counters */
+    double asked[CHUNK_ROWS]; /* each row's time, as in row_history.times */
+    double times[CHUNK_ROWS]; /* the times at which the rows read counters */
 };
 
 struct deferred_counters {
@@ -35,12 +35,12 @@ struct deferred_counters {
     struct noted_part *parts;
     size_t n_parts;
     struct noted_clock *clocks; /* [n_clocks] */
-    double *row_times;          /* [n_clocks] room for those of one row */
+    double *row_times;          /* [n_clocks] room for the times of one row */
 };
 
 /* ---- the plan ---- */
 
-/* Other uses read the value's text. */
+/* Requires a counter that is read as a number, since other uses read the value's text. */
 bool deferred_counters_suit(const struct loaded_counter *c)
 {
     return counter_has_totals(c->cfg) && c->clock != SIZE_MAX && c->cfg->of.n > 0 &&
@@ -136,7 +136,8 @@ enum status deferred_counters_note(struct deferred_counters *l, struct row_parse
     return meter_add(&parser->meter, METER_VALUES, l->n * COUNTER_STEPS, err);
 }
 
-/* The rows of a request mostly have one time, so their ages are noted together. */
+/* Computes the times at which the rows read the counters of clock k. The rows of a request mostly have one time, so
+ * their ages are noted together. */
 static void read_clock(struct deferred_counters *l, struct row_history *h, size_t k, const bool *is_noted, size_t n)
 {
     struct noted_clock *clock = &l->clocks[k];

@@ -11,18 +11,18 @@ struct deferred_counters;
 
 /* Whether a counter can be deferred. */
 bool deferred_counters_suit(const struct loaded_counter *c);
-/* For the counters of the chosen columns[n_columns]. *out lives in the arena. */
+/* Prepares the counters of the chosen columns[n_columns]. *out lives in the arena. */
 enum status deferred_counters_create(const struct mtps_model *m, const bool *columns, struct arena *arena,
                                      struct deferred_counters **out, struct error *err) MUST_USE;
 
-/* The distinct expressions of `of`, whose values are the parts of the groups' keys. */
+/* Give the distinct expressions of the counters' `of`, whose values are the parts of the groups' keys. */
 size_t deferred_counters_n_parts(const struct deferred_counters *l);
 struct counter_part_place deferred_counters_part(const struct deferred_counters *l, size_t k);
 /* Fills parts[n_parts] from the row that the parser has just read, with the columns of `of`. */
 enum status deferred_counters_read_parts(const struct deferred_counters *l, struct row_parser *parser, uint64_t *parts,
                                          struct error *err) MUST_USE;
 
-/* Notes a row with these parts and the parser's times. */
+/* Notes a row of the chunk, with the parts of its groups' keys and the parser's times. */
 enum status deferred_counters_note(struct deferred_counters *l, struct row_parser *parser, const uint64_t *parts,
                                    size_t row, struct error *err) MUST_USE;
 /* Computes the first n rows, of which those with is_noted[n] count. */

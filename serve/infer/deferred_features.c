@@ -10,17 +10,17 @@ _Static_assert((int)CHUNK_ROWS <= (int)EXPR_BLOCK_ROWS, "a chunk is one block");
 
 struct deferred_features {
     const struct mtps_model *model;
-    struct row_part whole;        /* of a row that is computed at once */
-    struct row_part early;        /* what the other rows compute at once */
-    struct row_part groups, rest; /* the same in two halves: the deferred counters' `of`, and all else */
-    uint64_t *parts;              /* of the current row */
+    struct row_part whole;        /* all the work, for a row that is computed at once */
+    struct row_part early;        /* what a deferred row computes at once */
+    struct row_part groups, rest; /* `early` in two halves: the deferred counters' `of`, and all else */
+    uint64_t *parts;              /* the parts of the current row's counter keys */
     struct feature_column **features;
     size_t n_features;
-    struct feature_input *inputs; /* those that each row brings itself */
+    struct feature_input *inputs; /* the inputs that each row brings itself */
     size_t n_inputs;
-    bool *is_counted;                   /* [n_columns] */
-    struct deferred_counters *counters; /* of those; NULL if there are none */
-    size_t *sent, n_sent;               /* their places in a wide row */
+    bool *is_counted;                   /* [n_columns] the column is a deferred counter */
+    struct deferred_counters *counters; /* NULL if no counter is deferred */
+    size_t *sent, n_sent;               /* the deferred counters' places in a wide row */
     bool is_deferred[CHUNK_ROWS];
     struct expr_block *block;
     struct arena arena;
@@ -51,7 +51,7 @@ static enum status open_choice(struct deferred_features *l, const struct row_par
     return ST_OK;
 }
 
-/* A plain column gains nothing by waiting. */
+/* Prepares a feature for deferring, or gives NULL. A plain column gains nothing by waiting. */
 static enum status open_feature(const struct deferred_features *l, size_t feature, struct arena *arena,
                                 struct feature_column **out, struct error *err)
 {
@@ -64,7 +64,8 @@ static enum status open_feature(const struct deferred_features *l, size_t featur
     return feature_column_open(s, feature, l->is_counted, arena, out, err);
 }
 
-/* A feature that cannot be deferred needs its counters at once. Sets *has_changed if one was deferred. */
+/* Stops deferring the counters of a feature that cannot be deferred itself. Sets *has_changed if there was such a
+ * counter. */
 static enum status check_feature(struct deferred_features *l, const struct choice *c, size_t feature, bool *has_changed,
                                  struct error *err)
 {
@@ -245,7 +246,8 @@ static bool sends_counter(const struct deferred_features *l, const struct mtps_v
     return false;
 }
 
-/* Returns false, with the chunk as it was, if anything about the row is unusual. */
+/* Adds a row with its features deferred. Returns false, with the chunk as it was, if anything about the row is
+ * unusual. */
 static bool put_off(struct deferred_features *l, struct row_parser *parser, const struct mtps_value *values,
                     const uint64_t *parts, struct chunk *to)
 {
@@ -264,7 +266,7 @@ static bool put_off(struct deferred_features *l, struct row_parser *parser, cons
     return ok;
 }
 
-/* A row that fails is read again in full, so that its first fault is the one that is reported. */
+/* Reads a row that fails again in full, so that its first fault is the one that is reported. */
 enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, const uint64_t *parts, struct chunk *to,
                                   struct error *err)

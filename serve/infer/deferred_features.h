@@ -11,24 +11,25 @@
 
 struct deferred_features;
 
-/* For the rows of a part, or whole rows if it is NULL. The fields of the columns in is_read[n_columns],
- * which may be NULL, and of those that named scores read are valid after each row. *out is NULL if no
- * feature can be deferred. */
+/* Prepares to defer features of the rows of a part, or of whole rows if it is NULL. The fields of the columns in
+ * is_read[n_columns], which may be NULL, and of those that named scores read are valid after each row. *out is NULL
+ * if no feature can be deferred. */
 enum status deferred_features_create(const struct mtps_model *m, const struct row_part *part, const bool *is_read,
                                      struct deferred_features **out, struct error *err) MUST_USE;
 void deferred_features_destroy(struct deferred_features *l);
 /* Whether a column is a counter that is deferred. `l` may be NULL. */
 bool deferred_features_count(const struct deferred_features *l, size_t column);
-/* The part, with the columns of `of` of all its counters. */
+/* Returns the part that was given at creation, with the columns of `of` of all its counters. */
 const struct row_part *deferred_features_whole_part(const struct deferred_features *l);
 
-/* NULL if no counter is deferred. `l` may be NULL. */
+/* Returns the deferred counters, or NULL if there are none. `l` may be NULL. */
 const struct deferred_counters *deferred_features_counters(const struct deferred_features *l);
 /* Reads only the parts of the deferred counters' keys from a row that keeps its times. False for a bad row. */
 bool deferred_features_read_parts(const struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, uint64_t *parts) MUST_USE;
 
-/* All rows of the chunk must come through here. `parts` are those of this row, or NULL to read them. */
+/* Adds a row to the chunk, all of whose rows must come through here. `parts` are those of its counters' keys, or
+ * NULL to read them. */
 enum status deferred_features_add(struct deferred_features *l, struct row_parser *parser,
                                   const struct mtps_value *values, const uint64_t *parts, struct chunk *to,
                                   struct error *err) MUST_USE;

@@ -1,5 +1,5 @@
-/* Where the rows are that a chunk's keys ask for: in the file where it holds them as floats,
- * else unpacked or made; or the file's projected rows. */
+/* Finds the embedding rows of a chunk's keys. They are read in the file where it holds them as floats or projected,
+ * and are otherwise unpacked or initialized. */
 #include <string.h>
 
 #include "common/base/containers/array.h"
@@ -9,7 +9,7 @@
 
 /* ---- rows of tables ---- */
 
-/* Room for the rows of a table's slots, and for where they are. */
+/* Makes room for the rows of a table's slots, and for the pointers to them. */
 static bool grow_slots(struct embeddings *e, size_t table, size_t n, size_t dim)
 {
     if (n <= e->max_slots[table]) return true;
@@ -31,7 +31,7 @@ static bool reads_projected(const struct embeddings *e, size_t feature)
     return e->model->tables.projected[feature] && !e->is_for_side;
 }
 
-/* Room for the rows of all occurrences. */
+/* Makes room for the rows of all keys of the chunk. */
 static bool make_room(struct embeddings *e)
 {
     const struct schema *schema = e->model->schema;
@@ -51,7 +51,7 @@ static bool make_room(struct embeddings *e)
     return ARRAY_RESERVE(e->places, e->max_places, 2 * occurrences + own) && grow_identity(e, occurrences);
 }
 
-/* The first n keys of id feature i are asked of one of the model's tables. */
+/* Adds a request for the first n keys of id feature i to one of the model's tables. */
 static void request(struct embeddings *e, size_t i, size_t n, size_t table, size_t slot, size_t **place)
 {
     const struct chunk_ids *ids = &e->chunk->ids[i];
@@ -60,8 +60,8 @@ static void request(struct embeddings *e, size_t i, size_t n, size_t table, size
     *place += n;
 }
 
-/* Keys that all rows have, as a user's are among candidates, are looked up once. Returns the
- * number of keys after which they only repeat. */
+/* Returns the number of keys after which they only repeat. So keys that all rows have, as a user's are among
+ * candidates, are looked up once. */
 static size_t period_of(const struct chunk_ids *ids, size_t n_rows)
 {
     size_t n = n_rows > 1 && ids->n > 0 && !ids->has_sent ? ids->off[1] : 0;
@@ -99,7 +99,8 @@ static void request_rows(struct embeddings *e, const bool *is_small)
     }
 }
 
-/* Older releases have stored tiny values. Their files may be mapped, so the rows are copied. */
+/* Replaces rows that have tiny values, as older releases have stored them, by flushed copies in `room`. The files
+ * may be mapped, and so cannot be changed. */
 static void flush_rows(size_t n, size_t dim, const float **at, float *room)
 {
     if (!tiny_in_rows(n, dim, at)) return;
@@ -140,7 +141,7 @@ static bool is_projected(const struct wanted_rows *w)
     return w->slot == SIZE_MAX;
 }
 
-/* Room for projected rows of ids that are not there, and for flushed copies. */
+/* Makes room for the projected rows of unknown ids, and for flushed copies. */
 static bool grow_born(struct embeddings *e)
 {
     size_t n = 0, width = e->model->tables.projected_width;
@@ -157,7 +158,7 @@ static void project_initial_row(struct embeddings *e, size_t feature, const stru
     loaded_project(e->model, feature, e->initial, to);
 }
 
-/* *born: where the next row goes that is made now. */
+/* Points a feature's keys at their projected rows. *born is where the next row goes that is made now. */
 static void point_at_projected(struct embeddings *e, const struct lookup_request *r, const struct wanted_rows *w,
                                float **born)
 {
@@ -183,7 +184,8 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
 
 /* ---- small tables ---- */
 
-/* Leaves NULL for each key without a row, and returns their number. */
+/* Points the keys of small tables at their projected rows. Leaves NULL for each key without a row, and returns their
+ * number. */
 static size_t point_at_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;
@@ -204,7 +206,8 @@ static size_t point_at_small(struct embeddings *e, const bool *is_small)
     return n_unknown;
 }
 
-/* A bundle with projected rows has no small tables, so e->born is free. */
+/* Finds the projected rows of small tables, and makes those of unknown ids in e->born. That is free, since a bundle
+ * with projected rows has no small tables. */
 static bool find_small(struct embeddings *e, const bool *is_small)
 {
     const struct schema *schema = e->model->schema;

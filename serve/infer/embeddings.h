@@ -9,9 +9,9 @@
 #include "model/model.h"
 #include "serve/infer/meter.h"
 
-/* What a request for rows is for. */
+/* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
-    size_t id, table;    /* feature ids[id], a table of the model */
+    size_t id, table;    /* the index among the id features, and the model's table */
     size_t slot;         /* of its first key among the table's; SIZE_MAX: they are projected */
     const bool *is_sent; /* for each key: its row has brought a vector; NULL: none has */
 };
@@ -22,7 +22,7 @@ struct embeddings {
     struct meter *meter;
     /* What the last look-up asked for, and what it found. */
     struct lookup_request *requests; /* [n_requests <= 2 n_ids] */
-    struct wanted_rows *wanted;      /* the same */
+    struct wanted_rows *wanted;      /* [n_requests] what each request is for */
     size_t n_requests;
     size_t *places; /* [max_places] of all requests */
     size_t max_places;
@@ -35,15 +35,16 @@ struct embeddings {
     size_t max_identity;
     struct batch_id *batch_ids;
     /* Projected rows. */
-    bool is_for_side;                  /* the current look-up takes none */
+    bool is_for_side;                  /* the current look-up takes no projected rows */
     struct infer_projected *projected; /* [kinds->n_inputs] */
-    float *initial;                    /* the row of an id that is not there */
-    float *born;                       /* the projections of such rows */
+    float *initial;                    /* room for the initial row of an unknown id */
+    float *born;                       /* the projected initial rows of unknown ids */
     size_t max_born;
     struct arena arena;
 };
 
-/* *e is zeroed before, and borrows the chunk and the meter. Close it also after a failure. */
+/* Prepares the lookups of a chunk. *e is zeroed before, and borrows the chunk and the meter. Close it also after a
+ * failure. */
 enum status embeddings_open(struct embeddings *e, struct chunk *chunk, struct meter *meter, struct error *err) MUST_USE;
 void embeddings_close(struct embeddings *e);
 
@@ -53,12 +54,12 @@ struct chunk_batch {
     const struct infer_projected *projected;
 };
 enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out, struct error *err) MUST_USE;
-/* The same, but the features with is_small[n_features] come as the projected rows of their small
- * tables (rank/small_tables.h). NULL chooses none. */
+/* Looks up the chunk's rows as embeddings_look_up() does, but the features with is_small[n_features] come as the
+ * projected rows of their small tables (rank/small_tables.h). NULL chooses none. */
 enum status embeddings_look_up_small(struct embeddings *e, const bool *is_small, struct chunk_batch *out,
                                      struct error *err) MUST_USE;
-/* For the vectors of users or items. A side that runs alone has its own first layer, so it gets the
- * embedding rows themselves, also from a bundle with projected rows. */
+/* Looks up the chunk's rows for the vectors of users or items. A side that runs alone has its own first layer, so it
+ * gets the embedding rows themselves, also from a bundle with projected rows. */
 enum status embeddings_look_up_for_side(struct embeddings *e, struct chunk_batch *out, struct error *err) MUST_USE;
 
 #endif

@@ -6,8 +6,8 @@
 
 /* Whether the feature splits this input into items, and has embeddings for their texts. */
 bool learnt_items_exist(const struct mtps_model *m, size_t feature, const char *input);
-/* Whether such a feature has an embedding row for all of text[n] as one item, which may have a weight.
- * The text is normalized in place. */
+/* Whether a feature with learnt_items_exist() has an embedding row for all of text[n] as one item, which may have a
+ * weight. The text is normalized in place. */
 bool learnt_items_have(const struct mtps_model *m, size_t feature, char *text, size_t n);
 
 #endif

@@ -21,7 +21,8 @@ static int owner_of(const struct mtps_model *m, const char *name)
     return -1;
 }
 
-/* An event of a request has the columns of event logs itself, like those of the main rows. */
+/* Adds a column to the schema. Those of event logs count as the main rows', since an event of a request has them
+ * itself. */
 static enum status add_column(struct mtps_model *m, const char *name, size_t *out, struct error *err)
 {
     int owner = owner_of(m, name);
@@ -135,8 +136,7 @@ static size_t find_in_any_of(const struct mtps_model *m, const char *name)
     return column;
 }
 
-/* Histories and sessions are a user's. Returns the first `of` that all such counters have, or NULL
- * if they differ in it. */
+/* Returns the first `of` that all histories and sessions have, which are a user's, or NULL if they differ in it. */
 static const char *owner_of_histories(const struct loaded_history *h)
 {
     const char *name = NULL;
@@ -150,9 +150,9 @@ static const char *owner_of_histories(const struct loaded_history *h)
     return name;
 }
 
-/* One user's events are all the events of that user's groups, but a small part of an item's. So
- * they move the counters whose `of` reads the user, and leave the others as the bundle has them.
- * If nothing tells which column the user is, they move every counter. */
+/* Finds the user's column, and the counters that events move. One user's events are all the events of that user's
+ * groups, but a small part of an item's. So they move the counters whose `of` reads the user, and leave the others
+ * as the bundle has them. If nothing tells which column the user is, they move every counter. */
 static void find_user(struct mtps_model *m)
 {
     struct loaded_history *h = &m->history;
@@ -183,8 +183,8 @@ static bool is_log_read(const struct loaded_history *h, size_t join)
     return false;
 }
 
-/* The time of a late event has the name FLAG_time, because the event log's own name for it is
- * usually that of the row's time too. */
+/* Lists the columns of an event log that counters read. The time of a late event has the name FLAG_time, because the
+ * event log's own name for it is usually that of the row's time too. */
 static enum status describe_log(struct mtps_model *m, struct loaded_event_log *log, struct error *err)
 {
     const struct loaded_history *h = &m->history;

@@ -21,31 +21,31 @@ struct loaded_clock {
 struct loaded_counter {
     const struct counter_cfg *cfg;
     const struct counter_states *states;
-    size_t clock;        /* SIZE_MAX for a list without times */
+    size_t clock;        /* the index of its clock; SIZE_MAX for a list without times */
     size_t *of, n_of;    /* the columns that `of` reads */
-    enum column_use use; /* of its own columns */
-    bool takes_events;   /* of a request */
-    bool is_feature;     /* or the input of one */
+    enum column_use use; /* how the columns that it fills are read */
+    bool takes_events;   /* a request's events move it */
+    bool is_feature;     /* it is a feature, or the input of one */
     bool reads_event_log;
-    double wait; /* the shortest of those logs */
-    /* Nothing in a request changes its value, as long as the first clock is later than the
-     * group's latest row. */
+    double wait; /* the shortest `wait` of the event logs that it reads */
+    /* Whether nothing in a request changes the counter's value, as long as the first clock is later than the group's
+     * latest row. */
     bool is_steady;
 };
 
 /* An event log whose columns counters read. */
 struct loaded_event_log {
     size_t join;
-    size_t *columns, n_columns; /* of the log, apart from the next two */
+    size_t *columns, n_columns; /* the log's columns, apart from `flag` and `time` */
     size_t flag, time;          /* columns; SIZE_MAX if the log has no flag */
 };
 
 /* The events of a request are rows with inputs of their own. */
 struct loaded_events {
     struct mtps_input *inputs; /* [n] */
-    size_t *places;            /* [n] of each in a row of inputs.n_places values */
+    size_t *places;            /* [n] each input's place in a row of inputs.n_places values */
     size_t n;
-    bool *columns; /* [columns of the schema] that are read */
+    bool *columns; /* [columns of the schema] whether events are read for it */
     struct loaded_event_log *logs;
     size_t n_logs;
 };
@@ -55,7 +55,7 @@ struct loaded_history {
     size_t n_clocks;
     bool has_dated_table;
     struct counter_reader *reader;            /* of `counters`, in their order; NULL if there is none */
-    size_t *reader_columns, n_reader_columns; /* their places among the schema's */
+    size_t *reader_columns, n_reader_columns; /* the reader's columns, as places among the schema's */
     struct loaded_counter *counters;
     size_t n_counters;
     size_t user; /* the column that identifies the user; SIZE_MAX: it is not known */
@@ -64,16 +64,16 @@ struct loaded_history {
 };
 
 struct mtps_model;
-/* The first step comes before the named scores are loaded. It parses the expressions, and adds
- * their columns to m->schema. */
+/* Parses the expressions of clocks and counters, and adds their columns to m->schema. This first step comes before
+ * the named scores are loaded. */
 enum status loaded_history_open(struct mtps_model *m, struct error *err) MUST_USE;
-/* The second step fills events.columns, once the schema has all its columns. */
+/* Fills events.columns. This second step comes once the schema has all its columns. */
 enum status loaded_history_choose_columns(struct mtps_model *m, struct error *err) MUST_USE;
-/* The third step lists the inputs of events, once all columns have their places. */
+/* Lists the inputs of events. This third step comes once all columns have their places. */
 enum status loaded_history_list_events(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_history_close(struct loaded_history *h);
 
-/* ST_USAGE says why the model takes no events. */
+/* Checks that the model takes events. ST_USAGE says why it does not. */
 enum status loaded_history_check_events(const struct mtps_model *m, struct error *err) MUST_USE;
 /* The counter that fills the columns of this name, or NULL. */
 struct loaded_counter *loaded_history_counter(const struct loaded_history *h, const char *name);

@@ -17,13 +17,13 @@
 
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
-    size_t input;                         /* SIZE_MAX: none, because the bundle fills it */
+    size_t input;                         /* the input that fills it; SIZE_MAX if the bundle does */
     size_t sent;                          /* its place in a row; SIZE_MAX: it is not read */
     struct mtps_input form;               /* the values that its readers take */
-    const struct loaded_counter *counter; /* NULL: none */
-    struct loaded_join *join;             /* NULL: none */
-    const char *side;                     /* the side table's column ... */
-    size_t cell;                          /* ... and its place in a row */
+    const struct loaded_counter *counter; /* the counter that fills it, or NULL */
+    struct loaded_join *join;             /* the side table that fills it, or NULL */
+    const char *side;                     /* the name of the side table's column */
+    size_t cell;                          /* that column's place in a row of the side table */
     struct field_form read;               /* how a value becomes its field */
     /* The kind by which a sent text is searched for an ambiguous number. It is zero where files have settled that. */
     struct column_kind doubted;
@@ -38,22 +38,22 @@ struct loaded_column {
 /* A side table. One without cells is not inside the bundle, so requests carry its columns. */
 struct loaded_join {
     size_t index;              /* among data.joins */
-    size_t n_keys;             /* the columns of its key */
-    int owners[JOIN_MAX_KEYS]; /* of those: -1 the main rows, or an earlier join */
+    size_t n_keys;             /* the number of its key's columns */
+    int owners[JOIN_MAX_KEYS]; /* of the key's columns: -1 the main rows, or an earlier join */
     bool used;
     struct side_table table;
     const char **names;         /* [table.n_cells] columns */
     struct loaded_column *keys; /* [n_keys] once it is used; until then they have no names */
-    /* Of a used table: itself, and each table through which its key is found. */
+    /* If the table is used: itself, and each table through which its key is found. */
     const struct loaded_join **chain;
     size_t n_chain;
 };
 
 struct loaded_inputs {
-    /* Of each place: 1 or -1 once loaded_unwraps() knows. Any thread may fill it. */
+    /* The cache of loaded_unwraps(): 1 or -1 for each place, once it is known. Any thread may fill it. */
     _Atomic signed char *unwraps;
     struct mtps_input *v; /* [n_places] in the order of a request's values */
-    size_t n, n_wide;     /* without and with the optional ones */
+    size_t n, n_wide;     /* the number of inputs, without and with the optional ones */
     size_t n_places;
     size_t first_time;             /* the inputs from here on are only read for the row's time */
     bool *is_left_out;             /* [n] the export has left out its side table or its states */
@@ -62,8 +62,7 @@ struct loaded_inputs {
     struct loaded_join *joins;     /* [data.n_joins]; NULL: requests carry their columns */
 };
 
-/* These add to a choice among the schema's columns: those that the chosen counters read in `of`,
- * and those of the clocks. */
+/* Add to a choice among the schema's columns: those that the chosen counters read in `of`, or those of the clocks. */
 struct mtps_model;
 void loaded_choose_groups(const struct mtps_model *m, bool *columns);
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
@@ -72,8 +71,8 @@ void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *i
 
 /* Where the values at one place of a row come from, if the rows are those of files. */
 struct loaded_origin {
-    const struct source_cfg *source; /* whose reader has delivered them, or NULL */
-    bool is_counted;                 /* they were computed from the files */
+    const struct source_cfg *source; /* the source whose reader has delivered the values, or NULL */
+    bool is_counted;                 /* the values were computed from the files */
 };
 /* Makes the model read its later rows by the keys of these sources, as a run does. Without this call, a row is read
  * by the keys of the training files. origins[n] is for the first n places. No thread may be scoring. */

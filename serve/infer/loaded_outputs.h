@@ -10,30 +10,30 @@
 
 struct loaded_outputs {
     struct mtps_task *tasks; /* [n], at least one */
-    size_t *index;           /* [n] of each among all tasks */
+    size_t *index;           /* [n] each task's index among all tasks */
     size_t n;
 };
 
-/* named_load() and named_list() fill it (named.h). */
+/* The named scores of an open model. named_load() and named_list() fill the struct (named.h). */
 struct loaded_named {
     struct ranking *ranking;         /* all scores, compiled */
     struct mtps_named_score *scores; /* [n] those that are not withheld */
-    size_t *index;                   /* [n] of each among all scores */
+    size_t *index;                   /* [n] each score's index among all scores */
     size_t n;
     struct mtps_param *params; /* [ranking.n_params] */
-    /* What they read of a row. */
+    /* The following members say what the scores read of a row. */
     size_t *columns;        /* [ranking.n_columns] their places among the schema's */
-    bool *is_column;        /* [columns of the schema] with those that lead to them */
+    bool *is_column;        /* [columns of the schema] read by scores, or a key to such a column */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
-    size_t first_own_column;        /* from this one of the schema's on, no feature reads them */
+    size_t first_own_column;        /* no feature reads the schema's columns from this one on */
     struct schema_expr *term_exprs; /* [ranking.n_terms] */
-    /* The same scores with the same columns, by ranking_create_numeric(). It is NULL unless each
+    /* The scores as ranking_create_numeric() compiles them, with the columns of `ranking`. It is NULL unless each
      * column is a counter of numbers whose states the bundle has. */
     struct ranking *of_counters;
 };
 
-/* From all[n_rows, n_tasks] to out[n_rows, outputs.n]. */
+/* Copies the tasks that are not withheld from all[n_rows, n_tasks] to out[n_rows, outputs.n]. */
 void loaded_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out);
 
 #endif

@@ -1,5 +1,5 @@
-/* The shapes of the sections are always checked. Their contents need no check for a
- * lookup to stay inside them (data/feature/values/side_table.h). */
+/* Opens side tables. The shapes of their sections are always checked. The contents need no check for a lookup to
+ * stay inside them (data/feature/values/side_table.h). */
 #include "serve/infer/loaded_sides.h"
 
 #include <math.h>

@@ -9,7 +9,7 @@
 enum status loaded_side_open(const struct mtps_model *m, size_t join, bool check, struct side_table *t,
                              struct error *err) MUST_USE;
 
-/* The same for the one layer that a file has. */
+/* Fills *t, whose n_cells is set already, with the one layer of data.joins[join] that a file has. */
 enum status loaded_side_layer(const struct bundle *file, size_t join, bool is_dated, struct side_table *t,
                               struct error *err) MUST_USE;
 

@@ -10,7 +10,7 @@
 #include "model/assemble/tables.h"
 #include "serve/infer/loaded_impl.h"
 
-/* A key that a delta lacks is looked up in the base's table of the same name. */
+/* Links a delta's table to the base's table of the same name, where the keys that it lacks are looked up. */
 static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
 {
     const struct mtps_model *b = m->base;
@@ -24,11 +24,11 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
     return ST_OK;
 }
 
-/* A table of a published version has one layer in each part of rows. */
+/* The layers of the tables. A published version has one in each part of rows. */
 struct layers {
     struct mtps_model *model;
     bool check;
-    size_t n;             /* of each table */
+    size_t n;             /* layers of each table */
     struct lookup *older; /* [n_tables, n - 1] all but the newest */
 };
 
@@ -76,7 +76,7 @@ static enum status open_tables(struct mtps_model *m, bool check, struct error *e
     return ST_OK;
 }
 
-/* A projected feature is not looked up, so it could have no wide weights. */
+/* Rules out models with wide weights, because a projected feature is not looked up. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature)
 {
     return kinds->deep[feature] && !model_tables_have_wide(kinds) && infer_projects(infer, kinds->deep_input[feature]);
@@ -125,7 +125,8 @@ static enum status open_projected(struct mtps_model *m, size_t feature, bool che
     return project_missing(m, feature, err);
 }
 
-/* `projected` of the header: rows times their weights are inside. */
+/* Finds the rows that are multiplied by the first layer already, if the header's `projected` says that the bundle
+ * has them. */
 static enum status find_projected(struct mtps_model *m, bool check, struct error *err)
 {
     uint64_t inside = 0;

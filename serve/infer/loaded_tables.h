@@ -11,27 +11,26 @@ struct loaded_tables {
     /* `export --project` stores rows times the first layer. A delta never has such rows. */
     size_t projected_width;  /* 0: nothing is projected */
     const float **projected; /* [n_features]; NULL for a feature that is not projected */
-    /* [n_features] the table of such a feature, whose lookups read and check the projected rows
-     * instead of its own. */
+    /* [n_features] the table of a projected feature, whose lookups read and check the projected rows instead of its
+     * own. */
     struct lookup *of_projected;
-    const float **missing; /* [n_features] the same of a missing value's initial row, which is
-                                wanted often */
+    const float **missing; /* [n_features] the projected initial row of a missing value */
     uint64_t missing_key;
-    /* The network of an older release had tiny weights (common/math/tiny.h). Rows that it has
-     * projected then have tiny values too, and scoring reads flushed copies of them. */
+    /* Whether the network of an older release had tiny weights (common/math/tiny.h). Rows that it has projected then
+     * have tiny values too, and scoring reads flushed copies of them. */
     bool had_tiny_weights;
 };
 
 /* Fills m->tables, once the model's network and its base are open. check: look into the rows, too. */
 enum status loaded_tables_open(struct mtps_model *m, bool check, struct error *err) MUST_USE;
 
-/* These take a feature's number in the schema. The model's network numbers its inputs otherwise, and
- * has neither an input nor a table for a feature that no block reads. */
+/* The following functions take a feature's number in the schema. The model's network numbers its inputs otherwise,
+ * and has neither an input nor a table for a feature that no block reads. */
 struct infer;
 struct model_tables;
 /* Whether the feature's embedding rows can be multiplied by the first layer ahead of time. */
 bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer, size_t feature);
-/* The embeddings of such a feature, and one row of them times the first layer. */
+/* Give the embeddings of a feature with loaded_can_project(), and one of their rows times the first layer. */
 const struct lookup *loaded_embeddings(const struct mtps_model *m, size_t feature);
 void loaded_project(const struct mtps_model *m, size_t feature, const float *row, float *out);
 
@@ -39,7 +38,8 @@ void loaded_project(const struct mtps_model *m, size_t feature, const float *row
  * table, and so no unknown id. */
 enum status loaded_find_id(const struct mtps_model *m, size_t feature, uint64_t key, bool *is_unknown,
                            struct error *err) MUST_USE;
-/* The same for a caller that also scores the id, and so learns of damage there. */
+/* Whether a key has no embedding row, as in loaded_find_id(). It reports no damage, and so is for a caller that also
+ * scores the id, and learns of damage there. */
 bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key);
 
 #endif

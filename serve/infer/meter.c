@@ -9,7 +9,7 @@
 #include "model/ops/op.h"
 
 enum {
-    PRODUCTS_PER_STEP = 24, /* of two floats, in a product of matrices */
+    PRODUCTS_PER_STEP = 24, /* products of two floats, in a product of matrices */
     ROW_STEPS = 300,
     FEATURE_STEPS = 30,
     ITEM_FEATURE_STEPS = 300, /* with its cell of a side table and its embedding row */
@@ -18,7 +18,8 @@ enum {
     EXPRESSION_BYTE_STEPS = 8,
     KEY_STEPS = 30,
     DRAWN_FLOAT_STEPS = 16,
-    /* A block of kind attention has a network of its own. This is that of the usual one. */
+    /* The steps for each float that attention reads. A block of kind attention has a network of its own, and this is
+     * the cost of the usual one. */
     ATTENDED_FLOAT_STEPS = 16
 };
 
@@ -82,7 +83,8 @@ static void price_pooling_by_attention(struct meter *m, const struct model *mode
     }
 }
 
-/* An item of a sequence may go through all matrices of the ops, and meet all other items. */
+/* Adds the cost of sequences to their keys. An item may go through all matrices of the ops, and meet all other
+ * items. */
 static void price_sequences(struct meter *m, const struct model *model)
 {
     const struct net *net = &model->net;
@@ -146,7 +148,7 @@ enum status meter_refuse(const struct meter *m, struct error *err)
     return error_hint(err, ST_DATA, "%s, or raise --max-work", parts[most].advice);
 }
 
-/* The ids of a typed list need no splitting. */
+/* Returns the steps of reading one field. The ids of a typed list need no splitting. */
 static uint64_t steps_of_field(const struct raw_field *f, const struct column_steps *column)
 {
     uint64_t steps = f->n * TEXT_STEPS;

@@ -25,19 +25,19 @@ struct key_steps {
 struct column_steps {
     uint32_t per_byte;
     uint32_t n_splits; /* readers that split it */
-    char separator;    /* the first byte of theirs */
+    char separator;    /* the first byte of the readers' separator */
 };
 
 struct meter {
     uint64_t limit; /* 0: nothing is counted */
     uint64_t total, parts[METER_PARTS];
-    /* The steps of this model. */
+    /* The following members are the model's costs, in steps. */
     uint64_t per_row;             /* of the forward pass */
     struct column_steps *columns; /* [columns of the schema] */
     struct key_steps *keys;       /* [n_ids] */
 };
 
-/* The arrays are taken from the arena. */
+/* Computes the model's costs. The arrays are taken from the arena. */
 enum status meter_open(struct meter *m, const struct mtps_model *model, struct arena *arena,
                        struct error *err) MUST_USE;
 /* Begins a request, or stops counting with a limit of 0. */
@@ -57,7 +57,7 @@ static inline uint64_t meter_left(const struct meter *m)
 /* Says that the request needs too much work, and what for. It returns ST_DATA. */
 enum status meter_refuse(const struct meter *m, struct error *err);
 
-/* Counts steps where failing is awkward. The next of the functions below notices them. */
+/* Counts steps where failing is awkward. The next meter_add function notices them. */
 static inline void meter_note(struct meter *m, enum meter_part part, uint64_t steps)
 {
     if (!m->limit) return;
@@ -65,7 +65,7 @@ static inline void meter_note(struct meter *m, enum meter_part part, uint64_t st
     m->total += steps;
 }
 
-/* This and the functions below fail like meter_refuse() once the meter is over its limit. */
+/* Counts steps. Like all meter_add functions, it fails like meter_refuse() once the meter is over its limit. */
 static inline MUST_USE enum status meter_add(struct meter *m, enum meter_part part, uint64_t steps, struct error *err)
 {
     meter_note(m, part, steps);

@@ -138,7 +138,7 @@ struct batch_of_rows {
     struct mtps_scorer *scorer;
     const struct mtps_value *values;
     size_t n;
-    size_t row; /* the one being read; after ST_DATA the one at fault */
+    size_t row; /* the row being read; after ST_DATA the one at fault */
     locale_t before;
     struct error err;
 };
@@ -188,7 +188,7 @@ enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *
     return finish(&b, combine(&b, scores, width, params, scores + m->outputs.n, width), error);
 }
 
-/* A missing value gives NaN, and texts for true and false give 1 and 0. */
+/* Reads a column's text as a number. A missing value gives NaN, and texts for true and false give 1 and 0. */
 static enum status read_number(const struct mtps_model *m, size_t column, struct text t, double *out, struct error *err)
 {
     struct value v;

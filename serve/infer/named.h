@@ -23,7 +23,7 @@ struct named_work {
     double *terms;      /* [CHUNK_ROWS, n_terms] */
     float *tasks;       /* [CHUNK_ROWS, n_tasks] with the withheld ones */
     double *exact;      /* [CHUNK_ROWS, n_named] of named_compute_exact() */
-    /* With named.of_counters. */
+    /* The work for named.of_counters, if the model has that. */
     struct ranking_work *counted_work;
     double *counts; /* room for [ranking.n_columns, CHUNK_ROWS] */
 };
@@ -39,8 +39,8 @@ const struct text *named_texts(struct mtps_scorer *s);
 /* Gives the scores[n, n_named] of at most CHUNK_ROWS rows, which stay in s->named.exact until
  * the next call. rows->tasks begins with the n_outputs tasks that callers see. */
 const double *named_compute_exact(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params);
-/* Also writes those of row i as floats from out[i * out_stride] on. The tasks may lie between
- * the results. */
+/* Runs named_compute_exact(), and writes the scores of row i as floats from out[i * out_stride] on. The tasks may
+ * lie between the results. */
 void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const double *params, float *out,
                    size_t out_stride);
 
@@ -48,9 +48,8 @@ void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows, const
  * rounded. */
 void named_sort_keys(const struct mtps_scorer *s, size_t by, const float *scores, size_t n, double *keys);
 
-/* Scores that read only counters (named.of_counters) can be computed without texts and terms. These
- * give the counter of one of their columns, and tell whether a row, which may be NULL, brings its
- * own value for any. */
+/* For scores that read only counters (named.of_counters), and so need no texts and terms: give the counter of one of
+ * their columns, and tell whether a row, which may be NULL, brings its own value for any. */
 const struct loaded_counter *named_counter(const struct mtps_model *m, size_t column);
 bool named_has_sent_counter(const struct mtps_scorer *s, const struct mtps_value *row);
 /* named_compute() from s->named.counts[n_columns, rows->n] in place of rows->terms. */

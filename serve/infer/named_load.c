@@ -6,8 +6,8 @@
 
 #include "serve/infer/loaded_impl.h"
 
-/* `score_columns` of the header has [name, side table] for the columns that come from one.
- * They are not in `columns`, where a pattern of features could match them. */
+/* Finds the side table of a named score's column in the header's `score_columns`, which has [name, side table]. Such
+ * columns are not in `columns`, where a pattern of features could match them. */
 static enum status find_owner(const struct mtps_model *m, struct schema_column *column, struct error *err)
 {
     static const char expected[] = "header: score_columns: expected a list of names with "

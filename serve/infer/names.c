@@ -13,7 +13,7 @@
 
 enum {
     SHOWN = 64,    /* bytes of a name in a message */
-    SEARCHED = 512 /* inputs that may have been meant: a wrong name must stay cheap */
+    SEARCHED = 512 /* inputs that are searched for a hint: a wrong name must stay cheap */
 };
 
 bool names_is_ignored(const struct names *n, struct text name)
@@ -39,7 +39,8 @@ static enum status add_input(struct names *n, struct text_set *set, const char *
     return add(set, name, err);
 }
 
-/* A bundle does not say whether `event-time` was a column or an expression: both are taken. */
+/* Lets requests send the columns of a time, which are then ignored. A bundle does not say whether `event-time` was a
+ * column or an expression, so both are taken. */
 static enum status add_times(struct names *n, const struct text_cfg *time, struct error *err)
 {
     struct expr *e;

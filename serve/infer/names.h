@@ -16,7 +16,7 @@ struct names {
     size_t n_inputs, n_tasks, n_named;
     size_t n_wide;                  /* the inputs and the optional inputs */
     const struct mtps_input *forms; /* [n_wide] */
-    struct text_set inputs;         /* numbered like these */
+    struct text_set inputs;         /* the inputs' names, numbered like `forms` */
     struct text_set outer;          /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
     enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] for each kind of request */
@@ -29,8 +29,8 @@ struct names {
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err) MUST_USE;
 void names_close(struct names *n);
 
-/* SIZE_MAX when there is none. after: the input that was found before this one, or
- * SIZE_MAX; requests that keep the model's order are not hashed. */
+/* Returns the index of the input with this name, or SIZE_MAX. `after` is the input that was found before this one,
+ * or SIZE_MAX; requests that keep the model's order are not hashed. */
 size_t names_input(const struct names *n, struct text name, size_t after);
 /* The outputs are the tasks, then the named scores. */
 static inline size_t names_n_outputs(const struct names *n)
@@ -39,10 +39,11 @@ static inline size_t names_n_outputs(const struct names *n)
 }
 const char *names_output(const struct names *n, size_t output);
 size_t names_find_output(const struct names *n, struct text name); /* SIZE_MAX: none */
-/* As in JSON Lines, the member "b" of a nested object "a" is the input "a.b". */
+/* Whether the name is that of a nested object with inputs. As in JSON Lines, the member "b" of an object "a" is the
+ * input "a.b". */
 bool names_is_object(const struct names *n, struct text name);
-/* Unless it is an input, this name is passed over: the time beside a request's counts, or an
- * input that earlier versions of a job had (serve/publish/served.h). */
+/* Whether a name that is no input is passed over: the time beside a request's counts, or an input that earlier
+ * versions of a job had (serve/publish/served.h). */
 bool names_is_ignored(const struct names *n, struct text name);
 
 /* "NAME: the model has no such input", with the nearest name as a hint; ST_DATA. */

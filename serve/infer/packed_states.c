@@ -104,8 +104,8 @@ static struct text groups_near(const struct packed_family *f, uint64_t key)
     return (struct text){f->groups.s + begin, end - begin};
 }
 
-/* All keys ask the disk for their entries before the first waits for it, and then for their groups. A wrong entry only
- * asks for the wrong page. */
+/* Prefetches the directory entries of all keys from disk, and then their groups. A wrong entry only fetches the
+ * wrong page. */
 static void start_reading(const struct packed_family *f, const uint64_t *keys, size_t n)
 {
     const bool may_be_evicted = pieces_may_be_evicted();
@@ -136,7 +136,7 @@ static struct text sound_groups_near(const struct packed_family *f, uint64_t key
     return are_sound(f, near, damage) ? near : (struct text){0};
 }
 
-/* Read-ahead is off for the section, so the next part is asked for while one is checked. */
+/* Prefetches the next part while one is checked, since read-ahead is off for the section. */
 enum status packed_family_check(const struct packed_family *f, struct error *err)
 {
     enum { PART = 128 << 10 };
@@ -168,8 +168,8 @@ struct open_searches {
     struct text rest[FINDER_MOST_KEYS];
 };
 
-/* A group tells where the next one begins. So all searches take one step in turn, and wait for memory
- * together. */
+/* Searches one layer for the open keys. A group tells where the next one begins, so all searches take one step in
+ * turn, and wait for memory together. */
 static void search_layer(const struct packed_family *f, const uint64_t *keys, struct open_searches *open,
                          struct coded_group *out)
 {
@@ -242,7 +242,8 @@ void state_finder_close(struct state_finder *f)
     *f = (struct state_finder){0};
 }
 
-/* `words` has room for a word for each byte of the group. */
+/* Decodes a group's states into out[family.n], or returns false if it is malformed. `words` has room for a word for
+ * each byte of the group. */
 static bool decode_group(struct group_decoder *d, struct counter_family family, const struct coded_group *g,
                          uint64_t *words, struct text *out)
 {
@@ -320,7 +321,7 @@ enum status counter_states_read_key(const struct counter_states *s, struct count
     return ST_OK;
 }
 
-/* Keys are hashes, so the first ones of a layer will do. */
+/* Takes the first keys of a layer, which are a fair sample since keys are hashes. */
 size_t counter_states_sample(const struct counter_states *s, uint64_t *keys, size_t most)
 {
     const uint64_t prior = counter_learns_prior(s->cfg) ? counter_prior_key(s->cfg) : 0;

@@ -13,7 +13,7 @@
 #include "data/counters/arithmetic/group_code.h"
 #include "serve/infer/counter_states.h"
 
-/* The names of a family's sections begin with this, and the name of its first counter. */
+/* The prefix of a family's sections. The name of its first counter follows it. */
 #define PACKED_PREFIX "family/"
 
 /* One layer of a family. Read-only; any thread. */
@@ -31,18 +31,18 @@ struct packed_family {
 /* Opens the families of a model's own file, once its counters have their layers. */
 enum status packed_states_load(struct mtps_model *m, struct error *err) MUST_USE;
 bool packed_states_exist(const struct mtps_model *m);
-/* The model's family with just these counters in this order, or NULL. The model may be NULL. */
+/* Returns the model's family with just the counters of `family` in their order, or NULL. The model may be NULL. */
 const struct packed_family *packed_states_like(const struct mtps_model *m, struct counter_family family);
 /* Checks all groups in all layers. The family may be NULL. ST_IO if a piece is damaged. */
 enum status packed_family_check(const struct packed_family *f, struct error *err) MUST_USE;
-/* Asks for the memory of some groups. */
+/* Prefetches the groups of keys[n]. */
 void packed_family_prefetch(const struct packed_family *f, const uint64_t *keys, size_t n);
 
 /* ---- states in either form ---- */
 
 enum { FINDER_MOST_KEYS = 128 };
 
-/* It keeps the groups that it has decoded last, for one thread and one model. A zeroed struct is ready. */
+/* A cache of the groups that were decoded last, for one thread and one model. A zeroed struct is ready. */
 struct state_finder {
     struct decoded_groups *families;
     size_t n, capacity;
@@ -56,7 +56,7 @@ enum status state_finder_find(struct state_finder *f, const struct counter_state
 /* counter_read_key() for the reader's counter i, which has these states. */
 enum status counter_states_read_key(const struct counter_states *s, struct counter_reading *reading, size_t i,
                                     uint64_t *key, struct error *err) MUST_USE;
-/* The value from which the keys of its groups begin. */
+/* Returns the seed of the hash that gives the keys of this counter's groups. */
 uint64_t counter_states_seed(const struct counter_states *s);
 /* Gives the keys of up to `most` groups, which are a fair sample, and returns their number. */
 size_t counter_states_sample(const struct counter_states *s, uint64_t *keys, size_t most);

@@ -1,5 +1,5 @@
-/* Many keys are searched side by side. In each round, all of them ask for their next page before
- * the first one waits for it. */
+/* Searches for many keys side by side. In each round, all of them prefetch their next page before the first one
+ * waits for it. */
 #include "serve/infer/paged.h"
 
 #include <stdio.h>
@@ -80,7 +80,7 @@ struct probe {
     uint64_t key;
     size_t *place;
     const struct lookup *layer;
-    const struct paged_rows *rows; /* of that layer */
+    const struct paged_rows *rows; /* of the layer that is being searched */
     size_t rows_above;             /* in the newer layers */
     uint32_t first, end;           /* the rows of the key's entry in the index */
     uint32_t at;                   /* where the key should be, and then where it is */
@@ -101,13 +101,14 @@ static bool is_among_frequent(const struct probe *p)
     return p->rows == &p->layer->paged.frequent;
 }
 
-/* Frequent rows stay in memory if any do, so they are not worth a system call. */
+/* Prefetches the probe's row of a section. Frequent rows stay in memory if any do, so they are not worth a system
+ * call. */
 static void ask(const struct batch_search *s, const struct probe *p, const struct bundle_pieces *section)
 {
     if (section) pieces_ask(section, p->at, s->may_be_evicted && !is_among_frequent(p));
 }
 
-/* Goes on to this layer. Layers that were checked whole answer at once. */
+/* Moves a key's search on to this layer. Layers that were checked whole answer at once. */
 static void enter_layer(struct probe *p, const struct lookup *l)
 {
     p->state = ANSWERED;
@@ -135,8 +136,8 @@ static void leave_rows(struct probe *p)
     enter_layer(p, p->layer->base);
 }
 
-/* Mixed keys are spread evenly, so their bits after those of the index give a key's place to
- * within a few neighbours. Returns false if the index has no rows there. */
+/* Guesses a key's place. Mixed keys are spread evenly, so their bits after those of the index give it to within a
+ * few neighbours. Returns false if the index has no rows there. */
 static bool guess_place(struct probe *p)
 {
     const struct paged_rows *r = p->rows;
@@ -205,7 +206,7 @@ static void answer(struct batch_search *s, const struct probe *p)
 
 /* ---- many keys ---- */
 
-/* Returns whether another round is needed. */
+/* Advances all searches by one page, and returns whether another round is needed. */
 static bool search_round(struct batch_search *s)
 {
     bool is_any_left = false;

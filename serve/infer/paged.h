@@ -14,13 +14,14 @@
 /* Rows in the order of their mixed keys. */
 struct paged_rows {
     size_t n;
-    unsigned bits; /* of the index */
+    unsigned bits; /* the index has 2^bits + 1 entries */
     const uint32_t *index;
     const struct bundle_pieces *keys, *rows;
     const struct bundle_pieces *scales, *removed; /* or NULL */
 };
 
-/* Both are empty for a table that was checked when its file was opened. */
+/* All rows of a table, and the copy of its frequent ones. Both are empty for a table that was checked when its file
+ * was opened. */
 struct paged_table {
     struct paged_rows all, frequent;
 };

@@ -33,7 +33,7 @@ enum status pieces_open(struct bundle *b, struct bundle_section *s, struct error
 
 /* ---- reading ---- */
 
-/* Advice only saves time, so a failure is ignored. */
+/* Advises the kernel about these pages. That only saves time, so a failure is ignored. */
 static void advise(const unsigned char *data, size_t bytes, int advice)
 {
     size_t lead = (uintptr_t)data & ((size_t)getpagesize() - 1);
@@ -56,8 +56,8 @@ void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n, bool
         advise(p->data + first * p->row_bytes, n * p->row_bytes, MADV_WILLNEED);
 }
 
-/* Asking the kernel for a page, or whether it is in memory, costs a system call each time. The
- * process's count of reads from disk answers for all pages at once. */
+/* Goes by the process's count of reads from disk, which answers for all pages at once. Asking the kernel for a page,
+ * or whether it is in memory, costs a system call each time. */
 bool pieces_may_be_evicted(void)
 {
     enum { MILLISECONDS_BETWEEN_LOOKS = 50 };

@@ -16,7 +16,7 @@ struct bundle_pieces {
     size_t row_bytes;
     size_t lead;               /* bytes of the first block that come before the section */
     _Atomic uint64_t *checked; /* a bit for each piece */
-    const uint32_t *sums;      /* likewise its checksum */
+    const uint32_t *sums;      /* the checksum of each piece */
     const struct bundle *file;
     const struct bundle_section *section;
 };
@@ -49,7 +49,7 @@ static inline bool pieces_are_checked(const struct bundle_pieces *p, size_t row)
 /* Starts to read the pages of a row from disk, and does not wait for them. */
 void pieces_start_reading(const struct bundle_pieces *p, size_t row);
 
-/* Asks the disk for a row, or only the memory if the row has been used and should still be there. */
+/* Prefetches a row from disk, or only from memory if the row has been used and should still be there. */
 static inline void pieces_ask(const struct bundle_pieces *p, size_t row, bool may_be_evicted)
 {
     if (may_be_evicted || !pieces_are_checked(p, row))
@@ -68,15 +68,15 @@ struct piece_damage {
  * are finite. Returns false, and fills *damage, if the row must not be used. */
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
 
-/* The same two for the n > 0 rows from `first` on. */
+/* Prefetch and check the n > 0 rows from `first` on, as pieces_ask() and pieces_check() do for one. */
 void pieces_ask_rows(const struct bundle_pieces *p, size_t first, size_t n, bool may_be_evicted);
 bool pieces_check_rows(const struct bundle_pieces *p, size_t first, size_t n, struct piece_damage *damage);
 
 /* Checks the checked pieces again. *offset is the place in the file of the first that now fails. */
 bool pieces_find_change(const struct bundle_pieces *p, uint64_t *offset);
 
-/* ST_OK without damage. Otherwise it is ST_IO, because the request that met the damage is not at
- * fault, and the text names the file, the section and the bytes. */
+/* Turns damage into a status: ST_OK if there is none. Otherwise it is ST_IO, because the request that met the damage
+ * is not at fault, and the text names the file, the section and the bytes. */
 enum status pieces_report(struct piece_damage damage, struct error *err) MUST_USE;
 
 #endif

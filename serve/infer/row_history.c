@@ -26,8 +26,8 @@ struct remembered_value {
     double prior_value, prior_time;
 };
 
-/* The prior is stored under a key like a group's. An id whose key collides with it must not get that
- * state. */
+/* Whether a key is that of a group. The prior is stored under a key like a group's, and an id whose key collides
+ * with it must not get that state. */
 static bool is_group(const struct loaded_counter *c, uint64_t key)
 {
     return key && !(counter_learns_prior(c->cfg) && key == counter_prior_key(c->cfg));
@@ -54,14 +54,15 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
-/* A list without times always includes all events, so it is read at a fixed time after them. */
+/* Returns the row's time by the counter's clock. A list without times always includes all events, so it is read at a
+ * fixed time after them. */
 static double asked_time(const struct row_history *h, const struct loaded_counter *c)
 {
     return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];
 }
 
-/* A row without a time comes just after the latest row that the bundle or the request has. The
- * host's clock is not asked, so all replicas agree, and an old bundle keeps its values. */
+/* Places a row without a time just after the latest row that the bundle or the request has. The host's clock is not
+ * asked, so all replicas agree, and an old bundle keeps its values. */
 double row_history_time(const struct row_history *h, double asked)
 {
     if (isfinite(asked)) return asked;
@@ -76,8 +77,8 @@ static double time_of(const struct row_history *h, const struct loaded_counter *
 
 /* ---- values ---- */
 
-/* A steady counter has one value at all times after its group's latest row, once its prior is
- * settled too. Before that, a value is only known to hold for its own time. */
+/* Returns the times at which a steady counter's value holds. It has one value at all times after its group's latest
+ * row, once its prior is settled too. Before that, a value is only known to hold for its own time. */
 static struct valid_times span_of(const struct row_history *h, const struct loaded_counter *c, struct text state,
                                   struct text prior, double time)
 {
@@ -88,7 +89,8 @@ static struct valid_times span_of(const struct row_history *h, const struct load
     return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
-/* A group's events are folded anew for each row that has another group or time than the last. */
+/* Returns the meter's steps for folding a group's events. They are folded anew for each row that has another group
+ * or time than the last. */
 static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
 {
     enum { EVENT_STEPS = 40 };
@@ -379,7 +381,7 @@ static struct value value_of(const struct raw_field *f)
     return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING, .s = raw_field_first(f)};
 }
 
-/* Without its flag, a row has a late event if it has the time or a column of that event. */
+/* Finds whether a row has a late event. Without its flag, it has one if it has the time or a column of that event. */
 static enum status has_late_event(const struct row_history *h, const struct loaded_event_log *log,
                                   const struct raw_field *fields, bool *out, struct error *err)
 {
@@ -391,7 +393,7 @@ static enum status has_late_event(const struct row_history *h, const struct load
     return st == ST_OK ? st : error_wrap(err, st, "%s", name_of(h, log->flag));
 }
 
-/* A late event happened at FLAG_time, or else at the time of its row. *happened is INFINITY if the
+/* Finds when a row's late event happened: at FLAG_time, or else at the time of the row. *happened is INFINITY if the
  * row has none. As in training, one outside the row's window does not belong to it. */
 static enum status find_late_event(const struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, double *happened, struct error *err)
@@ -410,8 +412,8 @@ static enum status find_late_event(const struct row_history *h, const struct loa
     return ST_OK;
 }
 
-/* Counters read the log's columns as the join of training leaves them: the flag is 1 or 0, and a
- * row without an event has none of the others. */
+/* Sets an event log's columns for the counters as the join of training leaves them: the flag is 1 or 0, and a row
+ * without an event has none of the others. */
 static void set_joined_fields(struct row_history *h, const struct loaded_event_log *log, bool has_event)
 {
     static const struct text flags[] = {{"0", 1}, {"1", 1}};
@@ -425,8 +427,8 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
     }
 }
 
-/* Counters that read an event log use data.time, which is `row_time`. A request without a time
- * comes after the late events that it reports. */
+/* Reads a row's late event. Counters that read an event log use data.time, which is `row_time`. A request without a
+ * time comes after the late events that it reports. */
 static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time, struct error *err)
 {
@@ -438,8 +440,8 @@ static enum status read_late_event(struct row_history *h, const struct loaded_ev
     return ST_OK;
 }
 
-/* Training leaves such a row out of the counter too, so it is no error. But more often the client
- * has forgotten the column. */
+/* Words the warning about an event that lacks a value of a counter's `of`. Training leaves such a row out of the
+ * counter too, so it is no error. But more often the client has forgotten the column. */
 static void word_warning(struct row_history *h, const struct loaded_counter *c, const struct raw_field *fields)
 {
     const char *lacking = "a value of `of`";
@@ -451,7 +453,7 @@ static void word_warning(struct row_history *h, const struct loaded_counter *c, 
              lacking, c->cfg->name);
 }
 
-/* Sets *is_incomplete if the event is in no group of the counter. */
+/* Adds an event to counter i, or sets *is_incomplete if it is in no group of that counter. */
 static enum status add_to_counter(struct row_history *h, size_t i, const struct raw_field *fields, bool *is_incomplete,
                                   struct error *err)
 {

@@ -25,21 +25,21 @@ enum { HISTORY_BATCH = FINDER_MOST_KEYS };
 struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
-    /* At these times, the row would get the same from dated tables and steady counters. */
+    /* The times at which the row would get the same from dated tables and steady counters. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
     /* Such an early row gets missing values for its counters, whose states may hold its own outcome. */
     bool hides_states_from_early_rows;
     struct counter_ages ages;
     struct request_events events;
-    /* Those of them that some counter has left out, because they lack a value of its `of`. */
+    /* The request's events that some counter has left out, because they lack a value of its `of`. */
     size_t n_incomplete_events;
-    char events_warning[512]; /* about the first of these */
-    size_t batch_row;         /* of the batch, whose states the next row takes; SIZE_MAX: none */
+    char events_warning[512]; /* about the first incomplete event */
+    size_t batch_row;         /* the batch's row whose states the next row takes; SIZE_MAX: none */
     /* Private. */
     struct meter *meter;
     uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
-    struct text *batch_states; /* the same */
+    struct text *batch_states; /* [n_counters, HISTORY_BATCH] the states of batch_keys */
     struct state_finder finder;
     struct counter_reading *reading;
     struct raw_field *reader_fields;
@@ -50,21 +50,22 @@ struct row_history {
     struct arena arena;
 };
 
-/* *h is zeroed before, and borrows the meter. Close it also after a failure. */
+/* Prepares the history of a parser. *h is zeroed before, and borrows the meter. Close it also after a failure. */
 enum status row_history_open(struct row_history *h, const struct mtps_model *m, struct meter *meter,
                              struct error *err) MUST_USE;
 void row_history_close(struct row_history *h);
 
 /* ---- a row ---- */
 
-/* In all these, `fields` are those of the schema's columns. ST_DATA says what does not fit. */
+/* Reads a row's time by one clock. Here and below, `fields` are those of the schema's columns, and ST_DATA says what
+ * does not fit. */
 enum status row_history_read_clock(struct row_history *h, size_t clock, const struct raw_field *fields,
                                    struct error *err) MUST_USE;
-/* Makes h->span a part of this one. */
+/* Narrows h->span to its overlap with `span`. */
 void row_history_narrow(struct row_history *h, struct valid_times span);
-/* Comes before the counters of a row, once its other fields and its times are there. */
+/* Prepares for the counters of a row, once its other fields and its times are there. */
 void row_history_begin_counters(struct row_history *h, const struct raw_field *fields);
-/* The field is valid until the counter is asked for another row. */
+/* Computes a counter for the current row. The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter, struct raw_field *out,
                               struct error *err) MUST_USE;
 /* Visits the ids of the request's events that a list did not have yet for the last row, as with a
@@ -91,11 +92,11 @@ const uint64_t *row_history_noted_keys(const struct row_history *h, const struct
 
 /* Begins a row, whose parts of keys may then be read. */
 struct counter_reading *row_history_begin_reading(struct row_history *h, const struct raw_field *fields);
-/* The time at which a row reads a counter, if this is the time of its clock. */
+/* Returns the time at which a row reads a counter, if its clock gives `asked`. */
 double row_history_time(const struct row_history *h, double asked);
 double row_history_prior(const struct row_history *h, const struct loaded_counter *c, double time);
 bool row_history_has_events(const struct row_history *h, const struct loaded_counter *c, uint64_t key);
-/* The value of a counter of numbers at such a time, or NaN. */
+/* Gives the value of a counter of numbers for one group at a time from row_history_time(), or NaN. */
 enum status row_history_count_group(struct row_history *h, const struct loaded_counter *c, uint64_t key, double time,
                                     double *out, struct error *err) MUST_USE;
 
@@ -112,7 +113,8 @@ enum status row_history_count_groups(struct row_history *h, const struct loaded_
 /* The total of a fading counter that takes no events. The caller may keep it for the model's life. */
 enum status row_history_stored_total(struct row_history *h, const struct loaded_counter *c, uint64_t key,
                                      struct fading_total *out, struct error *err) MUST_USE;
-/* Fills values[n] from such totals. It returns false if the row is too early for one of them. */
+/* Fills values[n] from totals of row_history_stored_total(). It returns false if the row is too early for one of
+ * them. */
 bool row_history_fade_totals(struct row_history *h, const struct loaded_counter *c, const struct fading_total *totals,
                              size_t n, double *values) MUST_USE;
 
@@ -120,9 +122,9 @@ bool row_history_fade_totals(struct row_history *h, const struct loaded_counter 
 
 /* Forgets the events. */
 void row_history_clear_events(struct row_history *h);
-/* Adds a row whose fields and times have been read. */
+/* Adds an event from a row whose fields and times have been read. */
 enum status row_history_add_event(struct row_history *h, const struct raw_field *fields, struct error *err) MUST_USE;
-/* Comes after the last one. */
+/* Completes the events. Call it after the last one has been added. */
 enum status row_history_settle_events(struct row_history *h, struct error *err) MUST_USE;
 
 #endif

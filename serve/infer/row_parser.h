@@ -35,13 +35,13 @@ struct row_parser {
     struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
     struct arena row_arena;      /* texts that were composed or escaped */
     struct mtps_value *event;    /* [inputs.n_places] the current event as a row */
-    /* The current feature. */
+    /* The keys of the current feature. */
     struct feature_keys list;
     float *numbers;
     struct arena arena;
 };
 
-/* *s is zeroed before. Close it also after a failure. */
+/* Opens a parser of a model's rows. *s is zeroed before. Close it also after a failure. */
 enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, struct error *err) MUST_USE;
 void row_parser_close(struct row_parser *s);
 
@@ -68,8 +68,8 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
 enum status row_parser_add(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
                            struct chunk *to, struct error *err) MUST_USE;
 
-/* Gives a parser without events these, events[n][history.events.n], which later rows see. After a
- * failure it has none, and *at is the one at fault. */
+/* Gives a parser that has no events these: events[n][history.events.n], which later rows see. After a failure it has
+ * none, and *at is the one at fault. */
 enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
                                   struct error *err) MUST_USE;
 

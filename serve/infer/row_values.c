@@ -111,7 +111,7 @@ static struct text trimmed(const struct loaded_column *c, struct text t)
     return (c->trim || c->trims_sent) && t.s ? raw_text_trim(t) : t;
 }
 
-/* A slot, or the list of a counter, has a text for each item. */
+/* Makes the field of a slot, or of a counter's list, which has a text for each item. */
 static bool fill_slot(const struct loaded_column *c, const struct datum *list, struct row_cell *cell,
                       struct raw_field *out)
 {
@@ -178,7 +178,7 @@ enum status row_values_fill(struct row_parser *s, size_t column, const struct mt
     return c->is_counted && field->n ? respell_count(s, column, &d, err) : ST_OK;
 }
 
-/* Of a slot's values, it is the first that is not missing. */
+/* Takes the first of a slot's values that is not missing. */
 enum status row_values_key(struct row_parser *s, const struct loaded_column *c, const struct mtps_value *v,
                            char *digits, struct text *out, struct error *err)
 {

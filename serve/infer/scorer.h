@@ -24,7 +24,7 @@ struct mtps_scorer {
     struct embeddings embeddings;
     struct infer_work *work;
     float *logits;     /* [CHUNK_ROWS, n_tasks] */
-    float *all_scores; /* the same, for a model with withheld tasks */
+    float *all_scores; /* [CHUNK_ROWS, n_tasks] for a model with withheld tasks */
     struct named_work named;
     struct shared_work shared;
     struct rank_work rank;
@@ -44,12 +44,12 @@ struct mtps_scorer {
 enum status scorer_add_row(struct mtps_scorer *s, const struct mtps_value *row, struct chunk *to,
                            struct error *err) MUST_USE;
 enum status scorer_end_rows(struct mtps_scorer *s, struct chunk *to, struct error *err) MUST_USE;
-/* From now on, the parser has the fields of these columns[n] after each such row. SIZE_MAX is none. */
+/* Makes the parser keep the fields of these columns[n] after each later scorer_add_row(). SIZE_MAX is none. */
 enum status scorer_keep_fields(struct mtps_scorer *s, const size_t *columns, size_t n, struct error *err) MUST_USE;
 
 /* Writes the chunk's scores[n_rows, n_tasks], leaves their logits in s->logits, and empties it. */
 enum status scorer_run_chunk(struct mtps_scorer *s, float *scores, struct error *err) MUST_USE;
-/* The last step of that, for those who compute s->logits in another way. */
+/* Runs the last step of scorer_run_chunk(), from logits to scores, for those who compute s->logits in another way. */
 void scorer_finish_chunk(struct mtps_scorer *s, float *scores);
 
 #endif

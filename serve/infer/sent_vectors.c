@@ -70,7 +70,7 @@ enum status sent_vectors_mean(const struct mtps_model *m, size_t feature, float 
     return copy_row(m, feature, VECTOR_MEAN_KEY, mean, err);
 }
 
-/* The row's place in `sent` has the vector as it was written. */
+/* Turns the vector at the row's place in `sent`, which is as it was written, into the table's row. */
 static enum status use_sent(struct chunk *to, size_t feature, size_t row, struct error *err)
 {
     const struct table_cfg *cfg = table_of(to->model, feature);
@@ -135,8 +135,8 @@ size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature)
     return feature;
 }
 
-/* Centring has lost the vector's distance from the mean. Any distance gives the same row, and one
- * that exceeds the mean's length keeps the row's digits. */
+/* Restores a vector that gives the stored row of a key. Centring has lost its distance from the mean. Any distance
+ * gives the same row, and one that exceeds the mean's length keeps the row's digits. */
 static enum status restore(const struct mtps_model *m, size_t feature, uint64_t key, float *v, struct error *err)
 {
     const struct table_cfg *cfg = table_of(m, feature);

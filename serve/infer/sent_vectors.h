@@ -7,7 +7,7 @@
 
 #include "serve/infer/chunk.h"
 
-/* Adds those columns to the schema, and fills inputs.vector_of. */
+/* Adds the columns of the tables of vectors to the schema, and fills inputs.vector_of. */
 enum status sent_vectors_add_columns(struct mtps_model *m, struct error *err) MUST_USE;
 /* Once the catalogue is linked, marks the vectors of its items as inputs of the item. */
 void sent_vectors_mark_items(struct mtps_model *m);
@@ -28,13 +28,13 @@ bool sent_vectors_takes_numbers(const struct mtps_model *m, size_t feature);
  * trained table is looked up by the same ones. Otherwise it is the feature itself. */
 size_t sent_vectors_key_feature(const struct mtps_model *m, size_t feature);
 
-/* ST_DATA if a row sends a vector for a feature of which these take only the key. */
+/* ST_DATA if a row sends a vector for a feature of which prepared keys and ONNX take only the key. */
 enum status sent_vectors_check_keys(const struct mtps_model *m, const struct raw_field *fields,
                                     struct error *err) MUST_USE;
 /* Writes numbers[dim] for a row: the vector that it sends, or else one that gives the row of its key. */
 enum status sent_vectors_show(const struct mtps_model *m, size_t feature, const struct raw_field *fields, uint64_t key,
                               float *numbers, struct error *err) MUST_USE;
-/* Gives such numbers to a row of the chunk that has its key already. */
+/* Gives the numbers of sent_vectors_show() to a row of the chunk that has its key already. */
 enum status sent_vectors_take_numbers(struct chunk *to, size_t feature, size_t row, const float *numbers,
                                       struct error *err) MUST_USE;
 

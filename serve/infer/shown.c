@@ -42,7 +42,7 @@ static enum status show_texts(const struct showing *s, size_t feature, struct mt
     return ST_OK;
 }
 
-/* The value of a single id or a level: a text, or the list of the two parts of a cross. */
+/* Shows the value of a single id or a level: a text, or the list of the two parts of a cross. */
 static enum status show_single(const struct showing *s, size_t feature, struct mtps_shown *out)
 {
     const struct feature_plan *p = &s->model->schema->plan->features[feature];
@@ -116,7 +116,7 @@ static enum status show_number_list(const struct showing *s, size_t feature, str
     return ST_OK;
 }
 
-/* Shows those that the parser holds. */
+/* Shows the numbers of a feature, which the parser holds. */
 static enum status show_numbers(const struct showing *s, size_t feature, struct mtps_shown *out)
 {
     size_t width = s->model->features[feature].width;

@@ -10,7 +10,7 @@
 enum {
     BATCH = FINDER_MOST_KEYS,
     LEAST_ENTRIES = 2 * BATCH,
-    /* Pairs such as a user and a category seldom come back after their request. */
+    /* The entries of a family of pairs, such as a user and a category, which seldom come back after their request. */
     PAIR_ENTRIES = 4 * BATCH,
     MOST_ENTRIES = 1 << 28,
     SLOTS_PER_ENTRY = 4 /* at most; two keys with one slot displace each other */
@@ -42,7 +42,7 @@ struct totals_place totals_cache_place(const struct mtps_model *m, size_t counte
     return place;
 }
 
-/* The families that share the memory. */
+/* Counts the families whose `of` has one part, which share the memory. */
 static size_t count_single_families(const struct mtps_model *m)
 {
     size_t n = 0;
@@ -76,7 +76,7 @@ static void close_family(struct totals_family *f)
     *f = (struct totals_family){0};
 }
 
-/* The entries become resident as they are used. */
+/* Allocates a family's entries, which become resident as they are used. */
 static enum status open_family(struct totals_cache *c, const struct mtps_model *m, size_t family, struct error *err)
 {
     const struct loaded_history *h = &m->history;
@@ -127,7 +127,7 @@ struct new_groups {
     struct group_totals *entries[BATCH];
 };
 
-/* An entry that the rest of this batch could overwrite is made anew. */
+/* Returns the entry of a key, or adds one. An entry that the rest of this batch could overwrite is made anew. */
 static const struct group_totals *find_or_add(struct totals_family *f, uint64_t key, size_t row,
                                               struct new_groups *added)
 {
@@ -146,7 +146,8 @@ static const struct group_totals *find_or_add(struct totals_family *f, uint64_t 
     return added->entries[added->n++] = entry;
 }
 
-/* A group whose key collides with that of the prior is never settled, and so is left to a walk. */
+/* Computes one counter's totals for the new entries. A group whose key collides with that of the prior is never
+ * settled, and so is left to a walk. */
 static enum status fill_slot(struct totals_cache *c, const struct loaded_counter *counter, size_t slot,
                              const struct asked_groups *groups, const struct new_groups *added, struct error *err)
 {

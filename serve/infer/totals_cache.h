@@ -14,7 +14,7 @@ struct group_totals {
     struct counter_totals of[];
 };
 
-/* Only has `bytes` set at first. */
+/* A scorer's cache of totals. It begins with only `bytes` set. */
 struct totals_cache {
     size_t bytes;                   /* of the scorer's whole cache, of which this takes a share */
     struct totals_family *families; /* [n_counters] by their first counter */
@@ -22,17 +22,17 @@ struct totals_cache {
     struct state_finder finder;
     struct counter_walk walk;
 };
-/* Forgets all, and keeps `bytes`. */
+/* Empties the cache, and keeps `bytes`. */
 void totals_cache_close(struct totals_cache *c);
-/* The share of a scorer's cache that it takes for this model. A family has room for the groups of two
- * chunks even without any. */
+/* Returns how many of the bytes of a scorer's cache the totals take for this model. A family has room for the groups
+ * of two chunks even without any. */
 size_t totals_cache_share(const struct mtps_model *m, size_t bytes);
 
 /* A counter's family, as the place of its first counter, and its own place in an entry. */
 struct totals_place {
     size_t family, slot;
 };
-/* The counter has totals. */
+/* Finds the family and the slot of a counter, which must have totals. */
 struct totals_place totals_cache_place(const struct mtps_model *m, size_t counter);
 
 /* The groups of n rows. */
@@ -51,8 +51,8 @@ static inline uint64_t asked_groups_key(const struct asked_groups *g, size_t row
     return seed;
 }
 
-/* Fills out[groups->n], with NULL for a row without a group. There are at most FINDER_MOST_KEYS rows.
- * The entries are valid until the family is asked again. ST_IO if a state is malformed. */
+/* Finds the totals of the rows' groups into out[groups->n], with NULL for a row without a group. There are at most
+ * FINDER_MOST_KEYS rows. The entries are valid until the family is asked again. ST_IO if a state is malformed. */
 enum status totals_cache_find(struct totals_cache *c, const struct mtps_model *m, size_t family,
                               const struct asked_groups *groups, const struct group_totals **out,
                               struct error *err) MUST_USE;

@@ -6,11 +6,11 @@
 #include "data/feature/side_gaps.h"
 #include "serve/infer/row_parser.h"
 
-/* As skew_read(). */
+/* Loads the bundle's profile into p, as skew_read() does. */
 enum status training_profile_read(const struct mtps_model *m, struct skew_profile *p, bool *found,
                                   struct error *err) MUST_USE;
 
-/* As side_gaps_warning(), but finds g.in_training itself. */
+/* Writes the warning of side_gaps_warning(), but finds g.in_training in the bundle. */
 bool training_profile_gaps_warning(const struct mtps_model *m, struct side_gaps g, char *out, size_t size);
 
 /* Adds the parser's last row to lacking[n_joins], for each side table in which it has no match. */

@@ -29,10 +29,10 @@ enum {
 struct shared_part {
     _Atomic size_t holders;
     struct bundle *bundle;
-    struct range buckets; /* of its keys */
+    struct range buckets; /* the range of its keys' buckets */
 };
 
-/* A slice has no states of counters. */
+/* Whether a part with these buckets is a slice, which has no states of counters. */
 static inline bool version_parts_is_slice(struct range buckets)
 {
     return buckets.end - buckets.first < N_BUCKETS;
@@ -40,7 +40,7 @@ static inline bool version_parts_is_slice(struct range buckets)
 
 struct version_parts {
     struct shared_part *v[PARTS_MAX]; /* rows, newest first; then the others, oldest first */
-    bool is_new[PARTS_MAX];           /* no other model has checked it */
+    bool is_new[PARTS_MAX];           /* no other model has checked the part */
     size_t n, n_of_rows;
 };
 
@@ -53,7 +53,7 @@ enum status version_parts_list(const struct bundle *version, struct part_ids *ou
 
 /* Gives the part with this id if it is open already, or NULL. */
 typedef struct shared_part *version_parts_finder(const void *arg, const char *id);
-/* flags: enum bundle_flags. Close *out even after a failure. */
+/* Opens the parts that a version names. `flags` are of enum bundle_flags. Close *out even after a failure. */
 enum status version_parts_open(const struct bundle *version, unsigned flags, version_parts_finder *find,
                                const void *arg, struct version_parts *out, struct error *err) MUST_USE;
 void version_parts_close(struct version_parts *p);

@@ -20,7 +20,7 @@ enum { COMPACTOR_THREADS = 3 }; /* so that a long merge does not hold up short o
 struct compaction {
     struct background thread;
     atomic_bool cancel, done;
-    size_t above; /* newer parts than its inputs */
+    size_t above; /* the parts of the chain that are newer than its inputs */
     struct chain_part inputs[PARTS_MAX_OF_ROWS];
     struct stored_part output;
     struct row_merge merge;
@@ -29,7 +29,7 @@ struct compaction {
     struct error err;
 };
 
-struct compactor { /* zeroed, with the folder set */
+struct compactor { /* begins zeroed, with the folder set */
     const struct version_folder *folder;
     struct row_shape shape; /* may change only while the chain is empty */
     struct chain_part chain[PARTS_MAX_OF_ROWS];
@@ -56,7 +56,7 @@ bool compactor_is_overdue(const struct compactor *c);
 /* Starts a merge if one is due. */
 void compactor_start(struct compactor *c);
 
-/* The number of newest parts to merge, out of these n; 0: none. */
+/* Returns how many of the newest of these n parts should be merged; 0: none. */
 size_t compactor_plan(const struct chain_part *parts, size_t n);
 
 #endif

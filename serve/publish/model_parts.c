@@ -38,7 +38,7 @@ static void add_row(struct catalogue_contents *to, const struct catalogue_conten
     to->places[to->n++] = (uint32_t)row;
 }
 
-/* False if the catalogue must be written whole. */
+/* Finds the catalogue's rows that differ from its first part. False if it must be written whole. */
 static bool find_changes(const struct bundle *first, const struct catalogue_contents *c, struct catalogue_contents *out)
 {
     const size_t most = c->n / CHANGED_SHARE;

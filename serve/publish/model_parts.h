@@ -5,8 +5,8 @@
 
 #include "serve/publish/side_parts.h"
 
-/* Brings the stacks of both up to date. A stack is empty if its contents stay in the own file. With
- * `is_same`, they are as at the last call, and only an empty stack is written. */
+/* Brings the stacks of the catalogue and of the dense parameters up to date. A stack is empty if its contents stay
+ * in the version's own file. With `is_same`, they are as at the last call, and only an empty stack is written. */
 enum status model_parts_update(struct side_parts *p, const struct dense_arrays *dense, bool is_same,
                                struct error *err) MUST_USE;
 /* Leaves out of the own file what the parts have. */

@@ -9,7 +9,7 @@
 
 enum {
     PART_STACK_MAX = 32,
-    /* Anything smaller is written whole, in the form that servers of all releases read. */
+    /* Smaller contents get no layers. They are written whole, in the form that servers of all releases read. */
     PART_STACK_LEAST_BYTES = 256 << 10
 };
 

@@ -6,7 +6,7 @@
 
 #include "serve/versions/version_folder.h"
 
-struct part_watch { /* zeroed, with the folder set */
+struct part_watch { /* begins zeroed, with the folder set */
     const struct version_folder *folder;
     struct watched_part {
         char id[BUNDLE_ID];
@@ -14,7 +14,7 @@ struct part_watch { /* zeroed, with the folder set */
         uint64_t bytes;
     } v[PARTS_MAX];
     size_t n;
-    double read_at; /* clock_seconds() */
+    double read_at; /* the clock_seconds() when all parts were last read */
 };
 
 /* Watches exactly these parts from now on. New ones among them count as sound, so the caller must

@@ -11,7 +11,7 @@
 #include "serve/infer/lookup.h"
 
 enum {
-    DROPPED = 0x80, /* in a decision, beside the index of the input */
+    DROPPED = 0x80, /* a flag in a decision, beside the index of the input */
     PIECE_BYTES = 1 << 18,
     PIECE_STATES = 1024
 };
@@ -24,7 +24,7 @@ struct keyed_input {
     const struct counter_states *states; /* of a counter, or NULL */
 };
 
-/* One for each input row, in merged order. */
+/* The fate of each input row, in merged order. */
 struct decisions {
     uint8_t *v;
     size_t n;
@@ -37,8 +37,8 @@ struct merging {
     struct lookup *inputs;         /* [n_tables, n_inputs] */
     struct counter_states *states; /* [n_counters, n_inputs] */
     struct decisions *of_tables, *of_counters;
-    uint64_t *counts;         /* [n_tables] of the output */
-    struct state_size *sizes; /* [n_counters] likewise */
+    uint64_t *counts;         /* [n_tables] the rows of the output */
+    struct state_size *sizes; /* [n_counters] the states of the output */
 };
 
 static enum status check_cancel(const struct merging *m, struct error *err)
@@ -90,8 +90,8 @@ struct cursor {
     size_t input, at;
 };
 
-/* Among equal keys the newest input comes first, and the others are dropped. No branch depends on
- * a key, since the processor could not predict it. */
+/* Decides which rows stay. Among equal keys the newest input comes first, and the others are dropped. No branch
+ * depends on a key, since the processor could not predict it. */
 static struct state_size decide_rows(const struct merging *m, const struct keyed_input *in, uint8_t *first)
 {
     struct cursor open[PARTS_MAX_OF_ROWS];
@@ -194,7 +194,7 @@ struct gathered {
     uint8_t *removed;
     unsigned char *rows;
     float *scales;
-    size_t capacity, width; /* rows; bytes of one */
+    size_t capacity, width; /* the most rows, and the bytes of one */
 };
 
 static enum status copy_rows(const struct merging *m, size_t table, struct gathered g, struct table_output *out,

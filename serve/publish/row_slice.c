@@ -86,7 +86,7 @@ struct layer_cursor {
 };
 
 struct published_rows {
-    struct layer_cursor v[PARTS_MAX_OF_ROWS]; /* that have rows left, newest first */
+    struct layer_cursor v[PARTS_MAX_OF_ROWS]; /* the layers that have rows left, newest first */
     size_t n;
     struct layer_cursor *next; /* has the next key that is not removed; NULL at the end */
 };
@@ -127,9 +127,9 @@ static void find_next(struct published_rows *p)
 struct subtraction {
     const struct listed_rows *rows;
     const struct row_chain *chain;
-    struct bundle *files[PARTS_MAX_OF_ROWS]; /* NULL: it has none of these buckets */
+    struct bundle *files[PARTS_MAX_OF_ROWS]; /* NULL for a part without the server's buckets */
     struct listed_keys *differences;         /* [n_tables] */
-    uint64_t most;                           /* differences in all tables */
+    uint64_t most;                           /* the most differences in all tables */
     _Atomic uint64_t found;
 };
 
@@ -248,8 +248,8 @@ static enum status verify_part(void *arg, UNUSED size_t thread, size_t i, struct
     return version_folder_check(s->files[i]->path, part->file.id, err);
 }
 
-/* Comparing comes before verifying, because it gives up early on the rows of another model. It
- * stays inside the sections whatever they hold. */
+/* Compares the server's rows with the chain, and then verifies its parts. Comparing comes first, because it gives up
+ * early on the rows of another model. It stays inside the sections whatever they hold. */
 static enum status subtract(struct subtraction *s, struct error *err)
 {
     const struct listed_rows *rows = s->rows;

@@ -10,7 +10,7 @@
 /* The name of a server's slice in its temporary folder. */
 #define ROW_SLICE_FILE "slice-%zu"
 
-/* Creates and syncs the file. After a failure there is none. */
+/* Writes a slice of these rows, and syncs the file. After a failure there is none. */
 enum status row_slice_write(const struct listed_rows *rows, enum section_type type, const char *path,
                             struct chain_part *out, struct error *err) MUST_USE;
 

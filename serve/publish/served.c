@@ -71,7 +71,7 @@ static ptrdiff_t find_place(const struct mtps_model *m, const char *name)
     return place >= 0 ? place : mtps_find_optional_input(m, name);
 }
 
-/* Returns whether the candidate has a new input. */
+/* Warns of inputs that clients must send otherwise, and returns whether the candidate has a new one. */
 static bool check_inputs(const struct mtps_model *served, const struct mtps_model *next)
 {
     bool has_new = false;
@@ -94,15 +94,15 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
     return has_new;
 }
 
-/* Gives false if memory is short. */
+/* Adds a name to the list of retired inputs. Gives false if memory is short. */
 static bool retire(json_t **names, const char *name)
 {
     if (!*names) *names = json_array();
     return !json_array_append_new(*names, json_string(name));
 }
 
-/* The server goes on accepting an input that is only removed. Beside a new input it may have
- * been renamed, and refusing its clients is then better than scoring them without it. */
+/* Lists the removed inputs that the server goes on accepting. Beside a new input, one may have been renamed, and
+ * refusing its clients is then better than scoring them without it. */
 static bool retire_inputs(const struct mtps_model *served, const struct mtps_model *next, bool has_new, json_t **names)
 {
     bool ok = true;
@@ -168,20 +168,20 @@ bool served_check_clients(const char *dir, const struct mtps_model *candidate, j
 
 /* ---- scores ---- */
 
-/* Each of these costs up to two searches of both catalogues. */
+/* The most rows that a retrieval task is compared on. Each costs up to two searches of both catalogues. */
 enum { MOST_RETRIEVALS = 4096 };
 
-/* The files are read once, for the candidate, so that the rows of both models pair up. */
+/* The state of a comparison. The files are read once, for the candidate, so that the rows of both models pair up. */
 struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* of the served model, like the next four */
-    const char **names;         /* [n_inputs] the columns that are kept for it */
-    size_t n_kept;              /* those, and the item's column of a retrieval task */
-    ptrdiff_t *shared;          /* [n_wide] their places in the candidate, or -1 */
+    const char **names;         /* [n_inputs] the columns that are kept for the served model */
+    size_t n_kept;              /* `names`, and the item's column of a retrieval task */
+    ptrdiff_t *shared;          /* [n_wide] the served inputs' places in the candidate, or -1 */
     struct mtps_value *request; /* [n_wide] */
     float *scores;              /* [n_outputs] */
-    size_t *output;             /* [n_tasks of the candidate] the same task's, if any */
+    size_t *output;             /* [n_tasks of the candidate] the served output of each, if any */
     /* With a retrieval task: */
     struct mtps_scorer *recommender; /* of the candidate */
     struct mtps_value *user;         /* [n_wide of the candidate] */
@@ -192,7 +192,7 @@ struct comparing {
     struct arena arena;
 };
 
-/* False if the server would refuse the request. */
+/* Scores a row with the served model. False if the server would refuse the request. */
 static bool ask_served(struct comparing *c, const struct scored_block *b, size_t row)
 {
     for (size_t i = 0, n = c->served->inputs.n; i < n; i++) {
@@ -233,7 +233,8 @@ static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m, s
     return is_listed(scorer, &query, item);
 }
 
-/* It follows ask_served(). The last kept column is the item's. The weight is 0 if the row has no item. */
+/* Compares both models' lists for a row, after ask_served(). The last kept column is the item's. The weight is 0 if
+ * the row has no item. */
 static struct paired_row pair_lists(struct comparing *c, const struct scored_block *b, size_t row)
 {
     const struct settings *s = c->spec->settings;
@@ -257,7 +258,8 @@ static struct paired_row pair_lists(struct comparing *c, const struct scored_blo
                                recommends(c->scorer, c->served, c->request, item, whole)};
 }
 
-/* All retrieval tasks are judged by the same lists, so a row asks for them only once. */
+/* Adds a row's pair of scores to each task. All retrieval tasks are judged by the same lists, so the row asks for
+ * them only once. */
 static void pair_row(struct comparing *c, const struct scored_block *b, size_t row)
 {
     const struct settings *s = c->spec->settings;
@@ -327,7 +329,7 @@ static enum status match_names(struct comparing *c, struct error *err)
     return ST_OK;
 }
 
-/* A log of lists is told by two columns that `mtps serve` always writes. */
+/* Finds whether the rows are a log of lists, by two columns that `mtps serve` always writes. */
 static enum status find_list_log(const struct served_comparison *spec, bool *out, struct error *err)
 {
     struct data_cfg bare = spec->settings->data;
@@ -353,8 +355,8 @@ static enum status find_new_items(struct comparing *c, struct error *err)
     return list_new_items(own, c->served_items, &c->arena, &c->new_items, &c->n_new_items, err);
 }
 
-/* The served version has chosen the items in a log of lists, so it recalls nearly all of them, however
- * bad it is. Only ranking tasks can be compared on such rows. */
+/* Prepares the comparison of retrieval tasks. The served version has chosen the items in a log of lists, so it
+ * recalls nearly all of them, however bad it is. Only ranking tasks can be compared on such rows. */
 static enum status prepare_lists(struct comparing *c, struct error *err)
 {
     const struct settings *s = c->spec->settings;

@@ -16,10 +16,10 @@ struct served_version {
     uint64_t step;        /* of training */
     char id[BUNDLE_ID];   /* names its contents */
     char job[SERVED_JOB]; /* the followed job that has published it, or "" */
-    bool is_exported;     /* by `mtps export`, or it cannot be read at the moment */
+    bool is_exported;     /* `mtps export` wrote it, or it cannot be read at the moment */
     double written;       /* in Unix seconds */
 };
-/* `number` is the highest in the folder, or 0. */
+/* Describes the served version of a folder. `number` is the highest there, or 0. */
 void served_read(const char *dir, uint64_t number, struct served_version *out);
 
 /* Gives a notice for each way in which the candidate would fail a request that the folder
@@ -38,7 +38,7 @@ struct paired_scores {
     } rows[SERVED_MOST_ROWS];
 };
 
-/* Raw rows, of which the first SERVED_MOST_ROWS are scored. Each model uses its own side
+/* The raw rows on which two models are compared; the first SERVED_MOST_ROWS are scored. Each model uses its own side
  * tables. Labels, counters and other columns are those that `settings` gives the rows. */
 struct served_comparison {
     const struct settings *settings; /* of the candidate */

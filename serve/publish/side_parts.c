@@ -17,7 +17,7 @@
 #include "serve/publish/compactor.h"
 #include "serve/export/side_layers.h"
 
-enum { MODEL_PARTS = 3 }; /* that the dense parameters and the catalogue take at most */
+enum { MODEL_PARTS = 3 }; /* the most parts of the dense parameters and the catalogue */
 
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err)
@@ -78,7 +78,7 @@ struct side_job {
     struct side_table layers[PART_STACK_MAX];
 };
 
-/* 0 if there are no files. */
+/* Hashes the names, sizes, times and inodes of a source's files; 0 if there are none. */
 static uint64_t state_of_files(const struct source_cfg *source)
 {
     const char **files;
@@ -110,7 +110,8 @@ static enum status attach_lists(struct side_job *job, struct error *err)
     return ST_OK;
 }
 
-/* The name of a copy tells its contents. Other files are judged together, by their state. */
+/* Lists a side table's files, and those that are new. The name of a copy tells its contents. Other files are judged
+ * together, by their state. */
 static enum status list_files(struct side_job *job, const struct key_set *before, struct error *err)
 {
     const struct source_cfg *source = &job->cfg.source;
@@ -151,7 +152,7 @@ static enum status put_part(struct side_job *job, size_t n_kept, const struct si
     return part_stack_put(job->stack, n_kept, part, job->folder, err);
 }
 
-/* Every table gets the same share of the parts that a version may name. */
+/* Returns the most layers of one side table. Every table gets the same share of the parts that a version may name. */
 static size_t most_layers(const struct data_cfg *data)
 {
     return smaller((PARTS_MAX_OF_SIDE_TABLES - MODEL_PARTS) / data->n_joins, PART_STACK_MAX);
@@ -172,7 +173,7 @@ static enum status add_layer(struct side_job *job, const struct side_table *laye
     return put_part(job, first, &merged, err);
 }
 
-/* The added files may have no rows, which is no reason for a warning. */
+/* Reads only the added files, into a new layer. They may have no rows, which is no reason for a warning. */
 static enum status add_files(struct side_job *job, struct error *err)
 {
     struct export_spec quiet = *job->model->spec;
@@ -203,7 +204,8 @@ static bool takes_layer(const struct side_job *job)
            s->n < most_layers(job->source->data) && s->v[0].bytes >= PART_STACK_LEAST_BYTES;
 }
 
-/* Whatever keeps a shorter way from working, the next one makes up for it. */
+/* Writes a side table in the shortest way that works: as a layer of its added files, as one of its changes, or
+ * whole. */
 static enum status write_table(struct side_job *job, bool has_grown, struct error *err)
 {
     struct error why;
@@ -220,7 +222,8 @@ static enum status write_table(struct side_job *job, bool has_grown, struct erro
     return put_part(job, 0, whole, err);
 }
 
-/* A table without a part may still give vectors, so its files are compared too. */
+/* Writes a side table if its files have changed. A table without a part may still give vectors, so its files are
+ * compared too. */
 static enum status update(struct side_parts *p, struct side_job *job, struct error *err)
 {
     const struct key_set *before = &p->files[job->join];

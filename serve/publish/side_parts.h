@@ -15,24 +15,24 @@
 #include "serve/export/export_impl.h"
 #include "serve/publish/part_stack.h"
 
-/* What a stack holds. That of join j is STACK_OF_JOINS + j. */
+/* The indices of the stacks. That of join j is STACK_OF_JOINS + j. */
 enum { STACK_OF_DENSE, STACK_OF_CATALOGUE, STACK_OF_JOINS };
 
 struct side_parts {
     struct export *model;
     const struct version_folder *folder;
-    struct part_stack *stacks; /* [n_stacks]; one that is emptied is written again */
+    struct part_stack *stacks; /* [n_stacks]; the next version rewrites an emptied stack */
     size_t n_stacks;
     struct key_set *files; /* [n_joins] hashes that tell the contents of the files last read */
-    /* As of the last side_parts_update(): */
+    /* What the last side_parts_update() has found: */
     bool takes_uploads;
     bool has_only_grown; /* the tables have at most gained keys */
 };
-/* It borrows the model and the folder. Close it also after a failure. */
+/* Opens empty stacks. It borrows the model and the folder. Close it also after a failure. */
 enum status side_parts_open(struct side_parts *p, struct export *model, const struct version_folder *folder,
                             struct error *err) MUST_USE;
 void side_parts_close(struct side_parts *p);
-/* Lets the next version build on the parts of this one, after it has compared their contents. */
+/* Lets the next version build on the parts of the served one, after it has compared their contents. */
 void side_parts_adopt(struct side_parts *p, const struct mtps_model *served);
 /* Forgets the stacks whose older parts have rows that newer ones hide. */
 void side_parts_drop_layers(struct side_parts *p);
@@ -45,7 +45,7 @@ struct side_source {
     size_t n_lists;
     bool is_followed;    /* the files are copies that have passed their trial */
     bool takes_uploads;  /* a table can gain files */
-    bool has_same_model; /* as the job's last version */
+    bool has_same_model; /* the model is that of the job's last version */
 };
 
 /* Brings the side tables up to date. A failure must fail the version, because the model was checked

@@ -40,8 +40,8 @@ struct version_writer {
     struct staged_version staged; /* its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
-    bool has_adopted; /* its parts are the served version's, and may lack any change */
-    /* The model, as last described. */
+    bool has_adopted; /* the chain is the served version's, and may lack any change */
+    /* Whether the model has been described. The following members are from the last time. */
     bool described;
     uint64_t description; /* a hash of its configuration and columns */
     struct export_spec spec;
@@ -53,10 +53,10 @@ struct version_writer {
     struct last_version {
         char extended[BUNDLE_ID]; /* what it extends, or else its own id; "": there is none */
         double counted_until;
-    } last, same_model; /* the second is `last` for a version that has the same model */
-    /* What clients see of it, as long as the withheld tasks have this hash. */
+    } last, same_model; /* same_model is `last` for a version that has the same model */
+    /* The hash of the withheld tasks for which `interface` holds. */
     uint64_t withheld;
-    struct buffer interface; /* a part of every model card; empty: to be found out */
+    struct buffer interface; /* what clients see, for every model card; empty: to be found out */
 };
 
 /* ---- the model ---- */
@@ -209,8 +209,8 @@ static bool has_same_tables(const struct row_shape *shape, const struct mtps_mod
     return same;
 }
 
-/* It does not matter who has published that version, because its rows are compared with the
- * model's. */
+/* Continues the served version's chain of parts, if it fits. It does not matter who has published that version,
+ * because its rows are compared with the model's. */
 static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
 {
     struct error why;
@@ -253,7 +253,7 @@ enum status version_writer_take_erased(struct version_writer *w, const struct er
     return ST_OK;
 }
 
-/* Side tables are read again once other ids must be left out of them. */
+/* Notes the erased ids. Side tables are read again once other ids must be left out of them. */
 static enum status note_erased(struct version_writer *w, struct error *err)
 {
     TRY(destination_read_erasures(&w->destination, err));
@@ -293,7 +293,7 @@ struct row_chain version_writer_chain(const struct version_writer *w)
     return (struct row_chain){w->folder, &w->rows.shape, w->rows.chain, w->rows.n};
 }
 
-/* A projected version is one file. */
+/* Whether the servers may write slices. A projected version is one file, and so has none. */
 static bool may_slice(const struct version_writer *w, size_t n_servers, size_t n_parts)
 {
     return n_servers > 1 && n_parts + n_servers <= MOST_SLICED_PARTS && !w->spec.project;
@@ -323,7 +323,8 @@ static enum status subtract_states(const struct row_shape *shape, struct bundle 
     return ST_OK;
 }
 
-/* The servers have verified these parts while they compared their rows. */
+/* Leaves only the states that differ from the chain's parts. The servers have verified those while they compared
+ * their rows. */
 static enum status subtract_chain(const struct version_writer *w, struct state_lists *states, struct error *err)
 {
     char path[PATH_MAX];
@@ -438,7 +439,8 @@ static enum status write_bundle(const struct version_writer *w, const struct ver
     return export_write_bundle(&w->model, own, path, out, err);
 }
 
-/* Opening the first version of a model also proves that a server can. */
+/* Opens a bundle to describe what its clients see. For the first version of a model, that also proves that a server
+ * can open it. */
 static enum status describe_interface(struct version_writer *w, const char *bundle, struct error *err)
 {
     struct mtps_model *m;
@@ -462,7 +464,8 @@ static void discard_staged(struct version_writer *w)
     *w->staged.folder = '\0';
 }
 
-/* `mtps retrain` has no follow.publish. It sweeps the folder itself, because it can renew versions. */
+/* Commits the staged version, and with follow.publish sweeps erased ids from earlier ones. `mtps retrain` has no
+ * follow.publish. It sweeps the folder itself, because it can renew versions. */
 static enum status commit_staged(struct version_writer *w, bool is_tried_again, struct error *err)
 {
     char bundle[PATH_MAX + 32];
@@ -551,7 +554,7 @@ static enum status write_version(struct version_writer *w, const struct version_
 
 /* ---- the whole ---- */
 
-/* Versions are removed only once another one has been published. */
+/* Removes unused parts, and old versions only once another one has been published. */
 static void remove_old(struct version_writer *w, bool has_published, const struct part_ids *in_use)
 {
     struct error why;

@@ -16,7 +16,7 @@
 #include "serve/publish/side_parts.h"
 
 struct version_writer;
-/* build, the id of this program, is borrowed. */
+/* Opens a writer of versions at this place. `build`, the id of this program, is borrowed. */
 enum status version_writer_open(struct job_place place, const char *build, struct version_writer **out,
                                 struct error *err) MUST_USE;
 void version_writer_close(struct version_writer *w);
@@ -31,15 +31,15 @@ enum status version_writer_describe(struct version_writer *w, const struct setti
                                     const struct raw_columns *columns, struct error *err) MUST_USE;
 /* ST_USAGE if publish.project is set, but the described model does not allow it. */
 enum status version_writer_check(const struct version_writer *w, const struct model *model, struct error *err) MUST_USE;
-/* What describing and checking would refuse, without a writer or a folder. */
+/* Fails as version_writer_describe() and version_writer_check() would, without a writer or a folder. */
 enum status version_writer_try(const struct settings *settings, const struct raw_columns *columns,
                                const struct model *model, struct error *err) MUST_USE;
 
 /* Which embedding rows and states of counters a version brings. */
 enum version_rows {
-    VERSION_ROWS_CHANGED,   /* since the last version of this writer */
-    VERSION_ROWS_DIFFERENT, /* from those of version_writer_chain() */
-    VERSION_ROWS_ALL        /* they replace all earlier ones */
+    VERSION_ROWS_CHANGED,   /* those changed since the last version of this writer */
+    VERSION_ROWS_DIFFERENT, /* those that differ from version_writer_chain() */
+    VERSION_ROWS_ALL        /* all, which replace the earlier ones */
 };
 /* Copies the ids that have been erased from the model. It comes before version_writer_prepare(). */
 enum status version_writer_take_erased(struct version_writer *w, const struct erased_ids *ids,
@@ -61,44 +61,43 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
                                           struct error *err) MUST_USE;
 /* Where the states of counters come from. */
 struct counter_source {
-    struct followed_counts *counts;     /* of a followed job; else NULL, and ... */
-    const struct data_cfg *data;        /* ... they are computed from its files */
+    struct followed_counts *counts;     /* the states of a followed job, or NULL */
+    const struct data_cfg *data;        /* without `counts`, they are computed from its files */
     struct histories *histories;        /* of the lists without times */
     const struct packing_team *packers; /* or NULL */
 };
-/* With publish.with_counters, copies these states. The changed ones are those since the last call.
- * Close *out also after a failure. */
+/* With publish.with_counters, copies the states of counters that `rows` asks for. The changed ones are those since
+ * the last call. Close *out also after a failure. */
 enum status version_writer_list_counters(const struct version_writer *w, struct counter_source source,
                                          enum version_rows rows, struct state_lists *out, struct error *err) MUST_USE;
 /* Between versions: gives the results of finished merges their names. */
 void version_writer_tidy(struct version_writer *w);
-/* Call it if changed rows or states were taken but not written. */
+/* Tells the writer that changed rows or states were taken but not written. */
 void version_writer_forget_rows(struct version_writer *w);
 
 struct version_contents {
     uint64_t number, step;
     char job[SERVED_JOB];
     char run[SERVED_JOB]; /* the id of the run, for the model card */
-    bool is_tried_again;  /* if it fails, so it need not wait long for a store */
+    bool is_tried_again;  /* a failure is retried, so it need not wait long for a store */
     bool is_staged;       /* it is written whole, but waits for version_writer_commit() */
     const bool *withheld; /* [n_tasks] or NULL */
     /* If this is set, the model is only compared with the served one, and gets no number. */
     const struct served_comparison *comparison;
     struct dense_arrays dense;
     bool has_all;           /* the rows replace all earlier ones */
-    const uint64_t *counts; /* [n_tables] of those that `feed` gives */
+    const uint64_t *counts; /* [n_tables] the rows that `feed` gives */
     row_feed *feed;
     void *arg;
-    /* The others are in slices, which lie in this temporary folder. */
+    /* The temporary folder of the slices, which have the rows that `feed` does not give. */
     const char *slice_folder;
     const struct chain_part *slices; /* [n_slices] */
     size_t n_slices;
-    size_t n_servers;             /* that could write slices */
+    size_t n_servers;             /* the servers that could write slices */
     struct state_lists *counters; /* has_all holds for them too */
 };
-/* *bytes: the version's own files, and the parts that the version before it lacks.
- * After a failure, the folder has no new version, and the next
- * one makes up for it. */
+/* Writes a version. *bytes counts its own files, and the parts that the version before it lacks. After a failure,
+ * the folder has no new version, and the next one makes up for it. */
 enum status version_writer_write(struct version_writer *w, const struct version_contents *v, uint64_t *bytes,
                                  struct error *err) MUST_USE;
 
@@ -109,9 +108,9 @@ struct staged_version {
     struct served_version version;
 };
 const struct staged_version *version_writer_staged(const struct version_writer *w);
-/* Removes it, so that the next version builds on the served one. */
+/* Removes the staged version, so that the next one builds on the served one. */
 void version_writer_discard(struct version_writer *w);
-/* Publishes it. */
+/* Publishes the staged version. */
 enum status version_writer_commit(struct version_writer *w, struct error *err) MUST_USE;
 
 #endif

@@ -97,8 +97,8 @@ static enum status take_states(const struct mtps_model *m, struct carried *c, st
 
 /* ---- the files that the states lack ---- */
 
-/* A bundle does not list the files that it has counted, so the others are known by their later rows. A file
- * that cannot be read is listed too, so that counting it reports the fault. */
+/* Lists the files that the bundle has not counted, which are known by their later rows, since a bundle does not list
+ * its files. One that cannot be read is listed too, so that counting it reports the fault. */
 static enum status find_later_files(const struct carried *c, const struct source_cfg *source, double until,
                                     struct list_cfg *out, struct error *err)
 {

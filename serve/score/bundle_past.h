@@ -10,7 +10,7 @@
  * temporary file, one counter at a time. */
 enum status bundle_past_attach(const struct mtps_model *model, struct settings *settings,
                                const struct source_cfg *source, struct error *err) MUST_USE;
-/* Lets the states replace data.train and data.valid, which are then not read at all. */
+/* Lets the bundle's states replace data.train and data.valid, which are then not read at all. */
 enum status bundle_past_replace_log(const struct mtps_model *model, struct settings *settings,
                                     struct error *err) MUST_USE;
 

@@ -31,7 +31,7 @@ size_t file_vectors_feature(const struct mtps_model *m, size_t input)
     return found;
 }
 
-/* A bundle may round its rows, so both are compared as it would store them. */
+/* Whether two rows are equal as the bundle would store them, since it may round them. */
 static bool are_stored_alike(const struct lookup *l, const float *a, const float *b)
 {
     uint16_t packed[2][VECTOR_MAX_DIM];

@@ -19,7 +19,8 @@ struct file_vectors {
 
 /* A feature that gets its vectors from this input. SIZE_MAX unless exactly one table reads the input. */
 size_t file_vectors_feature(const struct mtps_model *m, size_t input);
-/* ST_DATA for a bad vector or id, and ST_MISMATCH for the vectors of another encoder. After a failure, *out is zeroed. */
+/* Reads the vectors that differ from the bundle's. ST_DATA for a bad vector or id, and ST_MISMATCH for the vectors
+ * of another encoder. After a failure, *out is zeroed. */
 enum status file_vectors_read(const struct mtps_model *m, size_t feature, const struct join_cfg *files,
                               struct file_vectors *out, struct error *err) MUST_USE;
 void file_vectors_close(struct file_vectors *v);

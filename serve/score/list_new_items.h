@@ -5,9 +5,10 @@
 
 #include "serve/infer/recommend/items.h"
 
-/* An item that the model has learnt from positive rows is not new, and must earn its places. */
+/* Whether only this model has the item, and not the served one. An item that the model has learnt from positive rows
+ * is not new, and must earn its places. */
 bool list_item_is_new(const struct item_index *own, const struct item_index *served, size_t item);
-/* Gives their ids in the arena, for the `excluded` of a query. */
+/* Gives the ids of the new items in the arena, for the `excluded` of a query. */
 enum status list_new_items(const struct item_index *own, const struct item_index *served, struct arena *arena,
                            struct mtps_value **ids, size_t *n, struct error *err) MUST_USE;
 

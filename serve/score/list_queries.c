@@ -185,7 +185,7 @@ enum status list_queries_ask(const struct list_queries *q, list_asker *ask, void
     return ST_OK;
 }
 
-/* Positions are left out, since they may start again with each user. */
+/* Leaves out times that are only positions, since those may start again with each user. */
 double list_queries_early_share(const struct list_queries *q)
 {
     const double end = q->spec->model->counters.until;

@@ -11,7 +11,7 @@
 #include "serve/score/list_requests.h"
 
 struct list_query {
-    uint64_t user;                    /* a hash */
+    uint64_t user;                    /* a hash of the user */
     const struct mtps_value *request; /* [n_wide] the `user` of a struct mtps_query */
     size_t n_targets;
     size_t first, end;             /* its rows, in the order of their items */
@@ -38,7 +38,7 @@ void list_queries_close(struct list_queries *q);
 /* Whether the item with this id, as a list gives it, is a target of the query. */
 bool list_queries_is_target(const struct list_queries *q, const struct list_query *query, const struct mtps_value *id);
 
-/* The row that has the tasks of that target, or NULL. */
+/* Returns the row that has the tasks of the query's target with this id, or NULL. */
 const struct logged_row *list_queries_target(const struct list_queries *q, const struct list_query *query,
                                              const struct mtps_value *id);
 

@@ -29,12 +29,12 @@ struct measuring {
 
 struct targets {
     uint64_t tasks;                 /* a bit for each task whose targets count */
-    const struct own_items *unless; /* these do not count; or NULL */
+    const struct own_items *unless; /* items that do not count as targets; or NULL */
 };
 
 struct target_count {
     size_t n;
-    bool is_reachable; /* the catalogue has one of them */
+    bool is_reachable; /* the catalogue has one of the targets */
 };
 
 static bool counts(struct targets t, const struct logged_row *row)
@@ -76,7 +76,8 @@ static enum status ask_feed(const struct measuring *m, const struct list_turn *t
     return ST_OK;
 }
 
-/* If the bundle lacks some of a user's items, an application has to send them. */
+/* Makes the query for a list without the user's items. If the bundle lacks some of those, an application has to send
+ * them. */
 static struct mtps_query query_for_new(const struct measuring *m, struct own_items *own)
 {
     if (m->knows_all_seen) return (struct mtps_query){.top_k = m->top_k.v[0], .keeps_seen = MTPS_DROP_SEEN};
@@ -84,7 +85,8 @@ static struct mtps_query query_for_new(const struct measuring *m, struct own_ite
     return (struct mtps_query){.top_k = m->top_k.v[0], .excluded = had.v, .n_excluded = had.n};
 }
 
-/* `list` is the served one at the first K. The next request overwrites it. */
+/* Judges the buy-again and discover lists, and their simple rivals. `list` is the served one at the first K. The
+ * next request overwrites it. */
 static enum status compare(const struct measuring *m, const struct list_turn *turn, struct id_list list,
                            struct error *err)
 {
@@ -109,7 +111,8 @@ static size_t served_slot(const struct measuring *m, size_t task, size_t j)
     return FIRST_SERVED + task * m->top_k.n + j;
 }
 
-/* A shorter list need not be the beginning of a longer one, so each length is a request. */
+/* Asks for a query's lists, and judges them. A shorter list need not be the beginning of a longer one, so each
+ * length is a request. */
 static enum status ask(void *measuring, const struct list_turn *turn, struct error *err)
 {
     const struct measuring *m = measuring;
@@ -129,7 +132,7 @@ static enum status ask(void *measuring, const struct list_turn *turn, struct err
 
 /* ---- means over users ---- */
 
-/* Of the user whose first query this is. */
+/* Sums the hits of one slot over the queries of a user, which begin at `first`. */
 static struct list_hits sum_of_user(const struct measuring *m, size_t first, size_t slot)
 {
     struct list_hits sum = {0};

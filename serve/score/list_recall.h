@@ -17,7 +17,7 @@
 
 enum { LIST_MOST_TASKS = 64 };
 
-/* From this share of the targets on, users repeat. With retrieve.keep_seen, any repeat is enough. */
+/* Users count as repeating items from this share of the targets on. With retrieve.keep_seen, any repeat is enough. */
 #define LIST_LEAST_REPEATS 0.05
 
 /* Up to this share, test rows that are older than training rows may just have come late. */
@@ -27,7 +27,7 @@ struct list_recall_spec {
     struct mtps_model *model;
     /* How the files are read, the labels, retrieve.keep_seen and metrics.top_k. */
     const struct settings *settings;
-    size_t task; /* whose positive rows are the requests, among all tasks */
+    size_t task; /* the task whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
     /* So many tasks after `task` make requests too, each for its own sample of the users. */
@@ -44,14 +44,15 @@ struct list_recall_spec {
 };
 
 struct list_recall {
-    /* For each task from spec.task on, and each of metrics.top_k. NaN if no user was measured. */
+    /* The served lists' metrics, for each task from spec.task on, and each of metrics.top_k. NaN if no user was
+     * measured. */
     struct metric_top served[LIST_MOST_TASKS][MOST_TOP_K];
-    double error; /* the standard error of the first of these recalls */
+    double error; /* the standard error of the recall in served[0][0] */
     struct metric_repeats repeats;
     double early; /* list_queries_early_share() */
 };
 
-/* The result does not depend on the threads. */
+/* Measures the bundle's lists. The result does not depend on the threads. */
 enum status list_recall_measure(const struct list_recall_spec *spec, struct list_recall *out,
                                 struct error *err) MUST_USE;
 

@@ -22,11 +22,11 @@ struct reading {
     struct list_requests *out;
     /* The columns that are kept: the item's, those of the time, those of `where`, and then any others. */
     const char **kept;
-    size_t n_kept, user;   /* SIZE_MAX: there is no such column */
+    size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
     size_t *event_columns; /* [mtps_n_event_inputs] among the kept ones, or SIZE_MAX */
     struct expr *time;     /* NULL: the rows give no events */
-    /* Counters also count the rows that the source's `where` leaves out. If the bundle lacks those,
-     * all rows are read as events, and this chooses the requests. Otherwise it is NULL. */
+    /* The source's `where`, or NULL. Counters also count the rows that it leaves out. Only if the bundle lacks those
+     * is it set: all rows are then read as events, and it chooses the requests. */
     struct expr *where;
     struct source_cfg source;
     struct expr_scratch *scratch;
@@ -60,7 +60,8 @@ const struct text_cfg *list_clock(const struct mtps_model *m)
     return seen_clock(&m->settings->data);
 }
 
-/* A row does not tell when its late label came, so the columns of event logs are not sent. */
+/* Whether events carry this column. A row does not tell when its late label came, so the columns of event logs are
+ * not sent. */
 static bool is_sent_in_events(const struct mtps_model *m, const char *name)
 {
     const struct raw_columns *log = &m->history.log_columns;
@@ -131,7 +132,8 @@ static uint64_t hash_values(const struct mtps_value *v, size_t n)
     return h;
 }
 
-/* The rows of files have texts, lists of them, and the numbers of counters. The arena notes a lack of memory. */
+/* Copies n values: the rows of files have texts, lists of them, and the numbers of counters. The arena notes a lack
+ * of memory. */
 static struct mtps_value *copy_values(struct arena *arena, const struct mtps_value *v, size_t n)
 {
     struct mtps_value *copy = arena_take(arena, n + 1, sizeof *copy);
@@ -178,7 +180,8 @@ static bool is_selected(const struct reading *r, const struct text *kept)
 
 /* ---- rows ---- */
 
-/* Otherwise each visit of a guest would weigh as much as a customer. */
+/* Makes up a user for a row without one, by hashing its request without the time. Otherwise each visit of a guest
+ * would weigh as much as a customer. */
 static uint64_t guest_of(const struct reading *r)
 {
     const struct mtps_model *m = r->spec->model;

@@ -7,15 +7,15 @@
 #include "serve/score/list_recall.h"
 
 struct logged_row {
-    /* A hash. Rows without a user are one user if their requests differ only in the time. */
+    /* A hash of the user. Rows without one are one user if their requests differ only in the time. */
     uint64_t user;
     double time;                    /* INFINITY: it has none, and is no event */
-    uint64_t number;                /* in the files */
+    uint64_t number;                /* the row's number in the files */
     const struct mtps_value *event; /* [mtps_n_event_inputs], or NULL if it is no event */
     uint64_t item;                  /* list_item_key() of its id, or 0 */
     bool is_positive;               /* for spec.task, whether it is measured or not */
-    /* A bit for each task that has it as a target, from spec.task on. Of a query's rows with one item, the
-     * last has the bits of all, and the others have none. */
+    /* A bit for each task that has the row as a target, from spec.task on. Of a query's rows with one item, the last
+     * has the bits of all, and the others have none. */
     uint64_t tasks;
     const struct mtps_value *request; /* [n_wide], or NULL if it is in no query */
     uint64_t request_hash;
@@ -27,7 +27,7 @@ struct list_requests {
     struct arena arena; /* owns the values */
 };
 
-/* Close the result also after a failure. */
+/* Reads the rows of spec->source. Close the result also after a failure. */
 enum status list_requests_read(const struct list_recall_spec *spec, struct list_requests *out,
                                struct error *err) MUST_USE;
 void list_requests_close(struct list_requests *r);
@@ -38,7 +38,7 @@ const struct text_cfg *list_clock(const struct mtps_model *m);
 
 bool list_is_same_query(const struct logged_row *a, const struct logged_row *b);
 
-/* It is the key of the model's item_index, which is the same for all spellings of an id. */
+/* Returns an id's key in the model's item_index, which is the same for all spellings of the id. */
 uint64_t list_item_key(const struct mtps_model *m, struct text id);
 
 #endif

@@ -1,5 +1,5 @@
-/* A weight is kept as its logarithm, and grows with the time of its row. So nothing has to fade, and no time
- * is too late or too early for it. */
+/* Weighs each user's items. A weight is kept as its logarithm, and grows with the time of its row. So nothing has to
+ * fade, and no time is too late or too early for it. */
 #include "serve/score/own_items.h"
 
 #include <assert.h>
@@ -45,8 +45,8 @@ struct own_items {
 
 struct user_pasts {
     const struct list_queries *queries;
-    /* The first n_listable items are those of the catalogue, the most popular first. Those that only the
-     * queries' rows have follow. No other item matters. */
+    /* The users, and the items that matter. The first n_listable items are those of the catalogue, the most popular
+     * first. Those that only the queries' rows have follow. */
     struct key_set users, items;
     size_t n_listable;
     struct mtps_value *ids; /* [n_listable] */
@@ -113,7 +113,8 @@ static enum status add_lists_of_user(struct user_pasts *p, uint32_t user, const 
     return ST_OK;
 }
 
-/* After a hot start, or if a followed log has lost its old files, the bundle knows more than the files. */
+/* Adds the items of the bundle's lists of each user. After a hot start, or if a followed log has lost its old files,
+ * the bundle knows more than the files. */
 static enum status add_lists(struct user_pasts *p, struct error *err)
 {
     const struct list_queries *q = p->queries;
@@ -155,7 +156,8 @@ static int by_user_and_weight(const void *a, const void *b)
     return by_value(&y->weight, &x->weight);
 }
 
-/* Each user has one vote, so neither a bot nor a few wrong times decide. */
+/* Sets p->growth from the median time span of the users. Each user has one vote, so neither a bot nor a few wrong
+ * times decide. */
 static enum status choose_growth(struct user_pasts *p, struct error *err)
 {
     double *spans, first = INFINITY, last = -(double)INFINITY;

@@ -16,20 +16,21 @@ struct user_pasts;
 enum status user_pasts_create(const struct list_queries *queries, struct user_pasts **out, struct error *err) MUST_USE;
 void user_pasts_destroy(struct user_pasts *p);
 
-/* Those of one query. They are valid until the same thread, a number below queries->n_threads, asks again. */
+/* The items that the user of one query has had. They are valid until the same thread, a number below
+ * queries->n_threads, asks again. */
 struct own_items;
 struct own_items *own_items_of(struct user_pasts *p, size_t thread, const struct list_query *query);
 
-/* `item` is that of a row of the queries. */
+/* Whether the user has had this item, which is that of a row of the queries. */
 bool own_items_have(const struct own_items *own, uint64_t item);
 
-/* Each of these gives ids of the catalogue, which are valid until the next of them is called. */
+/* Ids of the catalogue. They are valid until the next call of an own_items function that gives such a list. */
 struct id_list {
     const struct mtps_value *v;
     size_t n;
 };
 struct id_list own_items_all(struct own_items *own);
-/* The k heaviest, filled up with the items that are popular lately. Popularity also decides ties. */
+/* Returns the user's k heaviest items, filled up with those that are popular lately. Popularity also decides ties. */
 struct id_list own_items_best(struct own_items *own, size_t k);
 /* The k items that are most popular lately, of those that the user has not had. */
 struct id_list own_items_popular_others(struct own_items *own, size_t k);

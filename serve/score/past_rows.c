@@ -24,7 +24,7 @@ struct past_reader {
     struct raw_columns columns;
     struct schema *labels;
     struct feature_scratch *label_scratch;
-    struct expr *questions[N_QUESTIONS]; /* NULL: it does not arise */
+    struct expr *questions[N_QUESTIONS]; /* NULL if the configuration has no such expression */
     struct expr_scratch *scratch;
     /* The fields of a row: those of the labels, the user, the item, and those of each question. */
     const char **names;
@@ -116,7 +116,7 @@ static enum status answer(const struct past_reader *r, enum question question, c
     return expr_eval(r->questions[question], r->inputs, r->scratch, out, err);
 }
 
-/* *out keeps its value if the configuration has no such expression. */
+/* Evaluates one question for a row. *out keeps its value if the configuration has no such expression. */
 static enum status decide(const struct past_reader *r, enum question question, const struct raw_row *row, bool *out,
                           struct error *err)
 {

@@ -20,8 +20,8 @@ struct past_rows_spec {
     void *arg;
 };
 
-/* Leaves out the rows of the run's data.eval, those that are later than the bundle, and those that
- * were never shown. */
+/* Passes the users' past rows to take(). It leaves out those of the run's data.eval, those that are later than the
+ * bundle, and those that were never shown. */
 enum status past_rows_read(const struct past_rows_spec *spec, struct error *err) MUST_USE;
 
 #endif

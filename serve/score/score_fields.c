@@ -10,7 +10,7 @@
 #include "data/feature/vector_tables.h"
 #include "serve/infer/sent_vectors.h"
 
-/* Nothing is missing yet: the model decides it. */
+/* An empty list of missing values, for the columns where the model decides what is missing. */
 static const struct list_cfg nothing;
 
 /* Adds a column to those that are read, unless it is there with the same texts for a missing
@@ -84,7 +84,7 @@ static bool can_be_joined(const struct row_scoring *s, const char *name)
     return true;
 }
 
-/* A list without times cannot be computed from the scored files. */
+/* Whether the column is a list without times, which cannot be computed from the scored files. */
 static bool is_untimed(const struct row_scoring *s, const char *name)
 {
     const struct counter_cfg *c = counter_named(&s->model->settings->data, name);
@@ -96,8 +96,8 @@ static bool takes_states(const struct row_scoring *s, const char *name)
     return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
 }
 
-/* Side tables are the model's own, unless the files are a table of users or items themselves. A
- * column of the files wins over a counter's state. */
+/* Whether an input is read from the files and sent to the model. Side tables are the model's own, unless the files
+ * are a table of users or items themselves. A column of the files wins over a counter's state. */
 static bool is_sent(const struct row_scoring *s, size_t place)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -138,7 +138,7 @@ static size_t column_of_states(const struct row_scoring *s, const char *name)
     return SIZE_MAX;
 }
 
-/* The vectors of another encoder would spoil every score. */
+/* Warns that the bundle's vectors stay in use, since those of another encoder would spoil every score. */
 static enum status keep_stored_vectors(struct row_scoring *s)
 {
     char text[sizeof s->bad_vector.text + 64];
@@ -148,7 +148,8 @@ static enum status keep_stored_vectors(struct row_scoring *s)
     return ST_OK;
 }
 
-/* A side table with a bad vector is joined as text, which spoils only the rows that need that vector. */
+/* Adds the column of one input to those that are read. A side table with a bad vector is joined as text, which
+ * spoils only the rows that need that vector. */
 static enum status need_input(struct row_scoring *s, size_t place, struct error *err)
 {
     const char *name = s->model->inputs.v[place].name;
@@ -185,7 +186,7 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->inputs, most);
     ARENA_ARRAY(&s->arena, s->newer, s->n_values + 1);
     TRY(arena_status(&s->arena, "columns", err));
-    /* First, so that fields of a row are those of the schema. */
+    /* The schema's columns come first, so that a row's fields are those of the schema. */
     for (size_t i = 0; i < p->n_columns; i++) {
         s->names[i] = p->columns[i].name;
         s->missing[i] = p->columns[i].missing;
@@ -200,7 +201,8 @@ static enum status list_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* A file of users or items has no labels in event logs or counters, and lacks the time to look for them. */
+/* Gives the columns that labels may read. A file of users or items has no labels in event logs or counters, and
+ * lacks the time to look for them. */
 static enum status find_label_columns(struct row_scoring *s, struct raw_columns *out, struct error *err)
 {
     const struct raw_columns *all = &s->files.columns;
@@ -221,7 +223,7 @@ static enum status find_label_columns(struct row_scoring *s, struct raw_columns 
     return ST_OK;
 }
 
-/* What the files have, and what is asked of them. */
+/* Reads which columns the files have, and checks what is asked of them. */
 static enum status open_columns(struct row_scoring *s, struct error *err)
 {
     const struct score_rows_spec *spec = s->spec;
@@ -239,7 +241,7 @@ static enum status open_columns(struct row_scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* A sparse file may have any column, even if its first rows do not show it. */
+/* Returns the source of a column. A sparse file may have any column, even if its first rows do not show it. */
 static struct loaded_origin origin_of(const struct row_scoring *s, const char *name)
 {
     const size_t i = name_index_find(&s->files.index, name);

@@ -13,7 +13,7 @@
 /* Consecutive rows of the block, which one thread scores. */
 struct chunk_share {
     struct mtps_scorer *scorer; /* its chunk has the rows */
-    size_t first;               /* in the block */
+    size_t first;               /* its first row in the block */
     enum status status;
     struct error err;
 };
@@ -33,13 +33,13 @@ struct row_scoring {
     char *where_digits; /* [where.n, COUNTER_DIGITS] for the texts of counters */
     struct feature_scratch *scratch;
     float negative_weight;
-    /* columns asked for: those of the schema, of where, kept ones, the model's inputs */
+    /* The columns to read: those of the schema, of `where`, the kept ones, and the model's inputs. */
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep, *inputs;      /* places among them; SIZE_MAX for an optional input that is not read */
+    size_t *keep, *inputs;      /* places in `names`; SIZE_MAX for an optional input that is not read */
     size_t *keep_states;        /* [n_keep] from column_of_states(); such a column has no place in `keep` */
-    size_t n_values;            /* of a row of the model */
+    size_t n_values;            /* values in a row of the model */
     struct file_vectors *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
     struct error bad_vector;    /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
@@ -52,7 +52,7 @@ struct row_scoring {
     struct mtps_value *row;   /* [n_values] */
     struct mtps_value *items; /* of lists of the row */
     size_t max_items;
-    /* the block */
+    /* The block of rows that is being filled. */
     struct scored_block block;
     float *scores, *logits, *labels, *weights, *durations, *vectors;
     double *named;
@@ -64,8 +64,8 @@ struct row_scoring {
     struct arena *texts; /* of the block */
     uint64_t rows;
     const struct row_slice *slice; /* NULL: all rows of the files */
-    uint64_t n_dealt;              /* the rows of all its parts so far */
-    uint64_t n_own, n_own_bad;     /* those of this part */
+    uint64_t n_dealt;              /* the rows of all the slice's parts so far */
+    uint64_t n_own, n_own_bad;     /* the rows of this part, and its bad ones */
     uint64_t n_read, *n_matched;   /* [n_joins] of the rows that were read */
     struct score_warnings warnings;
 };

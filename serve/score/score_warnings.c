@@ -10,7 +10,7 @@
 
 enum {
     MIN_COUNT = 20,    /* fewer rows or ids are too small a sample */
-    ENOUGH_IDS = 16384 /* of a feature */
+    ENOUGH_IDS = 16384 /* so many ids of a feature are a large enough sample */
 };
 
 void score_warnings_init(struct score_warnings *w, const struct mtps_model *model, struct arena *arena)

@@ -16,16 +16,16 @@ struct score_warnings {
     struct vector_counts *vectors; /* [n_ids] how the rows' vectors compare with the bundle's */
 };
 
-/* A failed allocation shows in the arena. */
+/* Prepares the counts in the arena, where a failed allocation shows. */
 void score_warnings_init(struct score_warnings *w, const struct mtps_model *model, struct arena *arena);
-/* Call it after the scorer has accepted the row. */
+/* Counts a row, after the scorer has accepted it. */
 void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *scorer, const struct mtps_value *row);
-/* Call it after scorer_run_chunk(). */
+/* Counts the lookups of a chunk, after scorer_run_chunk(). */
 void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer *scorer);
 
-/* `what` names the rows, such as "--data". */
+/* Logs the warnings about the rows so far. `what` names them, such as "--data". */
 void score_warnings_log(const struct score_warnings *w, const char *what);
-/* The same for one of the model's side tables, if the bundle contains it. */
+/* Warns if one of the model's side tables, which the bundle contains, matches hardly any row. `what` names the rows. */
 void score_warnings_log_join(const struct score_warnings *w, size_t join, const char *what);
 /* Warns if far more rows lack a match than in training. It judges the bundle's own table, or else
  * its files. */

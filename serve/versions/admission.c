@@ -10,7 +10,8 @@ static enum status run_has_finished(UNUSED struct destination *d, struct new_ver
     return unfinished_run_refuse(v->run, err);
 }
 
-/* A server ignores the subfolders of a folder that has a model file of its own. */
+/* Refuses a place that is a single version. A server ignores the subfolders of a folder that has a model file of its
+ * own. */
 static enum status holds_versions(struct destination *d, UNUSED struct new_version *v, struct error *err)
 {
     char file[PATH_MAX];
@@ -29,7 +30,8 @@ static enum status folder_is_ours(struct destination *d, UNUSED struct new_versi
     return destination_lock(d, err);
 }
 
-/* A job's folder has the version that its address serves, but an export's copy is empty. */
+/* Gives the new version the served one's name. A job's folder has the version that its address serves, but an
+ * export's copy is empty. */
 static enum status keeps_served_name(struct destination *d, struct new_version *v, UNUSED struct error *err)
 {
     if (!v->name) return ST_OK;
@@ -52,7 +54,8 @@ static enum status number_is_free(struct destination *d, struct new_version *v, 
 
 enum { EXPORT = 1 << WRITER_EXPORT, REISSUE = 1 << WRITER_REISSUE, JOB = 1 << WRITER_JOB };
 
-/* A job's journal records each number before its version is written, so a job takes destination_newest() + 1 itself. */
+/* The checks, each with its stage and its writers. A job's journal records each number before its version is
+ * written, so a job takes destination_newest() + 1 itself. */
 static const struct check {
     enum admission_stage stage;
     unsigned writers;

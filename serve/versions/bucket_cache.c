@@ -3,14 +3,14 @@
 #include "common/base/os/file.h"
 #include "serve/infer/bundle.h"
 
-enum { MOST_ROUNDS = 32 }; /* of one update, each of which has lost a version to its writer */
+enum { MOST_ROUNDS = 32 }; /* attempts of one update, each after a version has vanished */
 
 /* One attempt to bring the folder up to date with a listing. */
 struct round {
     struct bucket_cache *cache;
     const struct bucket_reader *reader;
     const struct bucket_index *index;
-    size_t n_tried;   /* versions of the index */
+    size_t n_tried;   /* the versions of the index that have been tried */
     bool is_outdated; /* a version has vanished from the store since the listing */
 };
 
@@ -55,7 +55,8 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     return ST_OK;
 }
 
-/* A missing object is a fault only if its version is still there. */
+/* Lists the store again to see whether a version has vanished. A missing object is a fault only if its version is
+ * still there. */
 static enum status check_presence(struct round *r, const struct bucket_version *v, struct error *err)
 {
     struct bucket_index now;
@@ -66,8 +67,8 @@ static enum status check_presence(struct round *r, const struct bucket_version *
     return st;
 }
 
-/* Readers take the highest number, so a version that the store has withdrawn or hidden must not
- * stay above those that it has. */
+/* Whether a local version may stay. Readers take the highest number, so one that the store has withdrawn or hidden
+ * must not stay above those that it has. */
 static bool is_not_in_the_way(void *round, uint64_t version)
 {
     const struct round *r = round;

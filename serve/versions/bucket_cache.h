@@ -16,19 +16,19 @@ struct bucket_cache {
     uint64_t warm_up; /* the stamp of the rows for warming up, or 0 */
 };
 
-/* The address is what bucket_index_find() takes. No request is made yet. ST_BUSY if another process
- * holds the folder. Close *c also after a failure. */
+/* Opens `dir` as the cache of an address that bucket_index_find() takes. No request is made yet. ST_BUSY if another
+ * process holds the folder. Close *c also after a failure. */
 enum status bucket_cache_open(struct bucket_cache *c, const char *address, const char *dir, struct error *err) MUST_USE;
 void bucket_cache_close(struct bucket_cache *c);
 
 /* What the reader of the folder wants. Each function may be NULL. */
 struct bucket_reader {
     size_t n_versions; /* how many usable versions, from the newest on */
-    /* The version has arrived. If this gives false, an older one is fetched in its place. */
+    /* Judges a version that has arrived. If it gives false, an older one is fetched in its place. */
     bool (*can_use)(void *arg, uint64_t version);
-    /* True keeps a version that would be removed. */
+    /* Returns true to keep a version that would be removed. */
     version_filter *is_in_use;
-    /* The version is damaged or incomplete in the store, so an older one is fetched. Without this
+    /* Is told of a version that is damaged or incomplete in the store, so that an older one is fetched. Without this
      * function, the update fails instead. */
     void (*refuse)(void *arg, uint64_t version, const struct error *why);
     void *arg;

@@ -50,8 +50,8 @@ static enum status stamp_object(const char *address, uint64_t *out, struct error
     return ST_OK;
 }
 
-/* Many versions in a row may name one large, damaged part. It is downloaded again only after it has
- * changed, or if it has failed only once, since that may have been the download's fault. */
+/* Downloads and verifies one file. Many versions in a row may name one large, damaged part. It is downloaded again
+ * only after it has changed, or if it has failed only once, since that may have been the download's fault. */
 static enum status download(struct bucket_files *f, const char *address, const char *id, const char *temp,
                             struct error *err)
 {

@@ -13,7 +13,7 @@
 #include "serve/versions/bucket_index.h"
 #include "serve/versions/version_folder.h"
 
-/* The file by which such a folder is known and locked. */
+/* The file by which a folder of fetched versions is known and locked. */
 #define BUCKET_FILES_MARK ".fetched"
 
 struct bucket_files {

@@ -120,7 +120,8 @@ static int by_generation(const void *a, const void *b)
     return order ? order : descending(x->number, y->number);
 }
 
-/* Among equal numbers, a published version precedes an exported one, and a bundle ONNX. */
+/* Orders versions by number. Among equal numbers, a published version precedes an exported one, and a bundle
+ * precedes ONNX. */
 static int by_number(const void *a, const void *b)
 {
     const struct bucket_version *x = a, *y = b;
@@ -129,8 +130,8 @@ static int by_number(const void *a, const void *b)
     return order ? order : x->is_onnx - y->is_onnx;
 }
 
-/* From the latest generation back, the numbers of published versions must fall. Exported versions
- * compete by their numbers alone, as on disk. */
+/* Drops the versions that a later generation hides: from the latest generation back, the numbers of published
+ * versions must fall. Exported versions compete by their numbers alone, as on disk. */
 static void drop_hidden(struct bucket_index *x)
 {
     size_t n = 0;
@@ -215,7 +216,7 @@ static enum status keep_file(struct bucket_index *x, const char *file, struct re
     return add_version(x, v, err);
 }
 
-/* A published version has no objects under FOLDER/N, so its folder is asked. */
+/* Finds the version FOLDER/N by listing FOLDER, since a published version has no objects under FOLDER/N. */
 static enum status find_in_parent(char *address, struct bucket_index *x, struct error *err)
 {
     uint64_t number = bundle_version_of(cut_last_name(address));

@@ -27,7 +27,7 @@ struct bucket_name {
     bool is_model;    /* it is the file with which that version exists */
     const char *part; /* its name within the folder of parts, or NULL */
 };
-/* name is relative to the folder of versions. */
+/* Parses the name of an object, which is relative to the folder of versions. */
 struct bucket_name bucket_name_parse(const char *name);
 
 enum { BUCKET_GENERATION_NAME = 32 };
@@ -41,7 +41,7 @@ enum status bucket_join(char out[PATH_MAX], const char *folder, const char *name
 struct bucket_version {
     uint64_t number, generation;
     const char *file;        /* the address of its model file */
-    const char *folder;      /* and of the folder with its parts and its bases */
+    const char *folder;      /* the address of the folder with its parts and its bases */
     struct remote_info info; /* of the file */
     bool is_onnx;
 };
@@ -50,7 +50,7 @@ uint64_t bucket_version_stamp(const struct bucket_version *v);
 
 struct bucket_index {
     struct remote_listing objects;
-    struct bucket_version *versions; /* those that are not hidden, newest first */
+    struct bucket_version *versions; /* the versions that are not hidden, newest first */
     size_t n_versions, capacity;
     uint64_t generation; /* the latest that has any object, or 0 */
     uint64_t state;      /* a hash of the listing, apart from renewals of leases; never 0 */
@@ -60,12 +60,12 @@ struct bucket_index {
 
 /* Lists a folder of versions, usually with one request. Close *out also after a failure. */
 enum status bucket_index_read(const char *address, struct bucket_index *out, struct error *err) MUST_USE;
-/* Likewise, but the address may also name one version: FOLDER/N in whichever generation it lies,
- * another folder with a model file, or a file NAME.mtps. The last two get the number 1. */
+/* Lists versions as bucket_index_read() does, but the address may also name one version: FOLDER/N in whichever
+ * generation it lies, another folder with a model file, or a file NAME.mtps. The last two get the number 1. */
 enum status bucket_index_find(const char *address, struct bucket_index *out, struct error *err) MUST_USE;
 void bucket_index_close(struct bucket_index *x);
 
-/* Both give NULL if there is none. */
+/* Find a version by its number, or an object by its name. Both give NULL if there is none. */
 const struct bucket_version *bucket_index_version(const struct bucket_index *x, uint64_t number);
 const struct remote_entry *bucket_index_object(const struct bucket_index *x, const char *name);
 

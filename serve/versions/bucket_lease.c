@@ -32,7 +32,7 @@ static const char *mirror_line(const char *mirror, char out[MIRROR_LINE])
 
 /* ---- another job's lease ---- */
 
-/* `out` stays empty unless a job that may still live holds the lease. */
+/* Reads the text of a lease. `out` stays empty unless a job that may still live holds it. */
 static enum status read_held(const char *object, char out[MOST_BYTES], struct error *err)
 {
     char *text;

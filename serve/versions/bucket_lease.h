@@ -9,7 +9,7 @@
 #include "common/base/background.h"
 #include "serve/versions/bucket_index.h"
 
-/* A zeroed lease is not held. One that is held must not be moved. */
+/* A job's lease. A zeroed one is not held. One that is held must not be moved. */
 struct bucket_lease {
     char object[PATH_MAX], owner[256];
     uint64_t renewals;
@@ -19,8 +19,9 @@ struct bucket_lease {
     atomic_bool stops;
 };
 
-/* ST_BUSY if the job of the latest generation in `index` still lives. `mirror` is this job's checkpoint.mirror, or NULL.
- * A job with the same mirror is an earlier start of the same run, and is replaced at once. */
+/* Waits until the job of the latest generation in `index` has ended, or gives ST_BUSY if it still lives. `mirror` is
+ * this job's checkpoint.mirror, or NULL. A job with the same mirror is an earlier start of the same run, and is
+ * replaced at once. */
 enum status bucket_lease_await(const char *address, const struct bucket_index *index, const char *mirror,
                                struct error *err) MUST_USE;
 /* Writes the lease into the folder of a new generation, and keeps renewing it. */
@@ -28,7 +29,7 @@ enum status bucket_lease_take(struct bucket_lease *l, const char *folder, const 
                               struct error *err) MUST_USE;
 /* Stops renewing the lease, and writes nothing. */
 void bucket_lease_abandon(struct bucket_lease *l);
-/* Also spares the next job its wait, if the store answers. */
+/* Stops renewing the lease and marks it as ended, which spares the next job its wait if the store answers. */
 void bucket_lease_release(struct bucket_lease *l);
 
 #endif

@@ -92,7 +92,7 @@ static void warn_of_damage(UNUSED void *arg, uint64_t version, const struct erro
     log_line(LOG_WARN, "publish", "version %" PRIu64 " cannot be read: %s", version, why->text);
 }
 
-/* An empty folder stands for a version that cannot be read, so that its number is not used again. */
+/* Makes an empty folder for a version that cannot be read, so that its number is not used again. */
 static enum status reserve_number(const struct destination *d, uint64_t version, struct error *err)
 {
     char path[PATH_MAX];
@@ -147,8 +147,8 @@ enum status destination_claim(struct destination *d, struct job_place job, struc
     return destination_trim(d, DESTINATION_KEEP_ALL, NULL, err);
 }
 
-/* The lock lies in the folder. So if it is no longer ours, the folder has been removed or taken
- * over, and is created and locked again. */
+/* Creates and locks the folder again if the lock is no longer ours. The lock lies in the folder, which has then been
+ * removed or taken over. */
 enum status destination_lock(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];
@@ -175,7 +175,8 @@ void destination_close(struct destination *d)
 
 /* ---- the versions that are there ---- */
 
-/* While the folder cannot be listed, its last listing holds, so that no number is used again. */
+/* Returns the highest version in the local folder. While that cannot be listed, its last listing holds, so that no
+ * number is used again. */
 static uint64_t newest_in_folder(const struct destination *d)
 {
     uint64_t newest;
@@ -234,7 +235,8 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 /* ---- uploading ---- */
 
-/* At an address, this follows the listing, which shows whether the erasures have changed. */
+/* Runs the checks of ADMIT_FILES. At an address, this follows the listing, which shows whether the erasures have
+ * changed. */
 static enum status admit_files(struct destination *d, const struct new_version *v, struct error *err)
 {
     struct new_version written = *v;
@@ -252,8 +254,8 @@ static enum status check_generation(struct destination *d, struct error *err)
                       "stop this job; to take the address back, stop the other one too, and restart this one");
 }
 
-/* An export with a number as high as the candidate's is what servers take. It is fetched, so that
- * the job must match it like any version that another job has put into its folder. */
+/* Fails if the address has an export with a number as high as the candidate's, which servers take. It is fetched, so
+ * that the job must match it like any version that another job has put into its folder. */
 static enum status check_exports(struct destination *d, uint64_t number, struct error *err)
 {
     const struct bucket_version *v = d->index.versions, *end = v + d->index.n_versions;
@@ -266,8 +268,8 @@ static enum status check_exports(struct destination *d, uint64_t number, struct 
                      v->number);
 }
 
-/* A job uploads a model file after its parts, so somebody else has written a part that is newer
- * than the job's last upload. */
+/* Whether somebody else has written a part. A job uploads a model file after its parts, so that holds for one that
+ * is newer than the job's last upload. */
 static bool was_overwritten(const struct destination *d, const struct remote_entry *part)
 {
     const struct bucket_version *last = bucket_index_version(&d->index, d->uploaded);
@@ -297,7 +299,7 @@ static enum status upload_own(const struct destination *d, const struct new_vers
     return remote_upload(path, address, err);
 }
 
-/* A version exists once its model file does, so that file comes last. */
+/* Uploads a version's files. It exists once its model file does, so that file comes last. */
 static enum status upload_files(const struct destination *d, const struct new_version *v, struct error *err)
 {
     const char **files, *model = BUNDLE_FILE;
@@ -354,7 +356,7 @@ enum status destination_commit(struct destination *d, const struct new_version *
 {
     TRY(*d->address ? upload_unless_down(d, v, err) : admit_files(d, v, err));
     TRY(version_folder_commit(&d->folder, v->temp, v->number, err));
-    if (v->name == d->served.name) d->served.number = v->number; /* which spares the next version a look */
+    if (v->name == d->served.name) d->served.number = v->number; /* which spares the next version reading the name */
     return ST_OK;
 }
 

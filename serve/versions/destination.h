@@ -18,38 +18,38 @@
 
 struct mtps_model;
 
-/* After the store has failed, a thread waits for it to answer again. Until then uploads fail at once,
- * since each could otherwise stop training for as long as a silent store takes to time out. */
+/* An outage of the store. After the store has failed, a thread waits for it to answer again. Until then uploads fail
+ * at once, since each could otherwise stop training for as long as a silent store takes to time out. */
 struct store_outage {
     struct background thread; /* runs during an outage, and until its end is noticed */
     atomic_bool is_over, stop;
     struct error why;
 };
 
-/* Callers may read the first three members. */
+/* An open folder or address of versions. Callers may read the first three members. */
 struct destination {
     struct version_folder folder;
     char address[PATH_MAX];   /* without a final slash; empty for a folder */
     struct erasures erasures; /* as of destination_read_erasures() */
 
     enum writer_kind writer;
-    const char *mirror;          /* of a job, only while it claims the address */
+    const char *mirror;          /* a job's checkpoint.mirror, only while it claims the address */
     struct bucket_lease lease;   /* of a job on its address */
     struct lock *lock;           /* of a job's folder */
-    struct known_versions known; /* in it */
+    struct known_versions known; /* the versions in a job's folder */
     bool is_temporary;           /* the folder is an export's copy of the address */
     struct bucket_cache cache;   /* fetches into the folder */
-    struct bucket_index index;   /* from the start, or from just before the last upload */
+    struct bucket_index index;   /* the listing from the start, or from just before the last upload */
     uint64_t generation;         /* of a job; 0 for an export */
     char target[PATH_MAX];       /* the address, or the folder of the generation there */
     uint64_t uploaded;           /* the number of the last upload */
     struct named_version served; /* the newest bundle, when it was last looked for */
     struct store_outage outage;
-    uint64_t erasures_stamp; /* of the file that they were read from */
+    uint64_t erasures_stamp; /* of the file that `erasures` were read from */
 };
 
-/* For an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close *d
- * also after a failure. */
+/* Opens the destination of an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close
+ * *d also after a failure. */
 enum status destination_open(struct destination *d, const char *place, enum writer_kind writer,
                              struct error *err) MUST_USE;
 struct job_place {
@@ -57,7 +57,8 @@ struct job_place {
     const char *copy;   /* the local folder for an address; it is left with only the version that the store serves */
     const char *mirror; /* checkpoint.mirror, or NULL (bucket_lease.h) */
 };
-/* For a job, which holds its place alone; ST_BUSY if another job does. Close *d also after a failure. */
+/* Opens the destination of a job, which holds its place alone; ST_BUSY if another job does. Close *d also after a
+ * failure. */
 enum status destination_claim(struct destination *d, struct job_place job, struct error *err) MUST_USE;
 /* Whether a job could write versions into this folder. It changes nothing, and any address passes. */
 enum status destination_check(const char *place, struct error *err) MUST_USE;
@@ -73,7 +74,7 @@ enum status destination_lock(struct destination *d, struct error *err) MUST_USE;
 
 /* ---- the versions that are there, whoever wrote them ---- */
 
-/* The highest number, or 0. In a job, any thread may ask. */
+/* Returns the highest version's number, or 0. In a job, any thread may ask. */
 uint64_t destination_newest(const struct destination *d);
 /* ST_CANTCREATE if there is a version with this number. */
 enum status destination_check_free(const struct destination *d, uint64_t version, struct error *err) MUST_USE;
@@ -90,15 +91,15 @@ enum status destination_fetch_file(const struct destination *d, const char *name
 
 struct new_version {
     uint64_t number;
-    bool has_given_number;        /* so it stays, even if servers prefer another version */
+    bool has_given_number;        /* the number stays, even if servers prefer another version */
     const char *run;              /* the run directory or checkpoint that an export was given */
     const char *name;             /* of the model in a bundle; NULL for an ONNX graph */
     const char *temp;             /* from version_folder_temp(); it has the version's files */
-    const struct part_ids *parts; /* that it names, or NULL */
+    const struct part_ids *parts; /* the parts that it names, or NULL */
     const char *beside;           /* a file beside the versions that it needs, or NULL */
-    bool is_tried_again;          /* by the caller if it fails, so it is given up early */
+    bool is_tried_again;          /* the caller retries a failure, so it is given up early */
     const char *bundle;           /* its file; for an ONNX graph, the one that it was made from */
-    struct added_erasures erased; /* from its model */
+    struct added_erasures erased; /* the erased ids of its model */
     bool is_followed;
 };
 /* Makes the version appear, whole or not at all. After a failure at an address, it may exist there
@@ -110,9 +111,9 @@ enum status destination_commit(struct destination *d, const struct new_version *
  * It costs a listing, and a failure only costs that download. */
 void destination_note_upload(struct destination *d);
 
-/* A job removes all but the newest `keep` published versions after each commit. Then it removes the
- * parts that neither a version nor in_use names; in_use may be NULL. Exported versions stay. At
- * any other time pass DESTINATION_KEEP_ALL, which leaves an address alone. */
+/* The `keep` of destination_trim() that removes no version, and leaves an address alone. A job removes all but the
+ * newest `keep` published versions after each commit, and passes this at any other time. Then it removes the parts
+ * that neither a version nor in_use names; in_use may be NULL. Exported versions stay. */
 #define DESTINATION_KEEP_ALL SIZE_MAX
 enum status destination_trim(struct destination *d, size_t keep, const struct part_ids *in_use,
                              struct error *err) MUST_USE;
@@ -124,20 +125,20 @@ enum status destination_remove(struct destination *d, uint64_t version, struct e
 
 /* Brings d->erasures up to date; at an address, as of the last listing. */
 enum status destination_read_erasures(struct destination *d, struct error *err) MUST_USE;
-/* These are rows of admission.c. ST_MISMATCH if the version has ids that the folder has erased, and that
- * its run has not. */
+/* Two checks of admission.c. The first gives ST_MISMATCH if the version has ids that the folder has erased, and that
+ * its run has not. The second adds the version's erased ids to the folder's. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 enum status destination_record_erasures(struct destination *d, struct new_version *v, struct error *err) MUST_USE;
 
 /* Somebody who can write some versions again, without the erased ids. */
 struct version_renewer {
     bool (*owns)(void *arg, const struct destination *d, uint64_t version);
-    /* The version has been removed, but is still open as `old`. After a failure it stays removed. */
+    /* Writes a version again that has been removed, but is still open as `old`. After a failure it stays removed. */
     void (*renew)(void *arg, uint64_t version, const struct mtps_model *old);
     void *arg;
 };
-/* Call it once version `clean` has been committed. It takes back the earlier versions that have newly erased ids, so
- * that no rollback serves them: it renews or deletes those that were published, and warns of exports. `renewer` may be
+/* Takes back the earlier versions that have newly erased ids, so that no rollback serves them: it renews or deletes
+ * those that were published, and warns of exports. Call it once version `clean` has been committed. `renewer` may be
  * NULL. A failure is a warning, and the next call makes up for it. */
 void destination_sweep_erased(struct destination *d, uint64_t clean, const struct version_renewer *renewer);
 

@@ -21,7 +21,7 @@ static const char *place_of(const struct destination *d)
 
 /* ---- the record ---- */
 
-/* The stamps of files are odd, so after this one the record is read again. */
+/* A stamp that makes the record be read again, since the stamps of files are odd. */
 enum { UNKNOWN_STAMP = 2 };
 
 /* A number that changes with the file, or 0 if there is none. */
@@ -72,7 +72,7 @@ static enum status refuse_if_held(const struct destination *d, const char *bundl
     return st;
 }
 
-/* A rollback of a followed job erases the ids again at an earlier time, so its times are not compared. */
+/* Compares no times for a followed job, whose rollback erases the ids again at an earlier time. */
 enum status destination_check_erasures(struct destination *d, struct new_version *v, struct error *err)
 {
     struct arena arena = {0};
@@ -104,7 +104,8 @@ static bool has_generation(const struct bucket_index *index, uint64_t generation
     return false;
 }
 
-/* The parts of an earlier generation go with its last version. The latest one may be about to use its parts. */
+/* Removes a version from the store. The parts of an earlier generation go with its last version. The latest one may
+ * be about to use its parts. */
 static enum status remove_at_address(struct destination *d, uint64_t number, struct error *err)
 {
     struct bucket_index *x = &d->index;
@@ -154,7 +155,8 @@ static enum status take_back(const struct sweep *s, uint64_t number, const struc
     return ST_OK;
 }
 
-/* No server takes a version that is damaged, and an ONNX graph is always an export. */
+/* Takes back one version if it has erased ids. A damaged one, which no server takes, is left alone, and so is an
+ * ONNX graph, which is always an export. */
 static enum status sweep_version(const struct sweep *s, uint64_t number, struct error *err)
 {
     struct destination *d = s->destination;
@@ -183,7 +185,7 @@ static enum status list_versions(const struct destination *d, struct version_num
     return ST_OK;
 }
 
-/* A job that holds the folder removes the parts after its next version. */
+/* Removes a local folder's unused parts, unless a job holds it, which removes them after its next version. */
 static enum status remove_unused_parts(struct destination *d, struct error *err)
 {
     char parts[PATH_MAX];

@@ -17,8 +17,8 @@ static bool is_in_local_folder(const struct destination *d, const char *object)
     return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || presence_may_exist(path);
 }
 
-/* The local folder vouches for the parts of this generation, so a version that it lacks must go.
- * That is one whose upload has succeeded after it was given up. */
+/* Lists the earlier published versions that stay. The local folder vouches for the parts of this generation, so a
+ * version that it lacks must go. That is one whose upload has succeeded after it was given up. */
 static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
 {
     for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {
@@ -33,8 +33,8 @@ static bool list_kept(const struct destination *d, size_t keep, struct kept_vers
     return true;
 }
 
-/* Versions never share parts across generations, so those of an earlier one go with its last
- * version. */
+/* Whether an object must stay. Versions never share parts across generations, so those of an earlier one go with its
+ * last version. */
 static bool is_needed(const struct destination *d, const struct kept_versions *kept, const char *object,
                       struct bucket_name name)
 {
@@ -62,7 +62,8 @@ static enum status remove_objects(const struct destination *d, const struct kept
     return ST_OK;
 }
 
-/* The model files go first, so that every version that is listed has all its parts. */
+/* Removes old versions and their parts from the store. The model files go first, so that every version that is
+ * listed has all its parts. */
 static enum status trim_address(const struct destination *d, size_t keep, struct error *err)
 {
     struct kept_versions kept = {0};

@@ -65,7 +65,8 @@ enum status erasures_read(const char *folder, struct erasures *e, struct error *
     return error_hint(err, ST_DATA, "restore it; or delete it, and repeat each mtps forget");
 }
 
-/* An administrator's `mtps forget` must not lock the nightly job out. */
+/* Writes the file with its folder's owner and permissions, since an administrator's `mtps forget` must not lock the
+ * nightly job out. */
 static enum status write_local(const char *folder, const char *path, const struct buffer *b, struct error *err)
 {
     struct atomic_file f;
@@ -109,7 +110,7 @@ static double until_at(const struct erased_ids *ids, size_t i)
     return ids->until ? ids->until[i] : (double)INFINITY;
 }
 
-/* `had` is NaN for a new id. */
+/* Merges an id's stored time with an added one. `had` is NaN for a new id. */
 static double merge_until(double had, double added, double learnt_until)
 {
     if (isinf(added) && isfinite(learnt_until)) added = learnt_until;

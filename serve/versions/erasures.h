@@ -8,19 +8,19 @@
 
 #define ERASURES_FILE "ERASED"
 
-/* A zeroed struct has no ids. */
+/* The erased ids of a folder. A zeroed struct has none. */
 struct erasures {
     struct erased_ids ids;     /* `until` is never NULL if there are any */
-    struct erased_ids unswept; /* those of them that earlier versions may still have */
+    struct erased_ids unswept; /* the ids that earlier versions may still have */
     struct arena arena;
 };
 void erasures_close(struct erasures *e);
 
 /* Makes *e borrow from the contents of a file. False if they are damaged. */
 bool erasures_parse(const uint64_t *words, size_t bytes, struct erasures *e);
-/* Replaces *e, which has no ids if there is no such file. ST_DATA if the file is damaged. */
+/* Reads a folder's erased ids into *e, which has none if there is no such file. ST_DATA if the file is damaged. */
 enum status erasures_read(const char *folder, struct erasures *e, struct error *err) MUST_USE;
-/* The file is as readable as its folder, whatever the umask. */
+/* Writes a folder's erased ids. The file is as readable as its folder, whatever the umask. */
 enum status erasures_write(const char *folder, const struct erasures *e, struct error *err) MUST_USE;
 
 struct added_erasures {
@@ -28,8 +28,8 @@ struct added_erasures {
     double learnt_until; /* replaces an infinite `until`, unless it is NaN */
     bool are_fresh;      /* they have just been erased, perhaps for a second time */
 };
-/* An id that is there already keeps the later of its finite times. A list of old rows replaces the earlier one.
- * *has_changed may be NULL. */
+/* Adds erased ids. One that is there already keeps the later of its finite times. A list of old rows replaces the
+ * earlier one. *has_changed may be NULL. */
 enum status erasures_add(struct erasures *e, const struct added_erasures *added, bool *has_changed,
                          struct error *err) MUST_USE;
 

@@ -10,7 +10,7 @@
 struct search {
     const struct mtps_model *model;
     const struct erased_ids *ids;
-    const char *found; /* the column, or NULL */
+    const char *found; /* the column of the first erased id found, or NULL */
 };
 
 static void ask(struct search *s, const char *column, uint64_t id_hash)
@@ -57,7 +57,8 @@ static uint64_t part_of_key(uint64_t seed, uint64_t key)
     return rotated >> 1 | rotated << 63;
 }
 
-/* `parts` has a value for each of the counter's `of`, and need not be aligned. */
+/* Searches one group of a counter for erased ids. `parts` has a value for each of the counter's `of`, and need not
+ * be aligned. */
 static void search_group(struct search *s, const struct counter_cfg *cfg, const void *parts)
 {
     const struct raw_columns *columns = &s->model->counters.columns;

@@ -73,7 +73,7 @@ struct named_version model_name_in_folder(const char *dir, const struct named_ve
     return v;
 }
 
-/* Gives NULL if the header cannot be read. */
+/* Downloads and parses a version's header, or gives NULL if it cannot be read. */
 static const struct node *download_header(const struct bucket_version *v, struct arena *arena)
 {
     struct bundle_prefix p;

@@ -178,7 +178,7 @@ enum status version_folder_sweep(const struct version_folder *f, struct error *e
     return remove_entries(f->dir, has_prefix, prefix, err);
 }
 
-/* The rename comes first, so that no reader finds half a version. */
+/* Renames the version before it removes its files, so that no reader finds half a version. */
 enum status version_folder_remove(const struct version_folder *f, uint64_t version, struct error *err)
 {
     char path[PATH_MAX], temp[PATH_MAX];
@@ -219,7 +219,7 @@ struct known_version {
     char (*parts)[BUNDLE_ID];
     size_t n_parts;
     bool is_published; /* false: it was exported, cannot be read, or is gone */
-    bool is_damaged;   /* so its parts are unknown */
+    bool is_damaged;   /* it is damaged, so its parts are unknown */
     bool is_hidden;    /* it cannot be read now, and may need any part or base */
     bool stays;
 };
@@ -230,7 +230,7 @@ void known_versions_close(struct known_versions *known)
     mem_free(known->v);
 }
 
-/* A damaged version needs nothing. This fails only for lack of memory. */
+/* Reads which parts and base a version needs; a damaged one needs nothing. This fails only for lack of memory. */
 static enum status read_version(const struct version_folder *f, uint64_t number, struct known_version *v,
                                 struct error *err)
 {
@@ -258,7 +258,7 @@ static enum status read_version(const struct version_folder *f, uint64_t number,
     return v->parts ? ST_OK : mem_error(err, path, ids.n * sizeof *v->parts);
 }
 
-/* The number is the first member, so highest_first() compares these too. */
+/* Finds a version by its number. That is the struct's first member, so highest_first() compares known versions too. */
 static struct known_version *find_known(const struct known_versions *known, uint64_t number)
 {
     if (!known->n) return NULL;

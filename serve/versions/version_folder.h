@@ -17,7 +17,7 @@ struct version_folder {
     char dir[PATH_MAX - 128]; /* there is room for the paths inside it */
     const char *writer;       /* a word in the names of temporary files */
 };
-/* It does not touch the disk. */
+/* Names a folder of versions, and does not touch the disk. */
 enum status version_folder_init(struct version_folder *f, const char *dir, const char *writer,
                                 struct error *err) MUST_USE;
 
@@ -27,7 +27,7 @@ const char *version_folder_version(const struct version_folder *f, uint64_t vers
 const char *version_folder_bundle(const struct version_folder *f, uint64_t version, char out[PATH_MAX]);
 const char *version_folder_parts(const struct version_folder *f, char out[PATH_MAX]);
 const char *version_folder_part(const struct version_folder *f, const char *id, char out[PATH_MAX]);
-/* A path that nothing has yet. */
+/* Returns a new path for a temporary file or folder. */
 const char *version_folder_temp(const struct version_folder *f, char out[PATH_MAX]);
 
 /* ---- reading ---- */
@@ -36,7 +36,7 @@ struct version_numbers {
     uint64_t *v; /* [n] the highest first; mem_free */
     size_t n;
 };
-/* ST_NOINPUT if the folder cannot be opened. *out is empty after a failure. */
+/* Lists the numbers of the versions. ST_NOINPUT if the folder cannot be opened. *out is empty after a failure. */
 enum status version_folder_list(const char *dir, struct version_numbers *out, struct error *err) MUST_USE;
 /* The highest version, or 0 if the folder is absent or has none. Fails if it cannot be listed. */
 enum status version_folder_newest(const char *dir, uint64_t *out, struct error *err) MUST_USE;
@@ -67,8 +67,8 @@ enum status version_folder_sweep(const struct version_folder *f, struct error *e
 /* Verifies all versions and parts, and removes the damaged ones. */
 enum status version_folder_remove_damaged(const struct version_folder *f, struct error *err) MUST_USE;
 
-/* The next two functions remove versions, but never the base of one that stays. Then they remove
- * the parts that no version names. They warn of a version that cannot be read, and keep all that it may need. */
+/* version_folder_keep() and version_folder_trim() remove versions, but never the base of one that stays. Then they
+ * remove the parts that no version names. They warn of a version that cannot be read, and keep all that it may need. */
 typedef bool version_filter(void *arg, uint64_t version);
 enum status version_folder_keep(const struct version_folder *f, version_filter *is_wanted, void *arg,
                                 struct error *err) MUST_USE;

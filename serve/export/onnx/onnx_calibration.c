@@ -65,7 +65,8 @@ static const char *map_index(struct onnx_graph *g)
     return binary(g, "Gather", onnx_ints(g->o, n + 1, maps), place);
 }
 
-/* Linear interpolation weighs each knot by 1 - its distance from z, or by 0. */
+/* Adds the calibration's shift to the logit z. Linear interpolation weighs each knot by 1 - its distance from z, or
+ * by 0. */
 static const char *shifted(struct onnx_graph *g, size_t task, const char *map, const char *z)
 {
     const struct calibration *c = g->m->calibration;

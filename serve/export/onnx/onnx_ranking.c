@@ -29,7 +29,7 @@ static const char *cast(struct arithmetic *a, const char *x, int type)
     return onnx_node(a->o, "Cast", NULL, &to, x, NULL);
 }
 
-/* Only NaN differs from itself. Runtimes have Equal for doubles more often than IsNaN. */
+/* Tests that x is not NaN, by x == x. Runtimes have Equal for doubles more often than IsNaN. */
 static const char *is_present(struct arithmetic *a, const char *x)
 {
     return NODE("Equal", x, x);
@@ -46,7 +46,7 @@ static const char *unless_missing(struct arithmetic *a, const char *x, const cha
     return NODE("Where", NODE("And", is_present(a, x), is_present(a, y)), result, a->missing);
 }
 
-/* 1 or 0 of a condition on x and y. */
+/* Turns a condition on x and y into 1 or 0, or into NaN if one of them is missing. */
 static const char *truth(struct arithmetic *a, const char *x, const char *y, const char *condition)
 {
     return unless_missing(a, x, y, cast(a, condition, ONNX_DOUBLE));
@@ -68,7 +68,7 @@ static const char *modulo(struct arithmetic *a, const char *x, const char *y)
     return NODE("Where", opposite, NODE("Add", r, y), r);
 }
 
-/* Round takes halves to the even neighbour, and Floor is only sure to exist for floats. */
+/* Computes floor(x) with Round, which takes halves to the even neighbour. Floor is only sure to exist for floats. */
 static const char *floor_of(struct arithmetic *a, const char *x)
 {
     const char *nearest = NODE("Round", x);
@@ -82,14 +82,14 @@ static const char *round_of(struct arithmetic *a, const char *x)
     return NODE("Mul", NODE("Sign", x), NODE("Add", below, cast(a, up, ONNX_DOUBLE)));
 }
 
-/* As fmath_log1p(): the second part is what rounding 1 + x lost. */
+/* Computes log(1 + x) as fmath_log1p() does: the second part is what rounding 1 + x lost. */
 static const char *log1p_of(struct arithmetic *a, const char *x)
 {
     const char *u = NODE("Add", x, a->one);
     return NODE("Add", NODE("Log", u), NODE("Div", NODE("Sub", x, NODE("Sub", u, a->one)), u));
 }
 
-/* Exact for powers of two, so that floor(log2(x)) is right. */
+/* Computes log2(x), exactly for powers of two, so that floor(log2(x)) is right. */
 static const char *log2_of(struct arithmetic *a, const char *x)
 {
     const char *y = NODE("Div", NODE("Log", x), constant(a, M_LN2)), *k = NODE("Round", y);
@@ -190,7 +190,7 @@ static void put_score(struct arithmetic *a, size_t score)
         depth -= p->steps[i].n_args;
         stack[depth] = put_step(a, &p->steps[i], stack + depth);
     }
-    /* As ranking_float(). Comparisons with NaN are false, so it stays. */
+    /* Limit the score to the range of float, as ranking_float() does. Comparisons with NaN are false, so it stays. */
     const char *most = constant(a, (double)FLT_MAX), *least = constant(a, -(double)FLT_MAX);
     const char *value = NODE("Where", NODE("Less", most, stack[0]), most, stack[0]);
     value = cast(a, NODE("Where", NODE("Less", value, least), least, value), ONNX_FLOAT);

@@ -39,7 +39,8 @@ static struct words split(struct onnx_graph *g, const char *x)
     return (struct words){ONNX_NODE(g, "Div", ONNX_NODE(g, "Sub", x, low), onnx_int(g, WORD)), low};
 }
 
-/* The product with factor - 2^32 cannot overflow, and lacks only x in its high word. */
+/* Multiplies x by a 32-bit factor, into a high and a low word. The product with factor - 2^32 cannot overflow, and
+ * lacks only x in its high word. */
 static struct words multiply(struct onnx_graph *g, const char *x, uint32_t factor)
 {
     struct words product = split(g, ONNX_NODE(g, "Mul", x, onnx_int(g, factor - WORD)));
@@ -53,8 +54,7 @@ static const char *mix(struct onnx_graph *g, const char *a, const char *b, const
     return low_word(g, ONNX_NODE(g, "BitwiseXor", ONNX_NODE(g, "BitwiseXor", a, b), key));
 }
 
-/* From keys [n, 1], each with its place in `all`, to double [n, all->widest] strictly between 0
- * and 1. */
+/* Draws random doubles [n, all->widest] strictly between 0 and 1, for keys [n, 1], each with its place in `all`. */
 static const char *uniforms(struct onnx_graph *g, const struct drawn *all, const char *keys, const char *owners)
 {
     const struct words index = split(g, keys);
@@ -79,8 +79,8 @@ static const char *uniforms(struct onnx_graph *g, const struct drawn *all, const
 
 /* ---- normal numbers ---- */
 
-/* ONNX has no normal quantile. That of a tail p is a smooth function of r = sqrt(-log p), so parabolas
- * around the knots r = FIRST_KNOT + i / PER_UNIT give it within 1e-8. They reach beyond p = 2^-54. */
+/* The knots of the normal quantile, which ONNX lacks. That of a tail p is a smooth function of r = sqrt(-log p), so
+ * parabolas around the knots r = FIRST_KNOT + i / PER_UNIT give it within 1e-8. They reach beyond p = 2^-54. */
 enum { PER_UNIT = 512, KNOTS = 2800 };
 static const double FIRST_KNOT = 0.8;
 
@@ -180,7 +180,8 @@ static bool starts_at_random(const struct lookup *t)
     return t->init.kind == INIT_NORMAL || t->init.kind == INIT_UNIFORM;
 }
 
-/* The row of unknown keys follows the table's own. It has zeros if their values are drawn. */
+/* Adds an embedding table to the graph. The row of unknown keys follows the table's own, and has zeros if their
+ * values are drawn. */
 static const char *put_table(struct onnx_graph *g, const struct lookup *t)
 {
     float *unknown = mem_zeroed(t->dim, sizeof *unknown);
@@ -192,7 +193,7 @@ static const char *put_table(struct onnx_graph *g, const struct lookup *t)
     return name;
 }
 
-/* tables[n_tables] has those that are in the graph so far. */
+/* Adds the lookup of one input's keys. tables[n_tables] names the tables that are in the graph so far. */
 static void add_input(struct onnx_graph *g, size_t input, const char *keys, const char **tables, struct drawn *all)
 {
     const size_t table = g->m->model->inputs[input].table, i = all->n;

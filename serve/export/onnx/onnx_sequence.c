@@ -19,7 +19,8 @@ const char *onnx_sequence(struct onnx_graph *g, const struct onnx_lists *l, stru
     return l->divisor ? ONNX_NODE(g, "Div", x, l->divisor) : x;
 }
 
-/* A 0 in the shape of a Reshape keeps that dimension. */
+/* Pads n items with zeros, and reshapes them to [rows, padded, width]. A 0 in the shape of a Reshape keeps that
+ * dimension. */
 op_value onnx_trace_items(void *graph, op_value x, size_t n, size_t width, size_t padded)
 {
     struct onnx_graph *g = graph;

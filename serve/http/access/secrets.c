@@ -15,7 +15,7 @@ enum {
     MAX_FILE_BYTES = 1 << 20,
     READS_PER_S = 2,
     SETTLED_READS = 2,
-    GRACE_S = 5, /* of a token file that is unreadable, is empty or has a bad line */
+    GRACE_S = 5, /* seconds that tokens outlive an unreadable, empty or bad file */
     GRACE_READS = SETTLED_READS + GRACE_S * READS_PER_S
 };
 
@@ -24,13 +24,13 @@ struct watched {
     const char *paths[2]; /* NULL if unused */
     struct text texts[2]; /* owned */
     uint64_t hash;        /* of the texts; 0 if a file could not be read */
-    uint64_t n_reads;     /* in a row that had this hash */
+    uint64_t n_reads;     /* the reads in a row that had this hash */
     bool is_in_use;       /* these texts are what the server goes by */
 };
 
 struct secrets {
     struct background thread;
-    /* The thread's own, apart from the paths, which never change. */
+    /* The watched files. Only the thread uses them, apart from the paths, which never change. */
     struct watched token_file, tls_files;
     bool has_warned_of_expiry;
     /* Requests wait for this lock, so no file is read under it. */
@@ -49,7 +49,7 @@ static void drop_texts(struct watched *w)
     }
 }
 
-/* is_finished: the files are known not to be half written. */
+/* Reads the files again, and notes whether they have changed. is_finished: they are known not to be half written. */
 static enum status read_files(struct watched *w, bool is_finished, struct error *err)
 {
     enum status st = ST_OK;
@@ -129,7 +129,7 @@ static enum status look_at_certificate(struct secrets *s, bool is_finished, stru
     return has_news(&s->tls_files) ? take_certificate(s, err) : ST_OK;
 }
 
-/* A bad file is tried at every look, but reported once. */
+/* Checks the tokens and the certificate for changes. A bad file is tried every time, but reported once. */
 static void look_and_warn(struct secrets *s, bool is_finished)
 {
     struct error err;

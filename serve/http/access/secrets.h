@@ -15,20 +15,21 @@
 
 #include "serve/http/access/tls.h"
 
-/* The paths are borrowed. */
+/* The files of the server's secrets. The paths are borrowed. */
 struct secrets_paths {
     const char *tokens;            /* NULL: requests need no token */
     const char *certificate, *key; /* both NULL: there is no TLS */
 };
 
 struct secrets;
-/* Fails unless every named file is sound. */
+/* Reads the files, and starts the thread that follows them. Fails unless every named file is sound. */
 enum status secrets_start(const struct secrets_paths *paths, struct secrets **out, struct error *err) MUST_USE;
 void secrets_stop(struct secrets *s); /* NULL is fine */
 /* Has the files read now, and a sound change taken without a second read. */
 void secrets_look(struct secrets *s);
 
-/* Neither answer ever changes, whatever happens to the files. */
+/* Whether requests need a token, and whether the server has TLS. Neither answer ever changes, whatever happens to
+ * the files. */
 bool secrets_need_token(const struct secrets *s);
 bool secrets_have_tls(const struct secrets *s);
 

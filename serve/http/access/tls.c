@@ -37,8 +37,8 @@ static int64_t end_of(gnutls_x509_crt_t certificate)
     return end == (time_t)-1 ? INT64_MAX : end;
 }
 
-/* Only an intermediate that signed the first certificate counts. Clients have their own copy
- * of a root, and often another path to it. */
+/* Returns when the intermediate that signed the first certificate expires, or INT64_MAX. A root does not count:
+ * clients have their own copy, and often another path to it. */
 static int64_t end_of_issuer(const gnutls_x509_crt_t *list, unsigned n)
 {
     int64_t latest = 0;
@@ -49,7 +49,7 @@ static int64_t end_of_issuer(const gnutls_x509_crt_t *list, unsigned n)
     return latest ? latest : INT64_MAX;
 }
 
-/* Returns a code of GnuTLS, which is negative after a failure. */
+/* Reads when and for what the certificate is valid. Returns a code of GnuTLS, which is negative after a failure. */
 static int read_validity(struct tls_certificate *c, const gnutls_datum_t *chain)
 {
     gnutls_x509_crt_t *list;
@@ -163,8 +163,8 @@ int64_t tls_expiry(const struct tls_certificate *c)
     return c->ends;
 }
 
-/* The key of the tickets would decrypt recorded sessions of TLS 1.2, so it is replaced
- * often. After any failure here, the session only does without tickets. */
+/* Turns on session tickets. Their key would decrypt recorded sessions of TLS 1.2, so it is replaced often. After any
+ * failure here, the session only does without tickets. */
 static void allow_tickets(struct tls_certificate *c, gnutls_session_t session)
 {
     pthread_mutex_lock(&c->ticket_lock);

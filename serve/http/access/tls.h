@@ -11,22 +11,22 @@
 #include "common/base/status.h"
 #include "common/base/text/text.h"
 
-/* With RSA key exchange, a key that leaks later would reveal the tokens in recorded traffic. */
+/* The versions and ciphers that the server offers. RSA key exchange is left out, since a key that leaks later would
+ * reveal the tokens in recorded traffic. */
 #define TLS_PRIORITIES "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1:-RSA:-AES-128-CBC:-AES-256-CBC"
 
 struct tls_certificate;
 
-/* Both texts are PEM. ST_USAGE if they are malformed or do not match, if the certificate is
- * not valid for a server now, if a trial handshake fails, or if this build has no TLS.
- * The caller holds *out. */
+/* Makes a certificate from two PEM texts. ST_USAGE if they are malformed or do not match, if the certificate is not
+ * valid for a server now, if a trial handshake fails, or if this build has no TLS. The caller holds *out. */
 enum status tls_parse(struct text chain, struct text key, struct tls_certificate **out, struct error *err) MUST_USE;
 void tls_hold(struct tls_certificate *c);
 void tls_release(struct tls_certificate *c); /* NULL is fine */
 bool tls_has_expired(const struct tls_certificate *c);
-/* In Unix seconds. A certificate ends no later than the intermediate one that signed it. */
+/* Returns the certificate's end in Unix seconds. It ends no later than the intermediate one that signed it. */
 int64_t tls_expiry(const struct tls_certificate *c);
 
-/* Comes before the handshake. The certificate must be held until the session has ended.
+/* Gives a session its certificate, before the handshake. The certificate must be held until the session has ended.
  * The session takes tickets that were issued with this certificate, and no others. */
 void tls_present(struct tls_certificate *c, void *session);
 /* Sends what the socket takes without waiting. */

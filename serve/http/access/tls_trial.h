@@ -5,8 +5,8 @@
 
 #include <gnutls/gnutls.h>
 
-/* Returns a code of GnuTLS, which is negative after a failure. The client does not ask
- * who issued the certificate. */
+/* Tries a handshake with these credentials, and returns a code of GnuTLS, which is negative after a failure. The
+ * client does not ask who issued the certificate. */
 int tls_trial(gnutls_certificate_credentials_t server_credentials);
 
 #endif

@@ -19,8 +19,8 @@ static struct text next_line(struct text *rest)
     return raw_text_trim(line);
 }
 
-/* Such a line is an unfilled template or an error in JSON, which anybody can guess, or it has
- * quotes that no client sends. */
+/* Whether a line is in brackets or quotes. It is then an unfilled template or an error in JSON, which anybody can
+ * guess, or it has quotes that no client sends. */
 static bool is_enclosed(struct text line)
 {
     assert(line.n >= TOKENS_SHORTEST);

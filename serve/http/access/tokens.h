@@ -19,8 +19,8 @@ struct bearer_tokens {
     char texts[TOKENS_MOST][TOKENS_LONGEST]; /* padded with zeros */
 };
 
-/* ST_USAGE if a line is bad, or if there is no token. Even then, *out has the tokens of all
- * good lines. `path` is for the message. */
+/* Parses the text of a token file. ST_USAGE if a line is bad, or if there is no token. Even then, *out has the
+ * tokens of all good lines. `path` is for the message. */
 enum status tokens_parse(struct text file, const char *path, struct bearer_tokens *out, struct error *err) MUST_USE;
 
 /* Removes the tokens that are not among the others. */

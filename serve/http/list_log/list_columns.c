@@ -39,7 +39,8 @@ static enum status make_key(struct list_columns *c, const char *prefix, const ch
 
 /* ---- the model's columns ---- */
 
-/* A request sends such a column as a plain input if the bundle lacks the table or the states. */
+/* Whether a side table or a counter gives this input in training. A request sends such a column as a plain input if
+ * the bundle lacks the table or the states. */
 static bool is_derived(const struct mtps_model *m, size_t input)
 {
     const struct data_cfg *data = &m->settings->data;
@@ -81,8 +82,9 @@ static enum status add_inputs(struct list_columns *c, const struct mtps_model *m
 
 /* ---- the time ---- */
 
-/* A bundle does not record the unit of its log. Training infers the unit of each value from its
- * size, so a wrong guess only matters to those who compute with the bare number. */
+/* Guesses a time column's ticks per second from its name, since a bundle does not record the unit of its log.
+ * Training infers the unit of each value from its size, so a wrong guess only matters to those who compute with the
+ * bare number. */
 static int64_t ticks_by_name(const char *name)
 {
     static const struct {
@@ -116,7 +118,7 @@ static bool fits_unit(const struct expr *e, struct expr_scratch *scratch, int64_
            fabs(seconds - SOME_TIME) <= DAY_SECONDS;
 }
 
-/* Gives 0 if no unit fits. */
+/* Finds the ticks per second with which an expression gives the right time, or 0 if no unit fits. */
 static enum status find_ticks(const struct expr *e, int64_t *out, struct error *err)
 {
     struct expr_scratch *scratch;

@@ -17,27 +17,27 @@
 struct list_column {
     struct text key;
     struct logged_form form;
-    bool is_derived; /* by a side table or a counter; it is written only if it is sent */
-    bool is_cell;    /* of the catalogue, which has the value of a recommended item */
-    int64_t ticks;   /* in a second, if it holds the row's time; otherwise 0 */
+    bool is_derived; /* a side table or a counter fills it; it is logged only if it is sent */
+    bool is_cell;    /* it is a catalogue column, with the value of a recommended item */
+    int64_t ticks;   /* units per second, if it holds the row's time; otherwise 0 */
 };
 
 struct list_columns {
-    /* The model's inputs come first, in the order of a wide row. The catalogue's columns and the
+    /* The logged columns. The model's inputs come first, in the order of a wide row. The catalogue's columns and the
      * times follow, unless they are inputs too. */
     struct list_column *v;
     struct text_set names;          /* numbered like v */
-    struct text own[N_OWN_COLUMNS]; /* keys; that of served_at is empty if v has it */
+    struct text own[N_OWN_COLUMNS]; /* keys of the server's columns; served_at's is empty if v has it */
     size_t *cells;                  /* [catalogue.cells.n_cells] places in v */
     struct logged_form text;        /* of the values that have no column in v */
     struct text *scores;            /* [names_n_outputs()] keys */
-    /* For warnings; NULL if there is none. */
+    /* Two findings for warnings, each NULL if there is none. */
     const char *clash;         /* a name that the server has given up */
     const char *unfilled_time; /* a time's expression that the server's clock cannot fill */
     struct arena arena;
 };
 
-/* *c is zeroed before, and borrows the model. Close it also after a failure. */
+/* Chooses the columns of a model's log. *c is zeroed before, and borrows the model. Close it also after a failure. */
 enum status list_columns_open(struct list_columns *c, const struct names *names, struct error *err) MUST_USE;
 void list_columns_close(struct list_columns *c);
 

@@ -46,7 +46,7 @@ void list_files_begin(struct list_files *f, double time)
              t.tm_min - t.tm_min % FOLDER_MINUTES, t.tm_hour, t.tm_min, t.tm_sec, f->writer, ++f->n_named);
 }
 
-/* The folders are made for each file, because somebody may delete old ones. */
+/* Makes the current file's folders. That is done for each file, because somebody may delete old ones. */
 static enum status make_folder(const struct list_files *f, struct error *err)
 {
     char folder[PATH_MAX];
@@ -54,8 +54,8 @@ static enum status make_folder(const struct list_files *f, struct error *err)
     return file_mkdirs(folder, err);
 }
 
-/* The file has no name while it is written, if the file system allows that. Otherwise a killed
- * server leaves one, which a sweep of any other server removes. */
+/* Opens a file in the hidden folder. It has no name while it is written, if the file system allows that. Otherwise a
+ * killed server leaves one, which a sweep of any other server removes. */
 static enum status open_hidden(struct list_files *f, struct atomic_file *file, struct error *err)
 {
     char folder[PATH_MAX], path[PATH_MAX + sizeof "/lists"];

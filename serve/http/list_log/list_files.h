@@ -14,7 +14,7 @@
 #include "common/base/status.h"
 #include "common/base/text/text.h"
 
-/* The caller sets the first three members, and zeroes the others. */
+/* The writer of one model's files. The caller sets the first three members, and zeroes the others. */
 struct list_files {
     const char *place;
     char model[NAME_MAX + 1];

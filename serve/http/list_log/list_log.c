@@ -16,7 +16,7 @@
 
 enum {
     RETRY_SECONDS = 1,
-    PATIENCE_SECONDS = 5, /* with the store, before a failure is reported */
+    PATIENCE_SECONDS = 5, /* for retries with the store, before a failure is reported */
     QUIET_SECONDS = 60,   /* between two warnings of one kind */
     GIVE_UP_SECONDS = 2   /* in which a writer that is told to give up should end */
 };
@@ -31,17 +31,18 @@ struct list_chain {
 enum count { WRITTEN, LOST, WAITING, FAILING, N_COUNTS };
 
 struct model_log {
-    /* Under the lock. The first list also sets files.model. */
+    /* The lists that wait for a file, guarded by the lock. The first list also sets files.model. */
     struct list_chain queue;
     uint64_t counts[N_COUNTS];
     const char *why_lost;
-    /* The writer's own. */
+    /* The model's files. Only the writer uses this and the following members. */
     struct list_files files;
     struct list_chain file; /* the lists of the current file, which stay the same until it exists */
     uint64_t n_reported_lost;
     double next_loss_warning, next_failure_warning;
     bool is_failure_reported;
-    /* Each is said once, since a job may publish a version every few seconds. */
+    /* Whether these warnings have been given. Each is said once, since a job may publish a version every few
+     * seconds. */
     atomic_bool is_clash_reported, is_time_reported;
 };
 
@@ -110,7 +111,7 @@ static void write_hex(uint64_t v, char out[16])
     for (int i = 15; i >= 0; i--, v >>= 4) out[i] = "0123456789abcdef"[v & 15];
 }
 
-/* hash_mix() gives distinct numbers for distinct counts. The dash keeps readers from taking an id
+/* Hashes a count: hash_mix() gives distinct numbers for distinct counts. The dash keeps readers from taking an id
  * for a number. */
 void list_log_make_id(struct list_log *log, char id[LIST_LOG_ID_BYTES])
 {
@@ -136,7 +137,7 @@ static void report_columns(const struct list_log *log, struct model_log *m, cons
             model, c->unfilled_time);
 }
 
-/* Returns NULL if the list can be queued. */
+/* Returns why a list cannot be queued, or NULL. */
 static const char *why_refused(const struct list_log *log, const struct logged_list *list)
 {
     if (!list) return "the server is out of memory";
@@ -273,7 +274,7 @@ static enum outcome write_next_file(struct list_log *log, struct model_log *m)
     return leaves_some ? MORE_IS_READY : ALL_WRITTEN;
 }
 
-/* Gives the outcome that calls for the earliest next round. */
+/* Writes the next file of each model, and returns the outcome that calls for the earliest next round. */
 static enum outcome write_round(struct list_log *log)
 {
     enum outcome outcome = ALL_WRITTEN;
@@ -285,7 +286,8 @@ static enum outcome write_round(struct list_log *log)
     return outcome;
 }
 
-/* Returns whether the server is stopping, so that no more lists will come. */
+/* Waits until that time, or until a file is due. Returns whether the server is stopping, so that no more lists will
+ * come. */
 static bool wait_until(struct list_log *log, double time)
 {
     pthread_mutex_lock(&log->lock);

@@ -14,7 +14,7 @@
 
 enum {
     LIST_LOG_ID_BYTES = 34,        /* with the final zero */
-    LIST_LOG_FILE_BYTES = 32 << 20 /* at most; a larger list is lost */
+    LIST_LOG_FILE_BYTES = 32 << 20 /* the most bytes of a file; a larger list is lost */
 };
 
 struct list_log_spec {
@@ -25,7 +25,7 @@ struct list_log_spec {
 };
 
 struct list_log;
-/* All models have been added. Warnings go to their `say`. */
+/* Starts the log and its writer, after all models have been added. Warnings go to their `say`. */
 enum status list_log_start(const struct list_log_spec *spec, const struct models *models, struct list_log **out,
                            struct error *err) MUST_USE;
 /* Writes what is left, warns of what could not be written, and frees the log. No request may be in
@@ -40,7 +40,7 @@ void list_log_add(struct list_log *log, const struct models_item *model, const s
 /* Makes the writer begin now, and does not wait for it. NULL is fine. */
 void list_log_flush(struct list_log *log);
 
-/* Appends its series in Prometheus' text format. */
+/* Appends the log's series in Prometheus' text format. */
 void list_log_write_metrics(struct list_log *log, struct jsonout *out);
 
 #endif

@@ -29,8 +29,8 @@ static struct mtps_value other_value(const struct answered_list *l, size_t colum
     return ticks ? list_values_time(l->time, ticks) : (struct mtps_value){.kind = MTPS_MISSING};
 }
 
-/* An input that was not sent is written as null, because training looks for its columns in the
- * first file. */
+/* Writes one column of a row. An input that was not sent is written as null, because training looks for its columns
+ * in the first file. */
 static void put_column(const struct answered_list *l, size_t column, struct mtps_value sent, struct buffer *out)
 {
     const struct list_column *c = &l->columns->v[column];
@@ -142,7 +142,8 @@ static void put_ranked(const struct answered_list *l, struct buffer *out)
     }
 }
 
-/* Training takes an item's columns from its latest row, so the rows must carry them on. */
+/* Writes an item's id and catalogue columns. Training takes those from the item's latest row, so the rows must carry
+ * them on. */
 static void put_item(const struct answered_list *l, const struct mtps_value *id, struct buffer *out)
 {
     const struct loaded_catalogue *catalogue = &l->ask->names->model->catalogue;

@@ -23,14 +23,14 @@ struct answered_list {
 };
 
 size_t list_rows_count(const struct ask *a);
-/* The list borrows nothing. NULL if memory is short. */
+/* Formats an answer's rows. The result borrows nothing, and is NULL if memory is short. */
 struct logged_list *list_rows_create(const struct answered_list *answer);
 void list_rows_destroy(struct logged_list *list);
 
 /* The bytes that the list takes in memory, and in a file. */
 size_t list_rows_memory(const struct logged_list *list);
 size_t list_rows_file_bytes(const struct logged_list *list);
-/* Appends its whole lines. */
+/* Appends the list's complete lines to the text of a file. */
 void list_rows_write(const struct logged_list *list, struct buffer *file);
 
 #endif

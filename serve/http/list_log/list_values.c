@@ -33,7 +33,8 @@ static bool reads_as_text(const struct feature_cfg *f, const char *column, bool 
     return reads;
 }
 
-/* Only a string keeps the spelling, which matters to ids, to functions of texts and to dates. */
+/* Whether the column must be logged as a string. Only that keeps the spelling, which matters to ids, to functions of
+ * texts and to dates. */
 static bool needs_spelling(const struct settings *s, const char *column, bool is_time)
 {
     for (size_t i = 0; i < s->n_features; i++)
@@ -41,7 +42,8 @@ static bool needs_spelling(const struct settings *s, const char *column, bool is
     return s->data.user.text && !strcmp(s->data.user.text, column);
 }
 
-/* Writing 3 as 3.0 must change neither an id nor a marker of missing values, such as -1. */
+/* Whether the column's 3 may be written as 3.0. That must change neither an id nor a marker of missing values, such
+ * as -1. */
 static bool may_respell(const struct loaded_column *c)
 {
     struct value number;
@@ -105,7 +107,7 @@ static struct text text_of(const struct mtps_value *v)
     return (struct text){v->u.text, v->n};
 }
 
-/* Gives VALUE_MISSING if it is no number. */
+/* Reads a sent value as a number, or gives VALUE_MISSING if it is none. */
 static struct value number_of(const struct logged_form *form, const struct mtps_value *v)
 {
     struct value x;
@@ -115,7 +117,7 @@ static struct value number_of(const struct logged_form *form, const struct mtps_
     return (struct value){.kind = VALUE_MISSING};
 }
 
-/* The escaped form is the id that the model makes of such bytes. */
+/* Appends bytes in their escaped form, which is the id that the model makes of them. */
 static void spell_binary(struct buffer *out, struct text bytes)
 {
     struct arena arena = {0};
@@ -144,7 +146,7 @@ static void spell(struct buffer *out, const struct logged_form *form, const stru
         spell_number(out, form, number_of(form, v));
 }
 
-/* A list is an id with its weight here. */
+/* Appends a value as a JSON string. A list is an id with its weight here. */
 static void put_string(struct buffer *out, const struct logged_form *form, const struct mtps_value *v)
 {
     if (v->kind == MTPS_TEXT) {
@@ -172,7 +174,8 @@ void list_values_put_whole(struct buffer *out, uint64_t v)
     buffer_add(out, at, (size_t)(end - at));
 }
 
-/* Without the point, a file in which all values are whole would get a column of integers. */
+/* Appends a number, with .0 if it is whole. Otherwise a file in which all values are whole would get a column of
+ * integers. */
 static void put_with_point(struct buffer *out, struct text digits)
 {
     buffer_add(out, digits.s, digits.n);
@@ -188,7 +191,8 @@ void list_values_put_float(struct buffer *out, float v)
         buffer_puts(out, "null");
 }
 
-/* An expression may read a numeric input as a truth value or a time, so such texts are valid too. */
+/* Reads a truth value or a time as a number. An expression may read a numeric input as either, so such texts are
+ * valid too. */
 static struct value number_of_words(const struct logged_form *form, struct text t)
 {
     double seconds;
@@ -215,7 +219,7 @@ struct mtps_value list_values_time(double seconds, int64_t ticks)
     return mtps_integer((int64_t)whole * ticks + (int64_t)((seconds - whole) * (double)ticks));
 }
 
-/* A number keeps the unit in which it was sent. */
+/* Converts a sent time to a whole number. A number keeps the unit in which it was sent. */
 static struct mtps_value whole_time(const struct logged_form *form, const struct mtps_value *v)
 {
     const struct value x = number_of(form, v);
@@ -283,7 +287,8 @@ static void put_elements(struct buffer *out, const struct logged_form *form, con
     }
 }
 
-/* With values as written, a text stays one element, which training splits as the model has done. */
+/* Appends a list or a vector as a JSON array. With values as written, a text stays one element, which training
+ * splits as the model has done. */
 static void put_array(struct buffer *out, const struct logged_form *form, const struct mtps_value *v)
 {
     buffer_puts(out, "[");

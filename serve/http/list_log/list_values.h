@@ -19,13 +19,13 @@ enum logged_type {
     LOGGED_VECTOR  /* an array of numbers */
 };
 
-/* Its pointers borrow from the model. */
+/* How the values of one logged column are written. Its pointers borrow from the model. */
 struct logged_form {
     enum logged_type type;
     const struct values_cfg *values;
     const char *split, *pair;       /* of a list: between items, and before a weight; or NULL */
     const struct list_cfg *markers; /* the items that the list skips, or NULL */
-    int64_t ticks;                  /* of a time, in a second */
+    int64_t ticks;                  /* of a time: its units per second */
 };
 
 /* The form for a column of this name. `ticks` is 0 unless it holds the row's time. */
@@ -33,7 +33,7 @@ struct logged_form list_values_form(const struct mtps_model *m, struct text name
 /* A time in Unix seconds as a whole number of ticks. */
 struct mtps_value list_values_time(double seconds, int64_t ticks);
 
-/* These append one value. A lack of memory shows in out->failed. */
+/* Append one value as JSON. A lack of memory shows in out->failed. */
 void list_values_put(struct buffer *out, const struct logged_form *form, const struct mtps_value *v);
 void list_values_put_text(struct buffer *out, struct text t);
 void list_values_put_whole(struct buffer *out, uint64_t v);

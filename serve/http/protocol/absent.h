@@ -5,7 +5,8 @@
 
 #include "serve/http/protocol/ask.h"
 
-/* Comes before a request is read. Without it, as for events, nothing is counted. */
+/* Starts counting the inputs that rows give, before a request is read. Without this call, as for events, nothing is
+ * counted. */
 enum ask_status absent_begin(struct ask *a, struct error *err) MUST_USE;
 
 static inline void absent_given_on_row(struct ask *a, size_t input)
@@ -13,16 +14,17 @@ static inline void absent_given_on_row(struct ask *a, size_t input)
     if (a->given && input < a->names->n_inputs) a->given[input]++;
 }
 
-/* For a column, or a value that all rows share. */
+/* Notes that all rows have an input: as a column, or as a value that they share. */
 static inline void absent_given_on_all(struct ask *a, size_t input)
 {
     if (a->given && input < a->names->n_inputs) a->given[input] = SIZE_MAX / 2;
 }
 
-/* Comes after the request is read, and fills a->absent. */
+/* Fills a->absent, after the request is read. */
 enum ask_status absent_check(struct ask *a, enum mtps_request_kind kind, struct error *err) MUST_USE;
 
-/* These write the answer's member, unless no input is absent. A parameter of KServe is one text, with commas. */
+/* Write the answer's member that names the absent inputs, if there are any. A parameter of KServe is one text, with
+ * commas. */
 void absent_write(const struct ask *a, struct jsonout *out);
 void absent_write_parameter(const struct ask *a, struct jsonout *out);
 

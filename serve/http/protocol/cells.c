@@ -17,7 +17,8 @@ static char *copy_text(struct ask *a, const struct mtps_value *v)
 
 /* ---- items ---- */
 
-/* Other texts give the same item, whether they are read as a list or not. */
+/* Whether the text has a separator or begins with a bracket. Other texts give the same item, whether they are read
+ * as a list or not. */
 static bool may_be_split(const struct mtps_value *v, const char *split)
 {
     return v->kind == MTPS_TEXT && v->n &&
@@ -59,7 +60,8 @@ enum ask_status cells_wrap_items(struct ask *a, size_t input, struct error *err)
 
 /* ---- JSON ---- */
 
-/* A list or an object that the input does not take stays a text, as it does in a file of JSON Lines. */
+/* Replaces a text of JSON by its value. A list or an object that the input does not take stays a text, as it does in
+ * a file of JSON Lines. */
 static enum ask_status decode_json(struct ask *a, size_t input, struct mtps_value *v, struct error *err)
 {
     const struct mtps_input *form = &a->names->forms[input];

@@ -5,13 +5,13 @@
 
 #include "serve/http/protocol/ask.h"
 
-/* The rows of this list input have one text each. A text stays as it is, and so is split as in a file,
- * unless the model has learnt all of it as one item, as it may have learnt "New York". Such an item
- * becomes a list of one, and a missing value becomes an empty list. */
+/* Adapts a list input whose rows have one text each. A text stays as it is, and so is split as in a file, unless the
+ * model has learnt all of it as one item, as it may have learnt "New York". Such an item becomes a list of one, and
+ * a missing value becomes an empty list. */
 enum ask_status cells_wrap_items(struct ask *a, size_t input, struct error *err) MUST_USE;
 
-/* The rows of this input have one text of JSON each, which is replaced by its value. MLServer writes a
- * column in this way if it has a list or a missing value. */
+/* Decodes an input whose rows have one text of JSON each, in place. MLServer writes a column in this way if it has a
+ * list or a missing value. */
 enum ask_status cells_decode_json(struct ask *a, size_t input, struct error *err) MUST_USE;
 
 #endif

@@ -53,7 +53,7 @@ static void write_feature(struct jsonout *out, const struct mtps_shown *f)
     jsonout_finish(out, '}');
 }
 
-/* The result's s is NULL without memory. */
+/* Writes the features of one row as a JSON object. The result's s is NULL without memory. */
 static struct text write_row(const struct ask *a, const struct mtps_shown *shown)
 {
     const struct mtps_model *m = a->names->model;

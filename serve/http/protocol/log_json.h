@@ -24,15 +24,15 @@ enum own_column {
 };
 extern const char *const log_json_own_columns[N_OWN_COLUMNS];
 #define LOG_SCORE_PREFIX "score_"
-/* Marks one of these columns if the model has taken its name. */
+/* The prefix of a server's column whose name the model has taken. */
 #define LOG_CLASH_PREFIX "mtps_"
-/* Marks a value that a request has sent for a column of a side table or a counter. */
+/* The prefix of a value that a request has sent for a column of a side table or a counter. */
 #define LOG_SENT_PREFIX "sent."
 
 /* A member of "log". */
 struct ask_column {
     struct text name;
-    struct mtps_value value; /* no list */
+    struct mtps_value value; /* a single value, never a list */
 };
 
 /* Reads the value of "log" into a->logged. */

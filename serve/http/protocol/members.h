@@ -22,18 +22,18 @@ struct members {
     struct jsonin at[MEMBERS_MAX];
 };
 
-/* *m is zeroed before. */
+/* Finds where the members of a request are. *m is zeroed before. */
 enum ask_status members_find(const struct request_form *form, const struct ask_body *body, struct members *m,
                              struct error *err) MUST_USE;
 /* Returns st. If the request is bad, the message then begins with the member's name. */
 enum ask_status members_blame(enum ask_status st, const char *name, struct error *err);
 /* The fault that reading a member's JSON has met. */
 enum ask_status members_not_json(const struct members *m, int member, struct error *err);
-/* These leave *out alone if the member is absent. A count beyond 2^53 is SIZE_MAX. */
+/* Read a member as a count or a flag, and leave *out alone if it is absent. A count beyond 2^53 is SIZE_MAX. */
 enum ask_status members_read_count(struct members *m, int member, size_t *out, struct error *err) MUST_USE;
 enum ask_status members_read_flag(struct members *m, int member, bool *out, struct error *err) MUST_USE;
 
-/* The next value as such a count; false if it is none. */
+/* Reads the next value as a count, with SIZE_MAX for one beyond 2^53. False if it is no count. */
 bool members_next_count(struct jsonin *r, size_t *out);
 
 #endif

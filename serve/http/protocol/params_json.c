@@ -83,9 +83,8 @@ static bool has_prefix(struct text key)
     return key.n >= PREFIX_BYTES && !memcmp(key.s, PREFIX, PREFIX_BYTES);
 }
 
-/* Members of "parameters" that nobody owns are ignored. That would silently spoil an
- * experiment whose client forgot the prefix or sent an object, so those two forms are
- * owned too, in order to be refused. */
+/* Also claims a parameter without its prefix, and an object of parameters, in order to refuse them. Members of
+ * "parameters" that nobody owns are ignored, which would silently spoil such a client's experiment. */
 bool params_json_owns(const struct ask *a, struct text key)
 {
     const struct mtps_model *m = a->names->model;

@@ -13,7 +13,7 @@ enum ask_status params_json_read(struct ask *a, struct jsonin *r, struct error *
 
 /* Whether this member of KServe's "parameters" is meant for a named score. */
 bool params_json_owns(const struct ask *a, struct text key);
-/* Reads the value of such a member into a->params. */
+/* Reads the value of a member that params_json_owns() into a->params. */
 enum ask_status params_json_read_member(struct ask *a, struct text key, struct jsonin *r, struct error *err) MUST_USE;
 
 /* Writes the bundle's values as members of KServe's "parameters". */

@@ -135,7 +135,8 @@ static enum ask_status pack_candidates(struct ask *a, struct error *err)
     return ASK_OK;
 }
 
-/* If the model encodes a user's list again for each candidate, the limit counts it for each. */
+/* Counts the user's lists towards the request's limit once for each candidate, if the model encodes them again for
+ * each. */
 static enum ask_status count_lists(struct ask *a, struct error *err)
 {
     if (!encoded_lists_may_read_item(a->names->model)) return ASK_OK;

@@ -19,10 +19,10 @@ struct ask_rank {
     struct mtps_request request;
     size_t by;
     size_t top_k;  /* no more than there are candidates */
-    size_t *order; /* [top_k] */
+    size_t *order; /* [top_k] the indices of the best candidates, in order */
 };
 
-/* Sets a->rank. */
+/* Reads a `:rank` request into a->rank. */
 enum ask_status rank_json_read(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 void rank_json_write(const struct ask *a, struct jsonout *out);
 /* Writes the member "scores" of one item. */

@@ -34,7 +34,7 @@ enum member {
     EXPLORE
 };
 
-/* The first is only that of `:similar`. */
+/* The members of a request for a list. Only `:similar` has the first. */
 static const struct member_spelling list_members[] = {{"items", ITEMS},
                                                       {"user", USER},
                                                       {"context", CONTEXT},
@@ -219,7 +219,7 @@ static enum ask_status read_sizes(struct ask *a, struct members *m, struct error
 
 /* ---- exploration ---- */
 
-/* It has 53 bits, so that it survives a client that reads all numbers as doubles. */
+/* Draws a seed of 53 bits, so that it survives a client that reads all numbers as doubles. */
 static uint64_t random_seed(void)
 {
     uint64_t bits;
@@ -335,7 +335,8 @@ enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body 
 
 /* ---- the answer ---- */
 
-/* The texts of the ids are the model's, which the request holds. */
+/* Copies the answer from the scorer into the request's memory. The texts of the ids are the model's, which the
+ * request holds. */
 static bool keep_list(struct ask *a, const struct mtps_scorer *scorer)
 {
     struct mtps_recommendations *list = &a->recommend->list;

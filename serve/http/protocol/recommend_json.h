@@ -31,13 +31,13 @@ struct ask_recommend {
     struct mtps_related related; /* of `:similar`, with wide rows; else its n is 0 */
     struct mtps_page_options options;
     struct mtps_exploration exploration;
-    /* The arrays of these two are in the request's memory. */
+    /* The answer. The arrays of `list` and `page` are in the request's memory. */
     struct mtps_recommendations list;
     struct mtps_page page;
-    float *vector; /* [mtps_vector_width] if that is asked for instead; else NULL */
+    float *vector; /* [mtps_vector_width] the answer to `:user_vector`; else NULL */
 };
 
-/* All three set a->recommend. */
+/* Read a `:recommend`, `:similar` or `:user_vector` request into a->recommend. */
 enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 enum ask_status recommend_json_read_similar(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;

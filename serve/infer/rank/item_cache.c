@@ -12,12 +12,12 @@
 
 enum { MOST_ITEMS = 1 << 30 };
 
-/* Ids are compared in full, so that no id can be made to get another one's partial. */
+/* An entry of the cache. Ids are compared in full, so that no id can be made to get another one's partial. */
 struct cached_item {
-    _Alignas(64) uint32_t next; /* in its chain, plus 1 */
-    uint32_t bucket;            /* of that chain */
+    _Alignas(64) uint32_t next; /* the next item of its hash chain, plus 1 */
+    uint32_t bucket;            /* the bucket of its hash chain */
     uint8_t kind, n;
-    bool found; /* since the hand last passed */
+    bool found; /* it was looked up since the CLOCK hand last passed */
     struct valid_times span;
     char id[ITEM_CACHE_ID_BYTES];
 };
@@ -81,7 +81,7 @@ static size_t search(struct item_cache *c, size_t bucket, enum mtps_kind kind, s
     return SIZE_MAX;
 }
 
-/* Three passes, so that the ids wait for memory at the same time. */
+/* Searches in three passes, so that the ids wait for memory at the same time. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride, size_t n, double time,
                      const float **partials)
 {
@@ -103,7 +103,7 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
     }
 }
 
-/* Returns the place of the item that has gone. */
+/* Evicts an item that was not found lately, and returns its place. */
 static size_t evict(struct item_cache *c)
 {
     for (; c->items[c->hand].found; c->hand = (c->hand + 1) % c->capacity) c->items[c->hand].found = false;

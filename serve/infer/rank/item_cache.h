@@ -11,7 +11,7 @@
 enum { ITEM_CACHE_ID_BYTES = 96 }; /* longer ids are not kept */
 enum { ITEM_CACHE_BATCH = 128 };
 
-/* A zeroed struct keeps nothing. */
+/* A cache of items' partials. A zeroed struct keeps nothing. */
 struct item_cache {
     size_t width;              /* floats of a partial */
     size_t n, capacity, hand;  /* in items */
@@ -22,15 +22,15 @@ struct item_cache {
     bool is_frozen; /* it never changes again, so any number of threads may search it */
 };
 
-/* Takes at most `bytes`, which become resident as items are added. It keeps nothing if memory
- * is short, as ranking works without it. */
+/* Opens a cache of at most `bytes`, which become resident as items are added. It keeps nothing if memory is short,
+ * as ranking works without it. */
 void item_cache_open(struct item_cache *c, size_t width, size_t bytes);
 void item_cache_close(struct item_cache *c);
 
 /* Makes the memory of the next n items resident, so that adding them waits for no page. */
 void item_cache_touch(struct item_cache *c, size_t n);
 
-/* The bytes that tell an id from others of its kind. False if it is none that is kept. */
+/* Gives the bytes that tell an id from others of its kind. False if the cache does not keep such an id. */
 bool item_cache_id_bytes(const struct mtps_value *id, struct text *out);
 
 /* Fills those of partials[n] that are NULL, for ids[0], ids[stride] and so on. They stay NULL for
@@ -38,7 +38,7 @@ bool item_cache_id_bytes(const struct mtps_value *id, struct text *out);
  * until the next item is added. n is at most ITEM_CACHE_BATCH. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride, size_t n, double time,
                      const float **partials);
-/* Replaces the partial of an item that is there already. */
+/* Adds an item's partial, or replaces that of an item that is there already. */
 void item_cache_add(struct item_cache *c, const struct mtps_value *id, struct valid_times span, const float *partial);
 
 #endif

@@ -11,7 +11,7 @@ size_t item_groups_share(const struct mtps_model *m, size_t bytes)
     return 0;
 }
 
-/* Returns false if some part needs both the user and the candidate. */
+/* Assigns each part of the keys to the user or the item. Returns false if some part needs both. */
 static bool sort_parts(struct item_groups *g, const struct roles *roles, const struct mtps_model *m, bool *columns,
                        bool *is_read)
 {
@@ -60,7 +60,8 @@ void item_groups_close(struct item_groups *g)
     *g = (struct item_groups){0};
 }
 
-/* The meter does not see how often the user's values are read, so they must be as short as an item's id. */
+/* Uses the cache only if the user's values are as short as an item's id, since the meter does not see how often they
+ * are read. */
 void item_groups_begin(struct item_groups *g, const struct mtps_value *user, size_t width)
 {
     struct text bytes;
@@ -70,7 +71,7 @@ void item_groups_begin(struct item_groups *g, const struct mtps_value *user, siz
         if (g->reads_user[i] && user[i].kind != MTPS_MISSING) g->suits_user = item_cache_id_bytes(&user[i], &bytes);
 }
 
-/* The parts are copied, because a later candidate may evict them. */
+/* Copies the cached parts, because a later candidate may evict them. */
 void item_groups_find(struct item_groups *g, const struct mtps_value *ids, size_t stride, size_t n, double time)
 {
     const float *cached[CHUNK_ROWS] = {NULL};
@@ -90,7 +91,7 @@ static bool is_usual(const struct item_groups *g, const struct mtps_value *row, 
     return item_cache_id_bytes(&row[g->roles->item_input], &bytes);
 }
 
-/* The steps of an item that may be cached have been counted at a flat rate. */
+/* Reads a candidate's parts, and caches them. The meter is off, since such an item has been counted at a flat rate. */
 static bool read_parts(struct item_groups *g, struct row_parser *parser, const struct mtps_value *row, uint64_t *parts)
 {
     const uint64_t limit = parser->meter.limit;

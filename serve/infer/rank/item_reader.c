@@ -5,12 +5,12 @@
 
 #include "serve/infer/loaded_impl.h"
 
-/* A column whose texts seldom repeat, such as an author's id, is not searched for this many chunks. */
+/* A column whose texts seldom repeat, such as an author's id, is not searched for repeats for this many chunks. */
 enum { PAUSE = 16 };
 
 struct read_feature {
     size_t feature;
-    size_t *columns, n_columns; /* that it reads */
+    size_t *columns, n_columns; /* the columns that the feature reads */
     size_t pause;               /* chunks until repeated texts are looked for again */
 };
 
@@ -20,7 +20,7 @@ struct item_reader {
     size_t n_features;
     size_t **rows; /* [n_joins][CHUNK_ROWS] in each side table; NULL: it is not read */
     const struct row_part *part;
-    /* The current items. */
+    /* The number of the current items. */
     size_t n;
     struct text **texts; /* [n_columns][CHUNK_ROWS] of the part's columns */
     struct text ids[CHUNK_ROWS];
@@ -29,7 +29,7 @@ struct item_reader {
 
 /* ---- the plan ---- */
 
-/* Is it the item's id, or a cell to which that leads? */
+/* Whether a column is the item's id, or a cell of a side table to which that leads. */
 static bool follows_from(const struct loaded_column *c, size_t input)
 {
     if (c->is_only_sent) return true; /* an item that has a value is not read here */
@@ -51,7 +51,7 @@ static bool is_readable(const struct roles *roles, const struct mtps_model *m)
     return all;
 }
 
-/* `is_read` is scratch for each feature and each column. */
+/* Adds a feature with the columns that it reads. `is_read` is scratch for each feature and each column. */
 static bool plan_feature(struct item_reader *r, struct arena *arena, size_t feature, bool *is_read)
 {
     const struct mtps_model *m = r->model;
@@ -127,7 +127,7 @@ static bool read_ids(struct item_reader *r, const struct item_ids *ids)
     return true;
 }
 
-/* Fills texts[r->n] as they are stored or were sent, and asks memory for their bytes. */
+/* Fills texts[r->n] as they are stored or were sent, and prefetches their bytes. */
 static void read_column(const struct item_reader *r, const struct loaded_column *c, struct text *texts)
 {
     const size_t n = r->n, cell = c->cell;
@@ -210,7 +210,7 @@ struct packed_text {
     uint64_t low, high;
 };
 
-/* Reads 16 bytes, because a loop over a few would mostly be mispredicted. */
+/* Packs a short text. It reads 16 bytes, because a loop over a few would mostly be mispredicted. */
 static inline struct packed_text pack_text(struct text t)
 {
     struct packed_text p;

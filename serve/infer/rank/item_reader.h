@@ -11,7 +11,7 @@
 
 struct item_reader;
 
-/* *out is NULL if the items of these roles need the row parser. It lives in the roles' arena. */
+/* Makes a reader in the roles' arena. *out is NULL if the items of these roles need the row parser. */
 enum status item_reader_create(struct roles *roles, const struct mtps_model *m, struct item_reader **out,
                                struct error *err) MUST_USE;
 

@@ -18,7 +18,7 @@ static bool is_behind(const double *keys, size_t a, size_t b)
     return !isnan(x) == !isnan(y) ? a > b : isnan(x);
 }
 
-/* In the heap, each candidate is behind those below it. Puts one at place i or below. */
+/* Puts a candidate into the heap at place i or below. In the heap, each candidate ranks behind those below it. */
 static void sift(const double *keys, size_t *heap, size_t n, size_t i, size_t candidate)
 {
     for (size_t child = 2 * i + 1; child < n; i = child, child = 2 * i + 1) {

@@ -22,21 +22,21 @@ struct fresh_item {
 struct ranker {
     struct arena arena;
     struct roles roles;         /* of the last request; without a split if there are none */
-    struct item_reader *reader; /* of these roles; or NULL */
-    struct item_groups groups;  /* the same */
-    /* An item's partial does not depend on which other inputs vary, so the cache outlives the
-     * roles as long as the item's input is the same. */
+    struct item_reader *reader; /* for the current roles; or NULL */
+    struct item_groups groups;  /* the cached counter groups, for the current roles */
+    /* The items' partials. They do not depend on which other inputs vary, so the cache outlives the roles as long as
+     * the item's input is the same. */
     struct item_cache cache;
     size_t cached_input, cache_bytes, groups_bytes;
-    bool *varies;             /* [n_wide] of this request */
+    bool *varies;             /* [n_wide] the inputs that this request's candidates have */
     struct mtps_value *row;   /* [n_wide] what is parsed next */
     struct chunk_list *lists; /* [n_lists] by the place of the id feature */
     size_t n_lists;
     float *user, *fresh; /* the user's partial, and those of a chunk's items that were not cached */
     size_t max_user, max_fresh;
     struct infer_partials partials[CHUNK_ROWS];
-    struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] whose partials are in `fresh` */
-    struct valid_times spans[CHUNK_ROWS]; /* the times at which these hold */
+    struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] the uncached items, whose partials are in `fresh` */
+    struct valid_times spans[CHUNK_ROWS]; /* the times at which the missed items' partials hold */
     size_t n_missed;
 };
 
@@ -46,7 +46,7 @@ struct job {
     struct ranker *r;
     const struct mtps_request *request;
     const struct ranker_keys *keys;
-    size_t item_column; /* of the candidates */
+    size_t item_column; /* the candidates' column with the item's id */
     double time;        /* of the user's row, by the first clock */
     size_t first, n;    /* the candidates of the current chunk */
     size_t at;          /* the candidate that is being parsed, or SIZE_MAX */
@@ -147,7 +147,7 @@ static enum status prepare_items(struct job *j)
     return ARRAY_NEED(r->fresh, r->max_fresh, CHUNK_ROWS * width + 1, "ranking", j->err);
 }
 
-/* The partials of the chunk's rows. The chunk is empty afterwards. */
+/* Computes the partials of the chunk's rows. The chunk is empty afterwards. */
 static enum status compute_partials(const struct job *j, enum infer_role role, float *partials)
 {
     struct chunk_batch b;
@@ -164,7 +164,7 @@ static enum status add_row(const struct job *j, enum infer_role role)
     return row_parser_add(&j->s->parser, j->r->row, &j->r->roles.parts[role], &j->s->chunk, j->err);
 }
 
-/* Leaves in r->row only the user's values that items or pairs read. */
+/* Computes the user's partial, and leaves in r->row only the user's values that items or pairs read. */
 static enum status compute_user(struct job *j)
 {
     struct ranker *r = j->r;
@@ -216,7 +216,7 @@ static bool is_usual_item(const struct job *j, size_t candidate)
     return true;
 }
 
-/* The terms of named scores on the row that was added last. */
+/* Computes the terms of named scores on the row that was added last. */
 static enum status add_terms(const struct job *j)
 {
     struct mtps_scorer *s = j->s;
@@ -225,9 +225,9 @@ static enum status add_terms(const struct job *j)
     return ranking_terms(s->named.work, named_texts(s), s->named.terms + (s->chunk.n_rows - 1) * n, j->err);
 }
 
-/* Items and pairs have values of the user and of a candidate. A missing value is never a fault, so
- * if the row also fails without the candidate's values, one of the user's is wrong. That fault is
- * reported then, because no other candidate would succeed. */
+/* Finds whether a bad row is the user's fault or the candidate's, since items and pairs have values of both. A
+ * missing value is never a fault, so if the row also fails without the candidate's values, one of the user's is
+ * wrong. That fault is reported then, because no other candidate would succeed. */
 static enum status blame(struct job *j, const struct row_part *part, enum status st)
 {
     if (st != ST_DATA) return st;
@@ -244,8 +244,8 @@ static enum status blame(struct job *j, const struct row_part *part, enum status
     return error_wrap(j->err, ST_DATA, "user");
 }
 
-/* Fills cached[j->n], which begins with NULL. A scorer without a cache of its own also leaves the
- * model's alone. */
+/* Fills cached[j->n], which begins with NULL, with the cached partials. A scorer without a cache of its own also
+ * leaves the model's alone. */
 static void find_cached(const struct job *j, const float **cached)
 {
     struct warm_items *warm = j->s->model->warm;
@@ -272,8 +272,8 @@ static bool read_missed(const struct job *j)
     return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
 }
 
-/* An item that the cache may keep has been counted at a flat rate, so that a request has the
- * same steps whatever is cached. Any other is counted as it is read. */
+/* Adds an uncached item to the chunk. One that the cache may keep has been metered at a flat rate, so that a request
+ * has the same steps whatever is cached. Any other is counted as it is read. */
 static enum status add_item(struct job *j, struct fresh_item item)
 {
     struct meter *meter = &j->s->parser.meter;
@@ -324,7 +324,7 @@ static enum status find_items(struct job *j)
     return compute_items(j);
 }
 
-/* Comes after the chunk's logits, because it may evict partials that they read. */
+/* Caches the new partials. Call it after the chunk's logits, because it may evict partials that they read. */
 static void cache_partials(const struct job *j)
 {
     struct ranker *r = j->r;
@@ -393,7 +393,7 @@ static enum status count_for_scores(const struct job *j)
     return ST_OK;
 }
 
-/* From the chunk's logits to its tasks, as mtps_score makes them, and to its named scores. */
+/* Turns the chunk's logits into its tasks' scores, as mtps_score does, and into its named scores. */
 static void write_scores(const struct job *j, float *scores)
 {
     struct mtps_scorer *s = j->s;
@@ -461,7 +461,8 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
 
 /* ---- warming up ---- */
 
-/* A chunk has at most as many items as the cache has room, so none is evicted. */
+/* Caches the request's items until the cache is full. A chunk has at most as many items as the cache has room, so
+ * none is evicted. */
 static enum status cache_all(struct job *j)
 {
     const struct item_cache *cache = &j->r->cache;

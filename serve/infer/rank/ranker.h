@@ -8,9 +8,9 @@
 /* The part of a scorer that requests with candidates use. It begins with only cache_bytes set. */
 struct rank_work {
     struct ranker *ranker; /* NULL before the first request */
-    size_t cache_bytes;    /* of its items, at most */
+    size_t cache_bytes;    /* the most memory for cached items */
     float *unranked;       /* the scores of all candidates */
-    double *sort_keys;     /* and the one that they are ranked by, unrounded */
+    double *sort_keys;     /* each candidate's score to rank by, unrounded */
     size_t max_unranked, max_sort_keys;
 };
 void rank_work_close(struct rank_work *w);
@@ -29,7 +29,7 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
 
 /* ---- warming up (warm_up.h) ---- */
 
-/* Only adds the request's items to the scorer's cache, until that is full. */
+/* Adds the request's items to the scorer's cache, until that is full, and scores nothing. */
 enum status ranker_cache_items(struct mtps_scorer *s, const struct mtps_request *request, struct error *err) MUST_USE;
 /* Moves the scorer's cache to the caller, frozen. The scorer is only destroyed afterwards. */
 struct item_cache;

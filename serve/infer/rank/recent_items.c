@@ -23,8 +23,8 @@ void recent_items_close(struct recent_items *r)
     if (r->log) pthread_mutex_destroy(&r->lock);
 }
 
-/* A full log keeps its newer half. The id that this cuts in two is never read, because it is
- * longer than what lies before its trailer. */
+/* Appends an id. A full log keeps its newer half. The id that this cuts in two is never read, because it is longer
+ * than what lies before its trailer. */
 static void append(struct recent_items *r, const struct mtps_value *id)
 {
     struct text bytes;

@@ -14,8 +14,8 @@
 
 struct recent_items {
     pthread_mutex_t lock;
-    size_t *inputs, n_inputs; /* [n_wide] those of the last request's candidates */
-    size_t item_input;        /* of the ids; SIZE_MAX: there are none */
+    size_t *inputs, n_inputs; /* [n_wide] the inputs of the last request's candidates */
+    size_t item_input;        /* the input that holds the ids; SIZE_MAX: there are none */
     char *log;                /* each id as its bytes, then one byte for their number and one for its kind */
     size_t n_bytes;
 };

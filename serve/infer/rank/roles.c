@@ -33,7 +33,7 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
 struct sources {
     const struct roles *roles;
     bool any_varies;
-    size_t first; /* of those that are not optional; SIZE_MAX: none */
+    size_t first; /* the first input that is not optional; SIZE_MAX: none */
     bool several;
     bool reads_time;
     bool is_unsteady; /* some counter is not steady */
@@ -59,8 +59,8 @@ static void add_table(struct sources *s, const struct loaded_join *join)
     for (size_t k = 0; k < join->n_keys; k++) add_input(s, join->keys[k].sent, join->keys[k].join != NULL);
 }
 
-/* A counter leads to the columns of its `of`, and a column of a side table to the inputs that are
- * the keys of its chain of tables. */
+/* Adds the inputs behind a column to the sources. A counter leads to the columns of its `of`, and a column of a side
+ * table to the inputs that are the keys of its chain of tables. */
 static void add_source(const struct mtps_model *m, size_t column, void *sources)
 {
     struct sources *s = sources;
@@ -96,7 +96,8 @@ static size_t deciding_input(const struct sources *s)
 
 /* ---- roles ---- */
 
-/* `width` is zeroed scratch for each input. */
+/* Returns the varying input that alone decides the most columns of x, or SIZE_MAX. `width` is zeroed scratch for
+ * each input. */
 static size_t find_item_input(const struct roles *r, const struct mtps_model *m, size_t *width)
 {
     size_t best = SIZE_MAX;
@@ -128,7 +129,7 @@ enum infer_role roles_of_columns(const struct roles *r, const struct mtps_model 
     return role_of_sources(r, sources_of_columns(r, m, columns));
 }
 
-/* A list under attention depends on its target, too. */
+/* Returns the role of a feature. A list under attention depends on its target, too. */
 static enum infer_role role_of(const struct roles *r, const struct mtps_model *m, size_t feature)
 {
     const struct schema_feature *f = &m->schema->features[feature];
@@ -137,8 +138,8 @@ static enum infer_role role_of(const struct roles *r, const struct mtps_model *m
     return attends && role_of_keys(r, m, f->target) != own ? ROLE_PAIR : own;
 }
 
-/* An item's lists are short, such as its tags. Others are often histories, whose many projected
- * rows would take longer to add than their pooled vector takes to multiply. */
+/* Chooses the features that come as projected rows. An item's lists are short, such as its tags. Others are often
+ * histories, whose many projected rows would take longer to add than their pooled vector takes to multiply. */
 static void choose_small_tables(struct roles *r, const struct mtps_model *m, const enum infer_role *of_feature)
 {
     for (size_t i = 0; i < m->schema->n_features; i++) {
@@ -194,7 +195,7 @@ static void choose_feature(struct roles *r, const struct mtps_model *m, size_t f
     choose_keys(m, feature, &choices[role]);
 }
 
-/* What turns a candidate's logits into its scores. */
+/* Chooses the columns that are needed to turn a candidate's logits into its scores. */
 static void choose_last_steps(const struct roles *r, const struct mtps_model *m, struct choice *c)
 {
     if (m->calibration && m->calibration->by != SIZE_MAX) choose_keys(m, m->calibration->by, c);
@@ -205,7 +206,8 @@ static void choose_last_steps(const struct roles *r, const struct mtps_model *m,
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-/* Columns need one time for all candidates, and values that all come from the bundle. */
+/* Fills r->score_counters if named scores can be computed by columns. That needs one time for all candidates, and
+ * values that all come from the bundle. */
 static void choose_score_counters(struct roles *r, const struct mtps_model *m, struct choice *groups)
 {
     size_t n = m->named.ranking->n_columns;
@@ -219,7 +221,7 @@ static void choose_score_counters(struct roles *r, const struct mtps_model *m, s
     }
 }
 
-/* A time that all candidates have is read once, with the user's part. */
+/* Makes the row_part of a role from a choice. A time that all candidates have is read once, with the user's part. */
 static enum status make_part(struct roles *r, const struct mtps_model *m, enum infer_role role, struct choice c,
                              struct row_part *out, struct error *err)
 {
@@ -259,7 +261,8 @@ static bool has_pairs(const struct roles *r, const struct mtps_model *m)
     return any;
 }
 
-/* Not all of them are listed as optional: a bundle without side tables lists a vector as an input. */
+/* Lists the inputs beside its id that the item's part reads. Not all of them are optional: a bundle without side
+ * tables lists a vector as an input. */
 static void find_overrides(struct roles *r, const struct mtps_model *m, const bool *item_columns)
 {
     loaded_find_places(m, item_columns, r->reads[ROLE_ITEM]);

@@ -24,15 +24,15 @@ struct roles {
     bool *varies;      /* [n_wide] each candidate has its own value */
     size_t item_input; /* SIZE_MAX: no feature has the item's role */
     bool time_varies;  /* each candidate has its own time */
-    bool is_cacheable; /* unless that time decides the item's partial */
+    bool is_cacheable; /* false if a candidate's own time decides the item's partial */
     bool *is_small;    /* [n_features] it comes as the projected rows of a small table */
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
     bool *reads[N_ROLES];               /* [n_wide] the inputs that each part reads */
     bool has_pairs;                     /* the pairs' part is not empty */
-    struct deferred_features *deferred; /* of that part; or NULL */
-    /* The other counters that the pairs' part reads, and the part that gives their keys before it. */
+    struct deferred_features *deferred; /* the deferred features of the pairs' part; or NULL */
+    /* The counters that the pairs' part reads and does not defer, and the part that gives their keys before it. */
     struct counter_choice pair_counters;
     struct row_part groups;
     /* The counters of the named scores, if these are computed by columns. The pairs' part then
@@ -47,8 +47,8 @@ struct roles {
     size_t *lists, n_lists;
 };
 
-/* has_sent_counter: the user's row has a value for a counter of the named scores. Close *r also
- * after a failure. */
+/* Assigns the roles, for requests whose candidates have the inputs in `varies`. has_sent_counter: the user's row has
+ * a value for a counter of the named scores. Close *r also after a failure. */
 enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies, bool has_sent_counter,
                        struct error *err) MUST_USE;
 void roles_close(struct roles *r);

@@ -9,7 +9,7 @@
  * projected rows must be settled. */
 enum status shared_open(struct mtps_model *m, struct error *err) MUST_USE;
 
-/* The part of a scorer that such a model uses. A zeroed one is ready. */
+/* The part of a scorer that a --shared bundle uses. A zeroed one is ready. */
 struct shared_work {
     float *users; /* the partials of a chunk's users */
     size_t max_users;

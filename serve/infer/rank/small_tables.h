@@ -11,13 +11,13 @@
 #include "common/base/status.h"
 #include "serve/infer/include/mtps.h"
 
-/* A feature's table. */
+/* The small table of one feature. */
 struct small_table {
-    struct key_set keys; /* those that have a row, and that of a missing value */
+    struct key_set keys; /* the keys that have a row, and that of a missing value */
     float *projected;    /* [keys.n, width]; NULL: the feature is multiplied as usual */
 };
 
-/* Read-only once the model is open. A zeroed struct has no table. */
+/* The small tables of a model, read-only once it is open. A zeroed struct has no table. */
 struct small_tables {
     struct small_table *v; /* [n] by feature */
     size_t n, width;

@@ -6,7 +6,7 @@
 #include "serve/infer/loaded_impl.h"
 #include "serve/infer/scorer.h"
 
-enum { BATCH = 256 }; /* ids between two looks at the limits */
+enum { BATCH = 256 }; /* ids between two checks of the limits */
 
 /* ---- a model ---- */
 
@@ -16,7 +16,8 @@ void warm_items_destroy(struct warm_items *w)
     mem_free(w);
 }
 
-/* An item that this version cannot read is left to the request that names it. */
+/* Caches the partials of the recent items until the deadline. An item that this version cannot read is left to the
+ * request that names it. */
 static enum status compute_items(struct mtps_scorer *s, double deadline, struct error *err)
 {
     const struct recent_items *recent = &s->model->recent;
@@ -84,7 +85,7 @@ enum mtps_status mtps_warm_up(struct mtps_model *model, struct mtps_model *earli
 
 /* ---- a scorer ---- */
 
-/* Candidates whose values are all missing are valid for any model, and no cache keeps them. A
+/* Ranks a chunk of candidates whose values are all missing. They are valid for any model, and no cache keeps them. A
  * failure for lack of memory shows again in the first request. */
 void mtps_scorer_warm_up(struct mtps_scorer *scorer)
 {

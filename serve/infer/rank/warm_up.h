@@ -8,21 +8,22 @@
 
 #include "serve/infer/rank/item_cache.h"
 
-/* Read-only once the model has a scorer. */
+/* The items' partials that all scorers of a version share. Read-only once the model has a scorer. */
 struct warm_items {
     struct item_cache cache;
-    size_t item_input; /* whose ids the cache has */
+    size_t item_input; /* the input whose ids the cache has */
     size_t n_inputs;
-    size_t inputs[]; /* those that the earlier version's last candidates had */
+    size_t inputs[]; /* the inputs of the earlier version's last candidates */
 };
 void warm_items_destroy(struct warm_items *w);
 
-/* The newest ids come first, until one of these is reached. */
+/* The limits of warming up, which takes the newest ids first until one limit is reached. */
 struct warm_up_limits {
     size_t bytes; /* of the partials */
     double seconds;
 };
-/* A version is ready a little later, and has the items of the last few hundred requests. */
+/* The default time for warming up. A version is ready a little later, and has the items of the last few hundred
+ * requests. */
 #define WARM_UP_SECONDS 0.005
 
 /* mtps_warm_up() with other limits. ST_USAGE if the model has a scorer. */

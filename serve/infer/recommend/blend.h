@@ -13,7 +13,7 @@
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/user.h"
 
-/* A zeroed struct is ready. The members are private. */
+/* A scorer's memory for blended feeds. A zeroed struct is ready. The members are private. */
 struct blend {
     bool is_planned;
     struct item_counts *counts; /* NULL: the model needs the ranker */
@@ -26,10 +26,10 @@ struct blend_round {
     const struct item_index *items;
     struct item_source *vectors;
     const struct asking_user *user;
-    const double *params;         /* or NULL */
+    const double *params;         /* the named scores' parameters, or NULL */
     struct candidate *candidates; /* [n] */
     size_t n;
-    size_t by;     /* the score that becomes their keys; SIZE_MAX: they keep their keys */
+    size_t by;     /* the score that becomes the candidates' keys; SIZE_MAX: none */
     float *scores; /* [n, mtps_n_scores] */
 };
 

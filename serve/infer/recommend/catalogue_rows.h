@@ -9,14 +9,14 @@
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 #define CATALOGUE_CHANGED CATALOGUE_MEMBER "/changed"
-/* The sections by which the two parts are known. */
+/* The sections by which the catalogue's part and that of its changed rows are known. */
 #define CATALOGUE_COUNTS CATALOGUE_MEMBER "/counts"
 #define CATALOGUE_PLACES CATALOGUE_CHANGED "/places"
 
 /* Fills cells, counts, lately and erased, which borrow from the file. */
 enum status catalogue_rows_open(const struct bundle *file, size_t n_cells, struct loaded_catalogue *c,
                                 struct error *err) MUST_USE;
-/* If the file has changed rows, it replaces these arrays by copies in the arena that have them. */
+/* Applies the file's changed rows, if it has any: it replaces the catalogue's arrays by changed copies in the arena. */
 enum status catalogue_rows_change(const struct bundle *file, struct arena *arena, struct loaded_catalogue *c,
                                   struct error *err) MUST_USE;
 

@@ -12,7 +12,7 @@
 
 #define WHAT "retrieve.candidates"
 
-enum { QUEUED_ITEM_STEPS = 20 }; /* for the meter */
+enum { QUEUED_ITEM_STEPS = 20 }; /* the meter's steps for an item of a queue */
 
 /* ---- the items in demand ---- */
 
@@ -28,7 +28,8 @@ static int largest_first(const void *a, const void *b)
     return (x->rank > y->rank) - (x->rank < y->rank);
 }
 
-/* A scorer's parser is not used, since it holds the time and the events of some request. */
+/* The memory for ordering items by a counter. A scorer's parser is not used, since it holds the time and the events
+ * of some request. */
 struct ordering {
     struct item_index *items;
     struct counter_reading *reading;
@@ -127,7 +128,8 @@ void counted_close(struct counted_items *c)
     mem_free(c->taken);
 }
 
-/* An item counts for this queue even if another has given it, so their order does not matter. */
+/* Takes the first `wanted` items of a queue that the rules allow. An item counts for this queue even if another has
+ * given it, so the order of the queues does not matter. */
 static enum status take_first(struct counted_items *c, const struct item_numbers *queue, size_t wanted,
                               struct item_rules *rules, struct error *err)
 {

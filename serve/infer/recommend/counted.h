@@ -21,7 +21,7 @@ enum {
  * with the same values. */
 enum status counted_order_items(struct item_index *items, const struct item_index *earlier, struct error *err) MUST_USE;
 
-/* It is a part of a scorer. A zeroed struct is ready. */
+/* The candidates that counters give to a request. It is a part of a scorer. A zeroed struct is ready. */
 struct counted_items {
     struct item_numbers chosen; /* an item that several queues give is there several times */
     /* Private. */

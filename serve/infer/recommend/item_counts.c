@@ -15,9 +15,9 @@ struct key_part {
     struct counter_part_place place;
     const char *text;
     bool is_of_item;
-    /* A part is 0 if its value is missing. */
+    /* The part's value for the current user. Any part is 0 if its value is missing. */
     uint64_t of_user;
-    uint64_t *of_slots;            /* [n_slots] */
+    uint64_t *of_slots;            /* [n_slots] the part's value in each cache slot */
     uint64_t of_items[CHUNK_ROWS]; /* of the current items */
 };
 
@@ -38,7 +38,7 @@ struct item_counts {
     size_t n_parts;
     struct row_part user_part, item_part;
     struct mtps_value *item_row; /* [n_wide] */
-    /* The cache. An item's slot is its number modulo MOST_SLOTS. */
+    /* The cache of items. An item's slot is its number modulo MOST_SLOTS. */
     uint32_t *owners;            /* [n_slots] 1 + the item; 0: the slot is empty */
     struct fading_total *totals; /* [n_slots, n_totals] */
     size_t n_slots, n_totals;
@@ -160,7 +160,8 @@ enum status item_counts_create(struct mtps_scorer *s, const struct item_index *i
 
 /* ---- keys ---- */
 
-/* Adds part k. Only the seed may be 0 without standing for a missing value. */
+/* Adds part k to a key, and gives 0 if a value is missing. Only the seed may be 0 without standing for a missing
+ * value. */
 ALWAYS_INLINE uint64_t add_part(uint64_t key, size_t k, uint64_t part)
 {
     uint64_t longer = counter_key_add_part(key, part);
@@ -216,7 +217,7 @@ static enum status fill_slot(struct item_counts *x, const uint32_t *items, size_
     return ST_OK;
 }
 
-/* The meter pauses, so that a request has the same steps whatever is cached. */
+/* Puts an item into its cache slot. The meter pauses, so that a request has the same steps whatever is cached. */
 static enum status cache_item(struct item_counts *x, const uint32_t *items, size_t index, struct error *err)
 {
     uint32_t item = items[index];
@@ -241,7 +242,8 @@ static void copy_slots(struct item_counts *x, const uint32_t *items, size_t firs
                 c->totals[i] = x->totals[items[i] % MOST_SLOTS * x->n_totals + c->total];
 }
 
-/* A slot is copied before another of the items can take it. */
+/* Gathers the parts and totals of n items, and caches the missing ones. A slot is copied before another of the items
+ * can take it. */
 static enum status gather_items(struct item_counts *x, const uint32_t *items, size_t n, struct error *err)
 {
     bool is_cached[CHUNK_ROWS];

@@ -60,7 +60,7 @@ static struct expr_list_form form_of_column(const struct item_index *items, size
     return (struct expr_list_form){has_brackets(items, column) ? "," : NULL, NULL};
 }
 
-/* The item's columns, and then its counters. */
+/* The names that a filter may read: the item's columns, and then its counters. */
 struct readable {
     const char **names;
     struct expr_list_form *forms;
@@ -111,7 +111,8 @@ static enum status hint_readable(const struct readable *r, struct error *err)
                       all);
 }
 
-/* A counter of the user is no misspelt column, so the parser's guess would mislead. */
+/* Gives a hint if the refused filter reads a counter of the user. That is no misspelt column, so the parser's guess
+ * would mislead. */
 static enum status explain_refusal(const struct mtps_model *m, const struct text_cfg *text, const struct readable *r,
                                    struct error *err)
 {
@@ -233,8 +234,8 @@ static enum status evaluate(struct item_filter *f, struct row_history *history, 
     return values_condition(&f->items->model->settings->data.values, &result, passes, err);
 }
 
-/* A result is a byte: 0 if it is not known, or else a number of steps above the bit that says
- * whether the item passes. The steps are rounded up to 4, 5, 6 or 7 times a power of two. */
+/* Decodes the steps of a remembered result. That is a byte: 0 if it is not known, or else a number of steps above
+ * the bit that says whether the item passes. The steps are rounded up to 4, 5, 6 or 7 times a power of two. */
 static uint64_t steps_of_result(uint8_t result)
 {
     return (uint64_t)(4 + (result >> 1 & 3)) << (result >> 3);

@@ -16,33 +16,33 @@
 /* For the meter: finding a cell of an item waits for memory up to three times. */
 enum { ITEM_CELL_STEPS = 220 };
 
-/* A zeroed struct is closed. */
+/* A compiled filter with its remembered results. A zeroed struct is closed. */
 struct item_filter {
-    char *text;         /* NULL unless it is open */
-    const char *member; /* of the request, for messages; it outlives the filter */
+    char *text;         /* the expression; NULL unless the filter is open */
+    const char *member; /* the request's member, for messages; it outlives the filter */
     /* Private. */
     const struct item_index *items;
     struct expr *expr;
     struct expr_scratch *scratch;
     struct filter_input *inputs; /* [expr_n_columns] */
-    struct value *values;        /* the same */
+    struct value *values;        /* [expr_n_columns] the current item's inputs */
     struct raw_field *fields;    /* [columns of the schema] that counters read */
     uint8_t *results;            /* [items->n]; NULL if they are not remembered */
     struct arena arena;
 };
 
-/* ST_USAGE says what is wrong with the text, and names the request's `member` that has it. Close the
- * filter also after a failure. */
+/* Compiles a filter. ST_USAGE says what is wrong with the text, and names the request's `member` that has it. Close
+ * the filter also after a failure. */
 enum status item_filter_open(struct item_filter *f, const struct item_index *items, const char *member,
                              const char *text, struct error *err) MUST_USE;
 void item_filter_close(struct item_filter *f);
 
-/* The parser has read the request's user, whose time the counters take, and its meter counts the
+/* Tests one item. The parser has read the request's user, whose time the counters take, and its meter counts the
  * work. ST_DATA if a value of the item does not fit, or if the meter is over its limit. */
 enum status item_filter_test(struct item_filter *f, struct row_parser *parser, uint32_t item, bool *passes,
                              struct error *err) MUST_USE;
 
-/* Asks memory for what testing these items will read. */
+/* Prefetches what testing these items will read. */
 void item_filter_prefetch(const struct item_filter *f, struct items_ahead next);
 
 /* Gives an error the names of the item's columns as its hint. It returns ST_USAGE. */

@@ -6,11 +6,12 @@
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/row_parser.h"
 
-/* The caller zeroes it, and sets the first two members. */
+/* A source of item vectors. The caller zeroes it, and sets the first two members. */
 struct item_source {
     const struct item_index *items;
     struct mtps_scorer *asking; /* its meter counts the work */
-    /* Private. The asking scorer holds the time and the events of its request, so another computes. */
+    /* Private: a second scorer computes the vectors, because the asking one holds the time and the events of its
+     * request. */
     struct mtps_scorer *scorer;
     struct row_part part;
     struct mtps_value *row; /* [n_wide] */
@@ -22,7 +23,7 @@ void item_source_close(struct item_source *s);
 /* Like scan_dots(), for items that are not unfit. It suits scan_query.dots. */
 enum status item_source_dots(void *source, const float *query, const uint32_t *which, size_t n, float *out,
                              struct error *err) MUST_USE;
-/* The vector is valid until the next call. */
+/* Gives an item's vector, which is valid until the next call. */
 enum status item_source_vector(struct item_source *s, uint32_t item, const float **out, struct error *err) MUST_USE;
 
 #endif

@@ -26,7 +26,7 @@ struct pass {
     /* The first items of the model, whose unchanged vectors are left to carry_vectors(). */
     size_t n_carried;
     float *vectors;           /* gets the vector of each item at item / step; or NULL */
-    struct scan_index *index; /* gets them too; or NULL */
+    struct scan_index *index; /* gets each item's vector too; or NULL */
 };
 
 /* The memory of one thread. */
@@ -39,15 +39,15 @@ struct embedder {
     struct mtps_value *row;        /* [n_wide] */
     float *vectors;                /* [CHUNK_ROWS, retrieval tasks, mtps_vector_width()] */
     uint32_t in_chunk[CHUNK_ROWS]; /* the item of each row */
-    uint32_t wanted[BLOCK_ITEMS];  /* whose vectors are to be computed */
+    uint32_t wanted[BLOCK_ITEMS];  /* the items whose vectors are to be computed */
     size_t n_wanted, n_kept;
-    size_t first_unfit; /* SIZE_MAX: none */
-    struct error unfit; /* what is wrong with it */
+    size_t first_unfit; /* the first item with a value that does not fit; SIZE_MAX: none */
+    struct error unfit; /* what is wrong with that item */
 };
 
 /* ---- hashes ---- */
 
-/* The model has been opened, so its bundle has every tensor. */
+/* Hashes the settings and the tensors of the item's side. The model has been opened, so its bundle has every tensor. */
 static uint64_t hash_network(const struct mtps_model *m)
 {
     const struct side *side = &m->model->sides[SIDE_ITEM];
@@ -75,7 +75,7 @@ static uint64_t hash_ids(const struct embeddings *e, size_t request, size_t row,
     return hash;
 }
 
-/* Of a row of the chunk, whose embedding rows have been looked up. */
+/* Hashes what the network reads of a row of the chunk, whose embedding rows have been looked up. */
 static uint64_t hash_inputs(const struct embedder *e, size_t row)
 {
     const struct chunk *c = &e->scorer->chunk;
@@ -129,7 +129,7 @@ static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
     return ST_OK;
 }
 
-/* The bias of retrieval task k is biases[k * stride]. */
+/* Stores an item's vector and biases. The bias of retrieval task k is biases[k * stride]. */
 static void set_vector(const struct embedder *e, size_t item, const float *vector, const float *biases, size_t stride)
 {
     struct item_index *items = e->items;
@@ -212,7 +212,8 @@ static enum status embed_block(void *embedders, size_t thread, size_t block, str
 
 /* ---- the whole ---- */
 
-/* Up to a quarter of the width of the content, the vectors and their index add less than a third to it. */
+/* Keeps vectors of up to a quarter of the content's width, since they and their index then add less than a third to
+ * it. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width)
 {
     size_t content = 0;
@@ -353,7 +354,8 @@ static enum status begin_index(struct item_index *items, const struct items_work
     return scan_index_begin(NULL, &sample, &items->vectors, index, err);
 }
 
-/* An extension first finds out whether a trained item has changed. That pass has all unfit ones. */
+/* Computes the vectors into the index. An extension first finds out whether a trained item has changed, in a pass
+ * that has all unfit ones. */
 static enum status compute_index(struct item_index *items, const struct items_work *work,
                                  const struct item_extension *x, struct arena *arena, struct error *err)
 {

@@ -13,7 +13,7 @@
 
 #include "serve/infer/recommend/items.h"
 
-/* Whether such a model keeps the vectors of n items, unless MTPS_ITEM_VECTORS says otherwise. */
+/* Whether a model with this schema keeps the vectors of n items, unless MTPS_ITEM_VECTORS says otherwise. */
 bool item_vectors_are_kept(const struct schema *s, const struct model_tables *tables, size_t n, size_t width);
 
 /* Computes the vectors of the listed items, and fills in their index, biases, hashes and `unfit`.

@@ -92,7 +92,8 @@ uint32_t items_find(const struct item_index *items, struct text id)
 
 /* ---- which items there are ---- */
 
-/* Of a dated table, the latest row counts, as it does for a request without a time. */
+/* Finds a key's row in one of the item's tables. Of a dated table, the latest row counts, as it does for a request
+ * without a time. */
 static uint32_t find_row(const struct item_index *items, size_t table, const struct text *key)
 {
     const struct mtps_model *m = items->model;
@@ -160,7 +161,7 @@ static enum status note_if_new(const struct item_index *items, struct text id, s
     return ST_OK;
 }
 
-/* The first rows of a table, which lie in a part that both versions share. */
+/* Counts the first rows of a table, which lie in a part that both versions share. */
 static size_t shared_rows(const struct item_index *items, const struct item_index *earlier, size_t table)
 {
     if (!earlier) return 0;
@@ -171,7 +172,8 @@ static size_t shared_rows(const struct item_index *items, const struct item_inde
     return n;
 }
 
-/* Their order does not depend on the layers of the table, so it is that of an export. */
+/* Adds the items that only the table of items has. Their order does not depend on the layers of the table, so it is
+ * that of an export. */
 static enum status add_new_items(struct item_index *items, const struct item_index *earlier, struct new_items *found,
                                  struct error *err)
 {
@@ -218,7 +220,7 @@ static void renew_rows(struct item_index *items, const struct item_index *earlie
     }
 }
 
-/* `earlier` has the items of a version that this one extends, or is NULL. */
+/* Lists the model's items. `earlier` has those of a version that this one extends, or is NULL. */
 static enum status list_items(struct item_index *items, const struct item_index *earlier, struct error *err)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
@@ -253,8 +255,8 @@ static const char *extended_id(const struct mtps_model *m)
     return id && id->kind == NODE_SCALAR ? id->text : m->bundle->id;
 }
 
-/* The shapes are compared too, because a header may claim anything. An item of the catalogue that the
- * table of items lacked might return, and would move all later ones. */
+/* Whether the model extends the earlier version. The shapes are compared too, because a header may claim anything.
+ * An item of the catalogue that the table of items lacked might return, and would move all later ones. */
 static bool extends(const struct mtps_model *m, const struct item_index *earlier)
 {
     if (!earlier || !earlier->inputs || m->tables.projected_width) return false;
@@ -267,8 +269,8 @@ static bool extends(const struct mtps_model *m, const struct item_index *earlier
            earlier->n_trained == b->cells.n_rows;
 }
 
-/* A new key can only change an item that had looked for it in vain. Unfit items are read again for
- * their message. */
+/* Lists the items that may differ from the earlier version. A new key can only change an item that had looked for it
+ * in vain. Unfit items are read again for their message. */
 static enum status list_due(const struct item_index *items, struct item_extension *x, struct error *err)
 {
     const struct item_index *earlier = x->earlier;
@@ -329,7 +331,8 @@ static bool has_same_fit_items(const struct item_index *items, const struct item
     return true;
 }
 
-/* Items outside the catalogue have no rows, so they come last. */
+/* Takes the order of popularity from the earlier version. Items outside the catalogue have no rows, so they come
+ * last. */
 static enum status extend_popular(struct item_index *items, const struct item_index *earlier, struct error *err)
 {
     size_t n = earlier->n - earlier->n_unfit;
@@ -348,7 +351,7 @@ static enum status extend_popular(struct item_index *items, const struct item_in
 /* Says what the vectors of the listed items and their index will take. */
 static void expect_vectors(const struct item_index *items)
 {
-    enum { ITEM_BYTES = 64 }; /* beside its vector */
+    enum { ITEM_BYTES = 64 }; /* an item's memory beside its vector */
     const struct mtps_model *m = items->model;
     const size_t width = model_retrieval_width(m->model);
     const size_t number = 1 + (item_vectors_are_kept(m->schema, m->kinds, items->n, width) ? sizeof(float) : 0);

@@ -34,27 +34,27 @@ struct item_store {
 struct item_index {
     const struct mtps_model *model;
     size_t n;
-    size_t n_trained;    /* the first ones, which the catalogue has */
+    size_t n_trained;    /* the first items, which the catalogue has */
     struct key_set keys; /* the hashes of the ids, numbered like the items */
     uint32_t **rows;     /* [catalogue.n_tables][n] in each table; UINT32_MAX: none */
-    /* An item with a value that does not fit its feature is never recommended. */
+    /* The number of *unfit* items, which have a value that does not fit its feature, and are never recommended. */
     size_t n_unfit;
-    struct error unfit;          /* says so, and what is wrong with the first of them */
+    struct error unfit;          /* tells of the unfit items, and what is wrong with the first */
     uint32_t *popular;           /* [n - n_unfit] the most popular lately first */
     struct scan_items vectors;   /* of model_retrieval_width() numbers; see item_source.h */
     float *biases;               /* [retrieval tasks, n]; the first is NaN for an unfit item */
     struct item_numbers *demand; /* [n_demand] the queues of counted.h */
     size_t n_demand;
     /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
-    uint64_t network, *inputs; /* [n], or NULL */
-    bool *lacks_row;           /* [n] with `inputs`: it reads a table of vectors in vain */
-    size_t n_kept;             /* of the version before */
+    uint64_t network, *inputs; /* inputs: [n], or NULL */
+    bool *lacks_row;           /* [n] if `inputs` is set: a table of vectors lacks the item's row */
+    size_t n_kept;             /* vectors that were kept from the version before */
     const struct scan_index *index;
-    struct item_store *own, *shared; /* the second, or NULL, has those of the trained items */
+    struct item_store *own, *shared; /* `shared`, or NULL, has the arrays of the trained items */
     struct arena arena;
 };
 
-/* Otherwise the model has only their index (item_vectors.h). */
+/* Whether the model keeps its items' vectors. Otherwise it has only their index (item_vectors.h). */
 static inline bool items_keep_vectors(const struct item_index *items)
 {
     return items->vectors.vectors != NULL;
@@ -69,7 +69,8 @@ struct item_extension {
 /* Gives the model's items. The first caller makes them with its scorer, and others wait for
  * that. The model has passed loaded_catalogue_check(). */
 enum status items_get(struct mtps_scorer *s, const struct item_index **out, struct error *err) MUST_USE;
-/* The same for a server, which has several scorers and loads one version after another. */
+/* The work of items_make(), which makes a model's items for a server that has several scorers and loads one version
+ * after another. */
 struct items_work {
     struct mtps_scorer *const *scorers; /* idle ones: one for each thread, and at least one */
     struct lent_threads threads;
@@ -82,14 +83,14 @@ void items_destroy(struct item_index *items);
 /* What the user should be told about unfit items, or NULL. */
 const char *items_warning(const struct item_index *items);
 
-/* Texts are those of the bundle. */
+/* Returns an item's id, whose bytes belong to the bundle. */
 struct text items_id(const struct item_index *items, size_t item);
-/* One of catalogue.columns. The s of a missing value is NULL. */
+/* Returns an item's value in one of catalogue.columns. The s of a missing value is NULL. */
 struct text items_value(const struct item_index *items, size_t item, size_t column);
 /* The item's positive training rows of the first retrieval task. */
 uint32_t items_count(const struct item_index *items, size_t item);
-/* items_value() waits for memory three times in a row. Whoever reads many items therefore tells
- * which come later: each of these is ITEMS_AHEAD places after the one before. */
+/* The distance for prefetching. items_value() waits for memory three times in a row, so whoever reads many items
+ * tells which come later: each of struct items_ahead is ITEMS_AHEAD places after the one before. */
 enum { ITEMS_AHEAD = 6 };
 struct items_ahead {
     uint32_t near, middle, far;
@@ -97,7 +98,7 @@ struct items_ahead {
 void items_prefetch(const struct item_index *items, struct items_ahead next, size_t column);
 /* The value that a request would send for one of the catalogue's own columns. */
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
-/* Puts all these values into their places in a wide row. */
+/* Puts the item's values of the catalogue's own columns into their places in a wide row. */
 void items_put_inputs(const struct item_index *items, size_t item, struct mtps_value *row);
 /* Puts the item's id before the text of an error. */
 void items_blame(const struct item_index *items, size_t item, struct error *err);

@@ -1,5 +1,5 @@
-/* The shapes of the sections are checked here. Their contents need no check for a lookup to
- * stay inside them (data/feature/values/side_table.h). */
+/* Opens a bundle's catalogue. The shapes of the sections are checked here. Their contents need no check for a lookup
+ * to stay inside them (data/feature/values/side_table.h). */
 #include "serve/infer/recommend/loaded_catalogue.h"
 
 #include <string.h>
@@ -60,7 +60,7 @@ static enum status open_cells(struct mtps_model *m, struct error *err)
 
 /* ---- side tables ---- */
 
-/* False if a column of the key does not belong to the item. */
+/* Finds the columns of a table's key among the item's. False if one of them does not belong to the item. */
 static bool find_keys(const struct loaded_catalogue *c, const struct list_cfg *names, struct item_table *table)
 {
     for (; table->n_keys < names->n; table->n_keys++) {
@@ -96,7 +96,8 @@ static bool is_named_seen(const struct settings *s, const struct counter_cfg *cf
     return s->retrieve->seen.text && !strcmp(s->retrieve->seen.text, cfg->name);
 }
 
-/* A list that has taken the place of the seen items also takes it in retrieve.candidates. */
+/* Whether retrieve.candidates names this counter. A list that has taken the place of the seen items also takes it
+ * there. */
 static bool gives_candidates(const struct settings *s, const struct counter_cfg *cfg)
 {
     if (counter_adds_candidates(s, cfg->name)) return true;
@@ -136,7 +137,7 @@ static enum status find_lists(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
-/* The schema also has columns that only training reads. */
+/* Drops the user's lists that a request's rows do not have. The schema also has columns that only training reads. */
 static void keep_readable_lists(struct mtps_model *m)
 {
     struct loaded_catalogue *c = &m->catalogue;
@@ -172,7 +173,8 @@ enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
     return find_lists(m, err);
 }
 
-/* A column that no feature reads may still be the key of a side table. */
+/* Returns the place of the input with this name in a wide row, or SIZE_MAX. A column that no feature reads may still
+ * be the key of a side table. */
 static size_t place_of(const struct mtps_model *m, const char *name)
 {
     for (size_t i = 0; i < m->inputs.n_wide; i++)

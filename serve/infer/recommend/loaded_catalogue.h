@@ -26,7 +26,7 @@
 /* The catalogue, or a side table that belongs to the item. */
 struct item_table {
     const struct side_table *table;
-    size_t join;                /* SIZE_MAX: it is the catalogue */
+    size_t join;                /* its index in data.joins; SIZE_MAX: it is the catalogue */
     size_t keys[JOIN_MAX_KEYS]; /* [n_keys] among the item's columns */
     size_t n_keys;
 };
@@ -40,8 +40,8 @@ struct item_cell {
 /* A list of the user's items, which a request sends or gets from the bundle. */
 struct user_list {
     size_t column; /* among the schema's */
-    /* It is that of retrieve.seen, or the longest list beside the seen items, which a request may
-     * send with newer items than the bundle has. */
+    /* Whether it is the list of retrieve.seen, or the longest list beside the seen items, which a request may send
+     * with newer items than the bundle has. */
     bool is_seen;
     bool adds_candidates;
     bool is_unscored; /* only recommending reads it */
@@ -53,7 +53,7 @@ struct loaded_catalogue {
     const uint32_t *counts;
     const uint64_t *erased; /* [n_erased] */
     size_t n_erased;
-    const float *lately; /* or NULL, and then the bundle keeps its release's rules for unknown users */
+    const float *lately; /* NULL if absent; the bundle then keeps its release's rules for unknown users */
     size_t *places;      /* [cells.n_cells] in a wide row; SIZE_MAX: the model does not read it */
     size_t id_column;    /* among the schema's */
 
@@ -65,7 +65,7 @@ struct loaded_catalogue {
     struct item_cell *columns; /* [n_columns] the catalogue's first */
     const char **names;
     size_t n_columns;
-    bool *is_item_input; /* [n_wide] it has the name of one of these */
+    bool *is_item_input; /* [n_wide] the input has the name of one of the item's columns */
 
     /* The schema's column with the items that the user has seen; SIZE_MAX if a request can
      * neither send it nor get it from the bundle. */
@@ -81,13 +81,13 @@ struct loaded_catalogue {
 };
 
 struct mtps_model;
-/* The first step comes after loaded_open_sources(). It may add a column to m->schema. */
+/* Opens the catalogue, and may add a column to m->schema. This first step comes after loaded_open_sources(). */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
-/* The second comes once the model's inputs have their places. */
+/* Links the catalogue to the model's inputs. This second step comes once those have their places. */
 enum status loaded_catalogue_link(struct mtps_model *m, struct error *err) MUST_USE;
 void loaded_catalogue_close(struct loaded_catalogue *c);
 
-/* ST_USAGE says why the model cannot recommend. */
+/* Checks that the model can recommend. ST_USAGE says why it cannot. */
 enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err) MUST_USE;
 /* Whether only recommending reads this column of the schema. */
 bool loaded_catalogue_is_unscored(const struct loaded_catalogue *c, size_t column);

@@ -7,11 +7,11 @@
 enum {
     FORMAT = 'a',
     DIGIT_BITS = 6,
-    GROUP = 5, /* digits */
+    GROUP = 5, /* base64url digits of a mark or a checksum */
     MARK_BITS = GROUP * DIGIT_BITS,
-    FRAME = 1 + GROUP, /* the format and the checksum */
+    FRAME = 1 + GROUP, /* characters of the format and the checksum */
     MAX_TOKEN = FRAME + GROUP * MTPS_MAX_SHOWN,
-    MARK_STEPS = 300 /* for the meter: reading it, and passing its item in a search */
+    MARK_STEPS = 300 /* for the meter: reading a mark, and passing its item in a search */
 };
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -26,7 +26,7 @@ static uint64_t checksum_of(const char *text, size_t n)
     return mark_of(hash_bytes(text, n, 0));
 }
 
-/* The text has only digits. */
+/* Decodes one group of a token, whose text has only base64url digits. */
 static uint64_t read_group(const char *text)
 {
     uint64_t value = 0;
@@ -72,7 +72,7 @@ static enum status read_marks(struct pages *p, const char *token, size_t n, stru
     return ST_OK;
 }
 
-/* The new token grows in the spare buffer, so a failed request leaves the last one as it was. */
+/* Builds the new token in the spare buffer, so a failed request leaves the last one as it was. */
 enum status pages_begin(struct pages *p, const char *after, struct meter *meter, struct error *err)
 {
     size_t n = after ? strnlen(after, MAX_TOKEN + 1) : 0;

@@ -12,12 +12,12 @@
 #include "common/base/containers/sets.h"
 #include "serve/infer/meter.h"
 
-/* A zeroed struct is ready. Keys are those of item_index.keys. */
+/* The paging state of one request. A zeroed struct is ready. Keys are those of item_index.keys. */
 struct pages {
     size_t n_earlier;    /* the items of the earlier pages */
-    struct buffer token; /* whole after pages_finish() */
+    struct buffer token; /* the next page's token, complete after pages_finish() */
     /* Private. */
-    struct key_set marks; /* of those items */
+    struct key_set marks; /* the marks of the earlier pages' items */
     struct buffer spare;
 };
 void pages_close(struct pages *p);

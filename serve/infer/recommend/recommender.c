@@ -21,12 +21,12 @@
 #include "serve/infer/scorer.h"
 
 enum {
-    DEEPER = 8,         /* times as many items as the search before */
+    DEEPER = 8,         /* a further search finds so many times as many items */
     SORTED_SHARE = 16,  /* to find more than this part of the items, all are sorted */
     RELATED_SHARE = 50, /* about this part of the items goes with a given one */
-    FEW_PLACES = 64,    /* up to which insertion is faster than sorting all candidates */
-    /* For the meter. */
-    SCANNED_PER_STEP = 12, /* numbers of the items' vectors */
+    FEW_PLACES = 64,    /* up to so many, insertion is faster than sorting all candidates */
+    /* The following constants are costs for the meter. */
+    SCANNED_PER_STEP = 12, /* numbers of the items' vectors that one step scans */
     HIT_STEPS = 100,
     NEW_TEST_STEPS = 15, /* asking whether an item is new */
     LIST_BYTE_STEPS = 60,
@@ -47,13 +47,13 @@ struct recommender {
     size_t max_candidates;
     float *scores; /* [candidates of all rounds, mtps_n_scores] by their places */
     size_t max_scores;
-    /* A round as a request to rank. */
+    /* The inputs of a round, when it is put as a request to rank. */
     size_t *inputs, max_inputs;
     struct mtps_value *values;
     size_t max_values;
     double *keys;
     size_t max_keys;
-    /* The result. */
+    /* The number of items in the result. */
     size_t n_listed;
     struct mtps_value *ids;
     size_t max_ids;
@@ -95,7 +95,7 @@ struct job {
     const struct item_index *items;
     const float *sought; /* the vector that is searched with */
     const struct asking_user *ranked_for;
-    size_t by, width;      /* among the scores, and their number */
+    size_t by, width;      /* the index of the score to order by, and the number of scores */
     bool is_popular;       /* the candidates are those that are popular lately */
     bool is_by_retrieval;  /* `by` is the task that searches */
     bool adds_counted;     /* the first round also has the items of retrieve.candidates */
@@ -103,10 +103,10 @@ struct job {
     bool keeps_order;      /* the list has the order in which the candidates come */
     size_t n_listed;       /* items so far */
     size_t n_earlier;      /* candidates of the earlier rounds */
-    size_t n;              /* and of this one */
+    size_t n;              /* candidates of this round */
     size_t depth;          /* the items that the last search has asked for */
-    size_t n_found;        /* and those that it has found */
-    size_t n_walked;       /* of these, or of the popular items */
+    size_t n_found;        /* the items that the last search has found */
+    size_t n_walked;       /* the found or popular items that were offered */
     struct error *err;
 };
 
@@ -117,8 +117,8 @@ static struct candidate *round_of(const struct job *j)
 
 /* ---- retrieving ---- */
 
-/* In the order of retrieval, a candidate that has room is sure to be listed. It is counted at once,
- * so no item is retrieved and scored in vain. */
+/* Makes an item a candidate if the rules allow it. In the order of retrieval, one that has room is sure to be
+ * listed. It is counted at once, so no item is retrieved and scored in vain. */
 static enum status offer(struct job *j, uint32_t item)
 {
     struct item_rules *rules = &j->r->rules;
@@ -186,7 +186,8 @@ static enum status search(struct job *j, size_t wanted)
     return ST_OK;
 }
 
-/* Rules only get stricter, so what is left of a search is still the best of the allowed items. */
+/* Fills the round with the nearest allowed items. Rules only get stricter, so what is left of a search is still the
+ * best of them. */
 static enum status retrieve_nearest(struct job *j, size_t wanted)
 {
     while (j->n < wanted && j->r->rules.status == ST_OK) {
@@ -217,7 +218,7 @@ static enum status retrieve_counted(struct job *j)
     return ST_OK;
 }
 
-/* The counted items come first, so that the search finds `wanted` others. */
+/* Retrieves a round's candidates. The counted items come first, so that the search finds `wanted` others. */
 static enum status retrieve(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
@@ -231,7 +232,8 @@ static enum status retrieve(struct job *j, size_t wanted)
 
 /* ---- scoring ---- */
 
-/* A candidate brings the columns that the log had for it. Side tables add theirs. */
+/* Describes the round as a request to rank. A candidate brings the columns that the log had for it. Side tables add
+ * theirs. */
 static enum status describe_candidates(const struct job *j, struct mtps_request *q)
 {
     const struct loaded_catalogue *c = &j->s->model->catalogue;
@@ -249,8 +251,8 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     return ST_OK;
 }
 
-/* The ranker counts a candidate at a flat rate, which is enough for one round. Further rounds may
- * read the lists and vectors of the whole catalogue, so these count by their bytes. */
+/* Meters the candidates' lists and vectors by their bytes. The ranker counts a candidate at a flat rate, which is
+ * enough for one round, but further rounds may read those of the whole catalogue. */
 static enum status count_lists(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
@@ -282,8 +284,8 @@ static enum status run_ranker(const struct job *j, float *scores)
     return st;
 }
 
-/* A list by the retrieval task shows the scores that have ordered it, which differ from the
- * ranker's by rounding. A model without other scores needs no ranker. */
+/* Scores the round's candidates. A list by the retrieval task shows the scores that have ordered it, which differ
+ * from the ranker's by rounding. A model without other scores needs no ranker. */
 static enum status score(const struct job *j)
 {
     struct recommender *r = j->r;
@@ -318,7 +320,7 @@ static enum status score(const struct job *j)
 
 /* ---- the list ---- */
 
-/* NaN comes last, and equal scores keep the order of retrieval. */
+/* Orders candidates by falling keys. NaN comes last, and equal scores keep the order of retrieval. */
 static int best_first(const void *a, const void *b)
 {
     const struct candidate *x = a, *y = b;
@@ -340,7 +342,7 @@ static void keep_best(struct candidate *v, size_t n, size_t k)
     }
 }
 
-/* Without limits, the list takes the best candidates and never looks at the others. */
+/* Sorts the round's candidates. Without limits, the list takes the best ones and never looks at the others. */
 static void sort_round(const struct job *j)
 {
     size_t n_places = j->query->top_k - j->n_listed;
@@ -366,8 +368,8 @@ static enum status take_best(struct job *j)
     return check_rules(j);
 }
 
-/* Any candidate may get into such a list, so all must go with the given items. A score that blends
- * counts would pick the user's own items and the best sellers out of many. */
+/* Returns the number of candidates for a list of related items. Any of them may get into the list, so all must go
+ * with the given items. A score that blends counts would pick the user's own items and the best sellers out of many. */
 static size_t related_candidates(const struct job *j)
 {
     size_t n = smaller(j->items->n / RELATED_SHARE, MTPS_DEFAULT_CANDIDATES);
@@ -392,7 +394,7 @@ static size_t candidates_of_round(const struct job *j)
     return smaller(n, j->items->n);
 }
 
-/* The best candidate of a round always has room, so there are at most top_k rounds. */
+/* Fills the list, round by round. The best candidate of a round always has room, so there are at most top_k rounds. */
 static enum status fill_list(struct job *j)
 {
     size_t wanted = candidates_of_round(j);
@@ -425,7 +427,8 @@ static bool allow_new(void *rules, uint32_t item)
     return rules_is_new(rules, item) && rules_allow(rules, item);
 }
 
-/* It comes before the first round, whose candidates the rules no longer allow. */
+/* Retrieves the new items of an explored list. Call it before the first round, whose candidates the rules no longer
+ * allow. */
 static enum status retrieve_new(struct job *j)
 {
     struct recommender *r = j->r;
@@ -460,7 +463,7 @@ static enum status draw_item(struct job *j)
     return check_rules(j);
 }
 
-/* New items are drawn without being ranked, so only those of the list are scored, as a last round. */
+/* Scores the new items of the list, as a last round. They were drawn without being ranked. */
 static enum status score_new(struct job *j)
 {
     struct recommender *r = j->r;
@@ -476,8 +479,8 @@ static enum status score_new(struct job *j)
     return ST_OK;
 }
 
-/* Otherwise one seed would give all users their new items at the same places, and all new users the
- * same list. */
+/* Mixes the user into the request's seed. Otherwise one seed would give all users their new items at the same
+ * places, and all new users the same list. */
 static uint64_t seed_of_user(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
@@ -548,7 +551,8 @@ static size_t searching_output(const struct mtps_model *m)
     return i;
 }
 
-/* Without a user whom the model knows, related items are ranked for the imagined one. */
+/* Chooses the users to search and to rank for. Without one whom the model knows, related items are ranked for the
+ * imagined user. */
 static void choose_users(struct job *j, const struct mtps_related *related)
 {
     const struct asking_user *user = &j->r->user;

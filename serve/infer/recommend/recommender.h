@@ -29,23 +29,22 @@ struct list_order {
     const struct mtps_query *query;
     struct mtps_page_options page;
     const struct mtps_related *related; /* or NULL */
-    bool lists_candidates;              /* as recommender_candidates() does */
+    bool lists_candidates;              /* lists all candidates, as recommender_candidates() does */
 };
 enum status recommender_list(struct mtps_scorer *s, const struct list_order *order, struct mtps_recommendations *out,
                              struct error *err) MUST_USE;
-/* The same for the first page, without exploration. */
+/* Makes the first page of a query's list, without exploration. */
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query, struct mtps_recommendations *out,
                             struct error *err) MUST_USE;
-/* Lists all candidates of that request's first round with their scores, best first. The query has no
- * limits. */
+/* Lists all candidates of a query's first round with their scores, best first. The query has no limits. */
 enum status recommender_candidates(struct mtps_scorer *s, const struct mtps_query *query,
                                    struct mtps_recommendations *out, struct error *err) MUST_USE;
-/* All zeros unless the last request for a list has succeeded. `r` may be NULL. */
+/* Describes the page of the last request for a list; all zeros unless that has succeeded. `r` may be NULL. */
 struct mtps_page recommender_last_page(const struct recommender *r);
 /* Describes the user and the items of the list that the scorer has just made, as a request to rank
  * with wide rows. It is valid as long as that list and its query. */
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out, struct error *err) MUST_USE;
-/* Fills vector[mtps_vector_width()]. */
+/* Computes a user's vector[mtps_vector_width()]. */
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user, float *vector,
                                     struct error *err) MUST_USE;
 

@@ -37,7 +37,8 @@ static bool shares_item_table(const struct mtps_model *m, size_t feature)
     return false;
 }
 
-/* A history is a list counter, or a column of the log that has the embeddings of the items. */
+/* Describes a feature if it is a history of the user: a list counter, or a column of the log that has the embeddings
+ * of the items. */
 static bool describe_list(const struct mtps_model *m, size_t feature, struct history_list *list)
 {
     const struct feature_plan *p = &m->schema->plan->features[feature];
@@ -54,8 +55,8 @@ static bool describe_list(const struct mtps_model *m, size_t feature, struct his
     return list->column != SIZE_MAX || list->filler;
 }
 
-/* Lists of other rows, such as the disliked items, stay empty. So only those with one `where` are
- * kept: the lists of all rows, or else those like the first list of ids. */
+/* Keeps only the lists with one `where`: those of all rows, or else those like the first list of ids. Lists of other
+ * rows, such as the disliked items, stay empty. */
 static void keep_one_history(struct related_items *r)
 {
     const char *where = NULL;
@@ -96,8 +97,8 @@ struct reading {
     struct mtps_scorer *s;
     struct item_rules *rules;
     struct item_source *vectors;
-    size_t n_trained, n_described; /* the second are known only by their features */
-    float lengths;                 /* the sum of those of their vectors */
+    size_t n_trained, n_described; /* items that training had, and those known only by features */
+    float lengths;                 /* the sum of the lengths of the items' vectors */
     struct error *err;
 };
 
@@ -162,7 +163,7 @@ static enum status compute_vector(const struct reading *g, uint32_t item, bool *
     return sides_run_chunk(g->s, SIDE_ITEM, r->vector, g->err);
 }
 
-/* Each item has the same weight, whatever the length of its vector. */
+/* Adds an item's direction to the sum. Each item has the same weight, whatever the length of its vector. */
 static void add_direction(struct reading *g, const float *vector)
 {
     size_t d = model_retrieval_width(g->s->model->model);
@@ -220,7 +221,7 @@ static void fill_history(const struct reading *g, const struct history_list *lis
                                                                         : list->values[g->n_trained - 1];
 }
 
-/* False if the items' vectors are zero, or cancel each other. */
+/* Points the imagined user's vector along the items' vectors. False if those are zero, or cancel each other. */
 static bool point_along_items(const struct reading *g)
 {
     size_t d = model_retrieval_width(g->s->model->model);

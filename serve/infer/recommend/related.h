@@ -9,9 +9,9 @@
 #include "serve/infer/recommend/item_source.h"
 #include "serve/infer/recommend/user.h"
 
-/* It is a part of a scorer, like struct asking_user. A zeroed struct is ready. */
+/* A scorer's memory for lists of related items. A zeroed struct is ready. */
 struct related_items {
-    /* Of the last request. It is not known if the model can say nothing of any of the items. */
+    /* The imagined user of the last request, who is not known if the model can say nothing of any of the items. */
     struct asking_user imagined;
     /* Private. */
     struct row_part item_side;
@@ -27,12 +27,12 @@ void related_close(struct related_items *r);
 struct related_request {
     const struct mtps_related *related;
     const struct mtps_value *user; /* or NULL; the imagined user has its context */
-    size_t width;                  /* of that row, and of the items' */
+    size_t width;                  /* of the user's row, and of the items' rows */
     struct item_source *vectors;
 };
 
-/* Also drops the items from the rules. The rows of the scorer's parser must be wide. ST_USAGE if there
- * are none or too many, and ST_DATA says what does not fit. */
+/* Makes the imagined user of a request, and drops the given items from the rules. The rows of the scorer's parser
+ * must be wide. ST_USAGE if there are no items or too many, and ST_DATA says what does not fit. */
 enum status related_read(struct related_items *r, struct mtps_scorer *s, const struct related_request *request,
                          struct item_rules *rules, struct error *err) MUST_USE;
 

@@ -40,7 +40,7 @@ static enum status take_filter(struct item_rules *r, const char *text, struct er
     return item_filter_open(r->filter, r->items, "filter", text, err);
 }
 
-/* No item passes after a failure. */
+/* Whether an item passes a filter. None does after a failure. */
 static bool passes(struct item_rules *r, struct item_filter *f, uint32_t item)
 {
     char shown[4 * SHOWN + 8];
@@ -100,7 +100,7 @@ static enum status take_limit(struct item_rules *r, const struct mtps_limit *lim
     return item_filter_hint_columns(c, err);
 }
 
-/* Groups are compared as ids, so 7 and 7.0 are one. */
+/* Returns an item's group for a limit. Groups are compared as ids, so 7 and 7.0 are one. */
 static struct text group_of(const struct item_rules *r, const struct group_limit *l, uint32_t item,
                             char digits[VALUES_ID])
 {

@@ -18,7 +18,7 @@ struct group_limit {
     bool has_full_group;
 };
 
-/* A zeroed struct is ready. */
+/* The rules of a scorer's current request. A zeroed struct is ready. */
 struct item_rules {
     const struct item_index *items;
     struct row_parser *parser;
@@ -26,14 +26,14 @@ struct item_rules {
      * has refused is dropped, and the filter is asked about an item at most once. */
     uint64_t *dropped, *passed;
     struct item_filter kept[RULES_KEPT_FILTERS];
-    size_t next_kept;           /* the one that is replaced next */
+    size_t next_kept;           /* the kept filter that is replaced next */
     struct item_filter *filter; /* of this request, or NULL */
     struct item_filter new_if;  /* of the last request that had one */
-    bool has_new_if;            /* this request is that one */
+    bool has_new_if;            /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
     struct pages pages;    /* the caller begins it, after rules_begin() */
-    uint32_t last_scanned; /* item */
+    uint32_t last_scanned; /* the item that a scan has asked about last */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
     struct error err;
@@ -49,7 +49,7 @@ enum status rules_define_new(struct item_rules *r, const char *new_if, struct er
 bool rules_is_new(struct item_rules *r, uint32_t item);
 void rules_drop(struct item_rules *r, uint32_t item);
 bool rules_allow(struct item_rules *r, uint32_t item);
-/* The same as the `accepts` of a scan, which asks about items in their order. */
+/* rules_allow() as the `accepts` of a scan, which asks about items in their order. */
 bool rules_allow_in_scan(void *rules, uint32_t item);
 /* Tells which items rules_allow() will be asked about soon. */
 void rules_prefetch(const struct item_rules *r, struct items_ahead next);

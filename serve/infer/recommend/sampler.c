@@ -10,7 +10,7 @@
 
 enum { DRAWN_AMONG_STEPS = 8, WEIGHT_STEPS = 30 }; /* for the meter, for each item */
 
-/* Weights are made anew before those of the remaining items lose their precision. */
+/* If the best remaining weight falls below this, the weights are made anew, before they lose their precision. */
 static const double LEAST_BEST_WEIGHT = 1e-100;
 static const double LEAST_EXPONENT = -700;
 
@@ -119,7 +119,8 @@ static const struct pooled_item *find(const struct sampler_pool *pool, uint32_t 
     return NULL;
 }
 
-/* Only an item that shares a group with the listed one can have lost its room. */
+/* Removes the listed item from a pool, and those without room. Only an item that shares a group with it can have
+ * lost its room. */
 static void prune(struct sampler_pool *pool, struct item_rules *rules, struct pooled_item listed)
 {
     size_t n = 0;

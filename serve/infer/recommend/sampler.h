@@ -27,9 +27,9 @@ struct sampler_pool {
     double scale; /* the temperature in the unit of the scores */
 };
 
-/* A zeroed struct is ready. */
+/* The pools of an explored list. A zeroed struct is ready. */
 struct sampler {
-    struct sampler_pool scored; /* once it is empty, the next draw needs another */
+    struct sampler_pool scored; /* once it is empty, it must be filled before the next draw */
     /* Private. */
     struct sampler_pool new_items;
     struct item_rules *rules;
@@ -37,11 +37,11 @@ struct sampler {
 };
 void sampler_close(struct sampler *s);
 
-/* ST_USAGE says which number is out of range. */
+/* Checks the numbers of an exploration. ST_USAGE says which is out of range. */
 enum status sampler_check(const struct mtps_exploration *how, struct error *err) MUST_USE;
 /* Begins a list with empty pools. The rules are borrowed. */
 void sampler_begin(struct sampler *s, struct mtps_exploration how, struct item_rules *rules);
-/* These fill a pool with items that the rules have just allowed. They come best first. */
+/* Fill the pool of new or of scored items with those that the rules have just allowed, best first. */
 enum status sampler_set_new(struct sampler *s, const struct scan_hit *hits, size_t n, enum draw_new draw,
                             struct error *err) MUST_USE;
 enum status sampler_set_scored(struct sampler *s, const struct candidate *candidates, size_t n,

@@ -8,7 +8,7 @@
  * items. Its arrays are in the arena. */
 enum status sides_part(const struct mtps_model *m, enum model_side side, struct arena *arena, struct row_part *part,
                        struct error *err) MUST_USE;
-/* The same for all features that the item's columns alone decide. */
+/* Fills part with the work of all features that the item's columns alone decide. Its arrays are in the arena. */
 enum status sides_whole_item(const struct mtps_model *m, struct arena *arena, struct row_part *part,
                              struct error *err) MUST_USE;
 /* Sets is_read[place] for the values of a row that the side's features are made of. */

@@ -41,7 +41,8 @@ void user_close(struct asking_user *u)
 /* The errors of rows that are not stored in f32, as shares of their largest value. */
 static const float ROUNDING[SECTION_TYPES] = {[SECTION_F16] = 0x1p-9F, [SECTION_I8] = 0x1p-7F};
 
-/* A feature that only a cross reads has no table, and so no unknown id. */
+/* Whether training has learnt one of the feature's ids. A feature that only a cross reads has no table, and so no
+ * unknown id. */
 static bool has_learnt_id(struct asking_user *u, const struct mtps_model *m, size_t feature,
                           const struct chunk_ids *ids)
 {
@@ -59,7 +60,7 @@ static bool has_learnt_id(struct asking_user *u, const struct mtps_model *m, siz
     return false;
 }
 
-/* The chunk has the user's row alone. */
+/* Whether the model knows the user, whose row is the only one in the chunk. */
 static bool is_known(struct asking_user *u, const struct mtps_model *m, const struct chunk *chunk)
 {
     bool has_personal = false;
@@ -71,7 +72,7 @@ static bool is_known(struct asking_user *u, const struct mtps_model *m, const st
     return !has_personal;
 }
 
-/* The ids 7, 7.0, "7" and [7] are one. */
+/* Hashes a sent id, such that 7, 7.0, "7" and [7] are one. */
 static uint64_t hash_of_id(const struct mtps_model *m, const struct mtps_value *id)
 {
     char number[VALUES_ID], digits[VALUES_ID];
@@ -86,7 +87,8 @@ static uint64_t hash_of_id(const struct mtps_model *m, const struct mtps_value *
     return t.n ? side_table_hash(side_key(&m->settings->data.values, t, digits)) : 0;
 }
 
-/* Without a value of data.user, the ids of the user's side tell users apart. The chunk has them. */
+/* Returns a hash that tells users apart. Without a value of data.user, it is made of the ids of the user's side,
+ * which the chunk has. */
 static uint64_t identity_of(const struct asking_user *u, const struct mtps_scorer *s)
 {
     const struct mtps_model *m = s->model;

@@ -6,12 +6,12 @@
 #include "serve/infer/recommend/rules.h"
 #include "serve/infer/row_parser.h"
 
-/* A zeroed struct is ready. */
+/* The user of a request for a list. A zeroed struct is ready. */
 struct asking_user {
-    /* Of the last request: */
+    /* The user of the last request: */
     struct mtps_value *row; /* [n_wide] */
     float *vector;          /* [mtps_vector_width()], and then those of later retrieval tasks */
-    /* As data/feature/list_rules.h defines it. */
+    /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t identity; /* a hash that differs between users, even if their vectors are equal */
     /* [n_lists] the items of catalogue.lists, the latest first, with repeats. A list is empty
@@ -29,9 +29,9 @@ struct asking_user {
 };
 void user_close(struct asking_user *u);
 
-/* The rows of the scorer's parser must be wide in all of these. */
+/* The rows of the scorer's parser must be wide in all of the following functions. */
 
-/* Reads values[n_values], which may be NULL. ST_DATA says what does not fit. */
+/* Reads the user from values[n_values], which may be NULL. ST_DATA says what does not fit. */
 enum status user_read(struct asking_user *u, struct mtps_scorer *s, const struct mtps_value *values, size_t n_values,
                       struct error *err) MUST_USE;
 /* Drops the seen items as the query asks, and fills u->own. It must come before the parser reads

@@ -14,7 +14,7 @@
 
 enum { MOST_USERS = 4000, FEWEST_LISTS = 20 };
 
-static const double LEAST_KNOWN = 0.25; /* the share of users for asking by the id alone */
+static const double LEAST_KNOWN = 0.25; /* the share of known users that asking by the id alone needs */
 
 struct fitting {
     const struct list_recall_spec *spec;
@@ -22,7 +22,7 @@ struct fitting {
     struct list_queries queries; /* one for each user; it borrows the rows and the threads */
     struct choice *choices;      /* [queries.n] */
     double *wanted;              /* [queries.n] the weight of all targets; 0 for a user who is left out */
-    double *times;               /* [queries.rows.n] ascending */
+    double *times;               /* [queries.rows.n] the rows' times, ascending */
     struct blend_problem problem;
     bool has_pairs;
     bool *is_time; /* [n_places] the inputs that the clocks read */
@@ -59,7 +59,7 @@ static enum status sort_times(struct fitting *f, struct error *err)
     return ST_OK;
 }
 
-/* It halves with each quarter of the rows, and is about 1 in the mean. */
+/* Returns the weight of a target at this time. It halves with each quarter of the rows, and is about 1 in the mean. */
 static double weight_at(const struct fitting *f, double time)
 {
     size_t n_earlier = 0;
@@ -73,7 +73,7 @@ static double weight_at(const struct fitting *f, double time)
     return 3 * fmath_exp(-4 * M_LN2 * (double)n_earlier / (double)f->queries.rows.n);
 }
 
-/* The arena notes a lack of memory. */
+/* Makes a user's query without time and events, for the rows up to end_row. The arena notes a lack of memory. */
 static struct list_query by_id_alone(struct fitting *f, struct list_query first, size_t end_row)
 {
     const size_t n = f->spec->model->inputs.n_wide;
@@ -113,7 +113,8 @@ static const float *named_scores_of(const struct fitting *f, const struct mtps_r
     return list->scores + i * mtps_n_scores(f->spec->model) + f->spec->model->outputs.n;
 }
 
-/* The text alone does not tell, since `a * x - y` also begins with a parameter. */
+/* Whether a candidate's score equals the weighted sum of its terms. The text alone does not tell, since `a * x - y`
+ * also begins with a parameter. */
 static bool is_sum_of_terms(const struct fitting *f, const float *named)
 {
     double sum = 0, size = 0;
@@ -156,7 +157,7 @@ static void close_choice(struct choice *c)
     *c = (struct choice){0};
 }
 
-/* A candidate without a score comes last with any weights. */
+/* Copies a list's candidates into a choice. One without a score is left out, since it comes last with any weights. */
 static enum status add_candidates(const struct fitting *f, const struct mtps_recommendations *list,
                                   const struct targets *targets, struct choice *c, struct error *err)
 {
@@ -182,7 +183,8 @@ static enum status add_candidates(const struct fitting *f, const struct mtps_rec
     return ST_OK;
 }
 
-/* Terms of the pair matter only for repeats. Leaving those out does not change the order of the rest. */
+/* Asks for one user's candidates. Terms of the pair matter only for repeats. Leaving those out does not change the
+ * order of the rest. */
 static enum status ask(void *fitting, const struct list_turn *turn, struct error *err)
 {
     const struct fitting *f = fitting;

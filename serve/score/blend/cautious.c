@@ -4,7 +4,8 @@
 #include <string.h>
 
 static const double LEAST_GAIN_OF_TERM = 0.02; /* in nats for each choice */
-/* The model wins a close contest, because only its lists are personal. */
+/* The factor by which the item's terms must beat the model. The model wins a close contest, because only its lists
+ * are personal. */
 static const double MARGIN = 1.03;
 
 /* ---- recall ---- */
@@ -61,7 +62,7 @@ static struct fitted without_term(struct fitted f, size_t term)
     return f;
 }
 
-/* False if each is worth having. */
+/* Sets the weight of the least useful term of the item to 0, or returns false if each is worth having. */
 static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, double least_gain)
 {
     struct fitted best = {.loss = INFINITY};
@@ -78,7 +79,8 @@ static bool drop_weakest_term(const enum term_kind *kinds, struct fitted *f, dou
     return true;
 }
 
-/* The terms of the pair are then fitted again, so that repeats keep their share of a list. */
+/* Halves the weights of the model or of the item's terms, whichever recalls less. The terms of the pair are then
+ * fitted again, so that repeats keep their share of a list. */
 static void halve_weaker_side(const struct blend_problem *p, struct fitted *f)
 {
     const bool is_model_weaker =

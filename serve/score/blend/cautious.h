@@ -10,7 +10,7 @@
 #include "serve/score/blend/choices.h"
 
 enum term_kind {
-    TERM_OF_ITEM,  /* any other, such as its demand */
+    TERM_OF_ITEM,  /* any other term, such as the item's demand */
     TERM_OF_MODEL, /* it reads a task */
     TERM_OF_PAIR   /* it reads a counter of several columns, and is 0 for an item that is new to the user */
 };
@@ -21,7 +21,7 @@ struct blend_problem {
     size_t top_k;
 };
 
-/* Fills weights[n_terms]. */
+/* Fits cautious weights[n_terms]. */
 void cautious_fit(const struct blend_problem *p, double *weights);
 
 /* The weight of the chosen candidates that are listed. An unchosen one wins a tie. */

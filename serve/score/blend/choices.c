@@ -83,7 +83,7 @@ static void evaluate(const struct choice_problem *p, struct point *at)
         if (p->choices[i].n_chosen) add_choice(&p->choices[i], d, at);
 }
 
-/* Newton's step, which is subtracted, for the weights that do not rest. */
+/* Solves for Newton's step, which is subtracted, for the weights that do not rest at a bound. */
 static void solve_without(struct point at, const bool *rests, size_t d, double *step)
 {
     for (size_t j = 0; j < d; j++) {
@@ -94,7 +94,7 @@ static void solve_without(struct point at, const bool *rests, size_t d, double *
     cholesky_solve(at.hessian, d, step);
 }
 
-/* Similar terms can make the step leave a bound that the gradient would not. Such a weight rests too. */
+/* Finds the next step. Similar terms can make it leave a bound that the gradient would not. Such a weight rests too. */
 static void find_step(const struct choice_problem *p, const struct point *at, double *step)
 {
     bool rests[N] = {false};

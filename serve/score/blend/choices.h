@@ -15,7 +15,7 @@ struct choice {
     double *weights; /* [n_chosen] */
 };
 
-/* The sum of its weights. */
+/* Returns the sum of the weights of the chosen candidates. */
 double choice_weight(const struct choice *c);
 
 struct choice_problem {

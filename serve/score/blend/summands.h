@@ -11,18 +11,19 @@ struct summands {
     /* The configured scores, and then one for each term. A model that is opened with them gives the
      * terms of its candidates. */
     struct ranking_cfg ranking;
-    size_t score, first_term; /* among those */
+    size_t score, first_term; /* indices in `ranking` of the blend and of its first term */
     size_t n;
     size_t params[CHOICE_MOST_TERMS]; /* of each term; SIZE_MAX: it has none */
     enum term_kind kinds[CHOICE_MOST_TERMS];
     struct arena arena;
 };
 
-/* ST_USAGE if the score is no blend. The result borrows from the settings. Close it also after a failure. */
+/* Splits a named score into its terms. ST_USAGE if it is no blend. The result borrows from the settings. Close it
+ * also after a failure. */
 enum status summands_open(const struct settings *s, size_t score, struct summands *out, struct error *err) MUST_USE;
 void summands_close(struct summands *s);
 
-/* That error, for a score which turns out not to be the sum of these terms. */
+/* Sets the error that a score is no blend, if it turns out not to be the sum of its terms. */
 enum status summands_refuse(const struct summands *s, struct error *err) MUST_USE;
 
 #endif
