@@ -13,7 +13,7 @@
 /* A column as raw_open() delivers it. With `missing` NULL the source's list applies. */
 struct schema_column {
     const char *name;
-    size_t next; /* the next column of this name, which has another `missing`; or SIZE_MAX */
+    size_t next; /* the next column of this name, with another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
     int owner;         /* the join that provides it, or -1 for the main rows */
     bool for_training; /* only training needs it, so files of other rows may lack it */

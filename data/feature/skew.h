@@ -58,7 +58,7 @@ struct skew_profile {
     size_t n;                                /* subjects: the schema's features, and then its tasks */
     uint64_t *subjects;                      /* [n] hashes of the subjects' names */
     struct skew_sums (*sums)[SKEW_MEASURES]; /* [n] */
-    struct skew_blank *blanks;               /* [n_features] their values on a row without columns */
+    struct skew_blank *blanks;               /* [n_features] each feature's value on a row without columns */
     struct named_array arrays[SKEW_ARRAYS];  /* views of `subjects` and `sums` */
     struct arena arena;
 };

@@ -1,5 +1,5 @@
-/* Asks the readers of a column in turn. Those that a bundle keeps come first, so a filter of one
- * command cannot change what a model gets. */
+/* Finds which columns are unwrapped, by asking their readers in turn. Those that a bundle keeps come first, so a
+ * filter of one command cannot change what a model gets. */
 #include "data/feature/wrapped_values.h"
 
 #include <string.h>

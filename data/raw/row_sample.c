@@ -50,7 +50,7 @@ struct piece_reader {
 struct row_filter {
     struct expr *expr; /* NULL: all rows pass */
     struct expr_scratch *scratch;
-    size_t *places; /* of its columns in a row; SIZE_MAX for a counter */
+    size_t *places; /* where the filter's columns are in a row; SIZE_MAX for a counter */
     struct text *cells;
     bool reads_counter;
 };

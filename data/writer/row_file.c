@@ -13,7 +13,7 @@ struct row_file {
     const struct row_table *table;
     struct output *output;
     struct archive *compressor;         /* NULL for gzip, whose blocks the encoders compress in parallel */
-    struct parquet_connection *parquet; /* or NULL */
+    struct parquet_connection *parquet; /* the process that writes Parquet, or NULL */
     bool has_header;
 };
 

@@ -9,7 +9,7 @@
 /* The features and expressions that read one column of a side table. */
 struct readers {
     const struct schema_column *columns; /* all columns of the schema */
-    size_t first;                        /* the first of them with the column's name, or SIZE_MAX */
+    size_t first;                        /* the first of `columns` with the column's name, or SIZE_MAX */
     const struct source_cfg *source;
     bool is_plain; /* some reader uses the source's `missing` */
 };

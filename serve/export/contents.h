@@ -18,7 +18,7 @@ struct dense_arrays {
 /* What a file holds of one of data.joins. */
 struct side_contents {
     size_t join;
-    const struct side_table *table; /* or NULL */
+    const struct side_table *table; /* the side table's rows, or NULL */
     const void *lists;              /* statistics of lists, or NULL */
     size_t lists_bytes;
 };
@@ -45,8 +45,8 @@ struct contents {
     size_t n_sides;
     const struct table_source *rows; /* the embedding rows, or NULL */
     const struct packed_source *packed;
-    const double *counters_until;               /* of a bundle with counters, else NULL */
-    const struct catalogue_contents *catalogue; /* or NULL */
+    const double *counters_until;               /* the time of the latest counted row; NULL without counters */
+    const struct catalogue_contents *catalogue; /* NULL if the file has no catalogue */
 };
 
 /* Creates and syncs the file. After a failure there is none. */

@@ -8,8 +8,8 @@
 struct packing_team {
     const struct team *team;     /* NULL: one process */
     size_t threads;              /* of this member, as in struct raw_assignment */
-    const struct data_cfg *data; /* which names the same files at all members */
-    const char *run_dir;         /* which all members share */
+    const struct data_cfg *data; /* it names the same files at all members */
+    const char *run_dir;         /* the run directory, which all members share */
 };
 
 typedef enum status packing_work(void *arg, struct error *err);

@@ -1,4 +1,5 @@
-/* All operations choose keys, and then copy all rows of these in the order of a bundle. */
+/* Merges, subtracts and filters layers of side tables. Each operation chooses keys, and then copies all their rows
+ * in the order of a bundle. */
 #include "serve/export/side_layers.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* A bin has its states in the order of their arrival, each after a struct listed_state. Only pointers to them are
- * sorted, for one bin at a time. */
+/* Collects states in bins, and sorts them. A bin has its states in the order of their arrival, each after a struct
+ * listed_state. Only pointers to them are sorted, for one bin at a time. */
 #include "serve/export/state_lists.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* Each rule asks for a difference that matters, and for enough requests to rule out chance. */
+/* The rules that find skew. Each asks for a difference that matters, and for enough requests to rule out chance. */
 #include "serve/http/skew_rules.h"
 
 enum {

@@ -11,7 +11,7 @@
 struct scored_request {
     struct mtps_scorer *scorer;
     const struct mtps_value *rows;   /* the rows of a request to mtps_score */
-    const struct mtps_request *rank; /* or else the request to mtps_rank */
+    const struct mtps_request *rank; /* a request to mtps_rank, in place of `rows` */
     size_t n_rows;
     /* The scores of all rows; those of the tasks come first in each. NULL for a recommended list, whose items the
      * model has chosen, so that neither they nor their scores are like a log's. */

@@ -45,7 +45,7 @@ struct skew_watch {
     atomic_bool has_warned_of_users;
     pthread_mutex_t lock; /* guards the following members, and the samplers */
     uint64_t n_requests;
-    struct key_set hashes; /* of the subjects of all versions so far */
+    struct key_set hashes; /* the features and tasks of all versions so far */
     struct subject *subjects;
     size_t capacity;
 };

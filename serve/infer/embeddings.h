@@ -12,7 +12,7 @@
 /* Which feature a lookup request serves, and where its rows go. */
 struct wanted_rows {
     size_t id, table;    /* the index among the id features, and the model's table */
-    size_t slot;         /* of its first key among the table's; SIZE_MAX: they are projected */
+    size_t slot;         /* its first key's slot in the table; SIZE_MAX: the rows are projected */
     const bool *is_sent; /* for each key: its row has brought a vector; NULL: none has */
 };
 
@@ -24,7 +24,7 @@ struct embeddings {
     struct lookup_request *requests; /* [n_requests <= 2 n_ids] */
     struct wanted_rows *wanted;      /* [n_requests] what each request is for */
     size_t n_requests;
-    size_t *places; /* [max_places] of all requests */
+    size_t *places; /* [max_places] the rows found for the keys of all requests */
     size_t max_places;
     /* Rows of tables. */
     float **rows;       /* [kinds->n][max_slots, dim] rows that cannot be read where they are */

@@ -22,7 +22,7 @@ struct loaded_named {
     size_t n;
     struct mtps_param *params; /* [ranking.n_params] */
     /* The following members say what the scores read of a row. */
-    size_t *columns;        /* [ranking.n_columns] their places among the schema's */
+    size_t *columns;        /* [ranking.n_columns] the scores' columns, among the schema's */
     bool *is_column;        /* [columns of the schema] read by scores, or a key to such a column */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;

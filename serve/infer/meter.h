@@ -32,7 +32,7 @@ struct meter {
     uint64_t limit; /* 0: nothing is counted */
     uint64_t total, parts[METER_PARTS];
     /* The following members are the model's costs, in steps. */
-    uint64_t per_row;             /* of the forward pass */
+    uint64_t per_row;             /* the steps of the forward pass for one row */
     struct column_steps *columns; /* [columns of the schema] */
     struct key_steps *keys;       /* [n_ids] */
 };

@@ -17,7 +17,7 @@ struct paged_rows {
     unsigned bits; /* the index has 2^bits + 1 entries */
     const uint32_t *index;
     const struct bundle_pieces *keys, *rows;
-    const struct bundle_pieces *scales, *removed; /* or NULL */
+    const struct bundle_pieces *scales, *removed; /* each is NULL if the table lacks that section */
 };
 
 /* All rows of a table, and the copy of its frequent ones. Both are empty for a table that was checked when its file

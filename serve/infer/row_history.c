@@ -22,7 +22,7 @@ struct remembered_value {
     struct raw_field field;
     struct counter_walk walk;
     struct counter_cell cell;
-    struct text prior; /* its state */
+    struct text prior; /* the state of the counter's prior */
     double prior_value, prior_time;
 };
 

@@ -38,7 +38,7 @@ struct totals_place totals_cache_place(const struct mtps_model *m, size_t counte
 /* The groups of n rows. */
 struct asked_groups {
     size_t n;
-    const uint64_t *const *parts; /* [of.n][n] of their keys; 0: the value is missing */
+    const uint64_t *const *parts; /* [of.n][n] the parts of the rows' keys; 0: the value is missing */
     size_t n_parts;
 };
 /* The key of a row's group that begins from this seed, or 0 if a part is missing. */

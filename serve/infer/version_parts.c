@@ -1,5 +1,5 @@
-/* All files are opened before the first is read. A job may remove them while a large one
- * is loading, and an open file stays readable. */
+/* Opens the parts of a version. All files are opened before the first is read: a job may remove them while a large
+ * one is loading, and an open file stays readable. */
 #include "serve/infer/version_parts.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* Merges work on disjoint runs of the chain: a new one takes only parts that are newer than
- * the inputs of all others. */
+/* Plans and runs merges. They work on disjoint runs of the chain: a new one takes only parts that are newer than the
+ * inputs of all others. */
 #include "serve/publish/compactor.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
-/* A pass changes the counts of only those items that are in demand, so the catalogue has a second part
- * with the rows that differ from the first (serve/infer/recommend/catalogue_rows.h). */
+/* Writes the parts of the catalogue and the dense parameters. A pass changes the counts of only those items that are
+ * in demand, so the catalogue has a second part with the rows that differ from the first
+ * (serve/infer/recommend/catalogue_rows.h). */
 #include "serve/publish/model_parts.h"
 
 #include <string.h>

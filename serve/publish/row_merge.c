@@ -20,7 +20,7 @@ _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
 /* A table or a counter of one input, as far as the decisions need it. */
 struct keyed_input {
     struct lookup_keys keys;
-    const uint8_t *removed;              /* of a table, or NULL */
+    const uint8_t *removed;              /* which keys of a table are removed, or NULL */
     const struct counter_states *states; /* of a counter, or NULL */
 };
 

@@ -1,4 +1,4 @@
-/* A part is named after its contents, so a side table whose files were only touched, or
+/* Publishes side tables as parts. A part is named after its contents, so a table whose files were only touched, or
  * that a restarted job reads again, keeps its file. */
 #include "serve/publish/side_parts.h"
 

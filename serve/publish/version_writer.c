@@ -1,4 +1,4 @@
-/* The model is described from the text of its configuration, as an export of a checkpoint
+/* Writes a job's versions. The model is described from the text of its configuration, as an export of a checkpoint
  * describes it, so that both give the same scores. */
 #include "serve/publish/version_writer.h"
 

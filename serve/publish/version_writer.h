@@ -64,7 +64,7 @@ struct counter_source {
     struct followed_counts *counts;     /* the states of a followed job, or NULL */
     const struct data_cfg *data;        /* without `counts`, they are computed from its files */
     struct histories *histories;        /* of the lists without times */
-    const struct packing_team *packers; /* or NULL */
+    const struct packing_team *packers; /* the workers that help to pack the states, or NULL */
 };
 /* With publish.with_counters, copies the states of counters that `rows` asks for. The changed ones are those since
  * the last call. Close *out also after a failure. */
@@ -81,7 +81,7 @@ struct version_contents {
     char run[SERVED_JOB]; /* the id of the run, for the model card */
     bool is_tried_again;  /* a failure is retried, so it need not wait long for a store */
     bool is_staged;       /* it is written whole, but waits for version_writer_commit() */
-    const bool *withheld; /* [n_tasks] or NULL */
+    const bool *withheld; /* [n_tasks] the tasks that are not served; or NULL */
     /* If this is set, the model is only compared with the served one, and gets no number. */
     const struct served_comparison *comparison;
     struct dense_arrays dense;

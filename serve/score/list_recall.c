@@ -1,4 +1,5 @@
-/* Asking for lists is most of the work. So no list is asked for twice, or if it cannot have a target. */
+/* Asks for lists and judges them. Asking is most of the work, so no list is asked for twice, or if it cannot have a
+ * target. */
 #include "serve/score/list_recall.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Most rows are of other users, so nothing but the user is looked at first. */
+/* Scans the training files for some users' rows. Most rows are of other users, so the user is read first. */
 #include "serve/score/past_rows.h"
 
 #include <math.h>

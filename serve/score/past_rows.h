@@ -9,7 +9,7 @@
 struct past_row {
     uint32_t user; /* its index in `users` */
     struct text item;
-    double time;      /* or NaN */
+    double time;      /* NaN if the row has no time */
     bool is_positive; /* for the first retrieval task */
 };
 

@@ -50,13 +50,13 @@ struct row_scoring {
     /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
     struct mtps_scorer *reader;
     struct mtps_value *row;   /* [n_values] */
-    struct mtps_value *items; /* of lists of the row */
+    struct mtps_value *items; /* room for the items of the row's lists */
     size_t max_items;
     /* The block of rows that is being filled. */
     struct scored_block block;
     float *scores, *logits, *labels, *weights, *durations, *vectors;
     double *named;
-    size_t n_named; /* of a row */
+    size_t n_named; /* the named scores of a row */
     size_t width;   /* of a row's vectors */
     uint64_t *group;
     struct text *kept;
@@ -66,7 +66,7 @@ struct row_scoring {
     const struct row_slice *slice; /* NULL: all rows of the files */
     uint64_t n_dealt;              /* the rows of all the slice's parts so far */
     uint64_t n_own, n_own_bad;     /* the rows of this part, and its bad ones */
-    uint64_t n_read, *n_matched;   /* [n_joins] of the rows that were read */
+    uint64_t n_read, *n_matched;   /* the rows that were read, and [n_joins] those with a match */
     struct score_warnings warnings;
 };
 

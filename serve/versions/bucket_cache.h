@@ -11,7 +11,7 @@
 struct bucket_cache {
     const char *address; /* borrowed */
     struct bucket_files files;
-    uint64_t state;   /* of the listing that the folder is up to date with, or 0 */
+    uint64_t state;   /* the hash of the listing that the folder is up to date with, or 0 */
     uint64_t newest;  /* the highest number in the last listing, usable or not */
     uint64_t warm_up; /* the stamp of the rows for warming up, or 0 */
 };

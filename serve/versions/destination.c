@@ -1,7 +1,7 @@
-/* Each upload begins with a listing. It shows whether the number is still free, which parts the store
- * lacks, what there is to remove, and whether a later job has started. Nothing depends on that last
- * check being in time, since a job never writes outside its generation, and never removes anything
- * from a later one. */
+/* Commits versions to a folder or a store. Each upload begins with a listing. It shows whether the number is still
+ * free, which parts the store lacks, what there is to remove, and whether a later job has started. Nothing depends
+ * on that last check being in time, since a job never writes outside its generation, and never removes anything from
+ * a later one. */
 #include "serve/versions/destination.h"
 
 #include <errno.h>

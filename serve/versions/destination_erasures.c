@@ -134,7 +134,7 @@ enum status destination_remove(struct destination *d, uint64_t version, struct e
 
 struct sweep {
     struct destination *destination;
-    const struct version_renewer *renewer; /* or NULL */
+    const struct version_renewer *renewer; /* rewrites versions without the erased ids; or NULL */
 };
 
 static enum status take_back(const struct sweep *s, uint64_t number, const struct mtps_model *m, struct error *err)

@@ -1,4 +1,5 @@
-/* The folder is listed before each removal, because people may remove or copy versions at any time. */
+/* Adds and removes the versions of a folder. It is listed before each removal, because people may remove or copy
+ * versions at any time. */
 #include "serve/versions/version_folder.h"
 
 #include <errno.h>

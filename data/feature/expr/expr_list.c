@@ -57,7 +57,7 @@ bool expr_list_sort_all(struct expr *e, size_t n_lists)
 struct search {
     const struct expr *e;
     struct expr_scratch *scratch;
-    struct expr_steps *steps; /* or NULL */
+    struct expr_steps *steps; /* counts the work; may be NULL */
     const struct expr_cell *sorted;
     size_t n;
 };

@@ -17,7 +17,7 @@
 #include "data/raw/io/source_hash.h"
 
 struct raw_converted {
-    const char *path; /* of a regular file, compressed; valid until the process ends */
+    const char *path; /* the converted text, compressed; valid until the process ends */
     uint64_t bytes;   /* the size of the uncompressed text */
     struct source_hash hash;
 };

@@ -12,7 +12,7 @@ struct row_time {
     size_t n;                /* the number of columns that `expr` reads */
     /* Whether a dated table is read. The owner sets this and `places` once it knows which side tables it reads. */
     bool is_needed;
-    size_t *places;     /* [n] of the columns among the fields of a main row */
+    size_t *places;     /* [n] where the time's columns are among a main row's fields */
     struct expr *owned; /* `expr`, unless it is shared */
     struct text *inputs;
     struct expr_scratch *scratch;

@@ -1,4 +1,5 @@
-/* The threads work in *waves*. Each parses one range into its batch, and then the caller takes the batches in turn. */
+/* Reads side tables. Threads work in *waves*: each parses one range into its batch, and then the caller takes the
+ * batches in turn. */
 #include "data/raw/join/side_reader.h"
 
 #include <math.h>

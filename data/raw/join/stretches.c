@@ -1,4 +1,4 @@
-/* Silences are measured against the mean distance between a log's times. */
+/* Finds the silences of a log, which are measured against the mean distance between its times. */
 #include "data/raw/join/stretches.h"
 
 #include <math.h>

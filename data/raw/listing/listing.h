@@ -83,7 +83,7 @@ enum absence {
     ABSENCE_NONE,           /* it is there, or nobody can tell now */
     ABSENCE_SOURCE_AWAY,    /* the pattern's folder is missing or empty, as if not mounted */
     ABSENCE_SUBFOLDER_AWAY, /* the file's folder is missing or empty, and may have been deleted */
-    ABSENCE_DELETED         /* or renamed: its folder is there, with other files */
+    ABSENCE_DELETED         /* deleted or renamed: its folder is there, with other files */
 };
 enum absence listing_absence(const struct list_cfg *patterns, const char *path);
 

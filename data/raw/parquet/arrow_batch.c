@@ -184,7 +184,7 @@ static bool take(struct text *rest, struct column_header *h, struct text *buffer
 struct batch_parser {
     struct arrow_batch *batch;
     struct text rest;
-    size_t used;       /* of the batch's columns */
+    size_t used;       /* the batch's columns that are used so far */
     size_t max_length; /* a value takes at least a bit */
 };
 

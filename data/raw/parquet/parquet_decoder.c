@@ -29,7 +29,7 @@ enum { NEXT = 'n', ABANDON = 'a' }; /* what the decoder is told during an answer
 
 struct parquet_connection {
     int socket, memory;
-    char *mapped; /* [mapped_bytes] of the memory, which the decoder extends */
+    char *mapped; /* [mapped_bytes] the shared memory, which the decoder extends */
     size_t mapped_bytes;
     bool answering, broken;
 };

@@ -17,8 +17,8 @@ struct item_groups {
     size_t *optional, n_optional; /* the inputs that may replace what an id leads to */
     bool *reads_user;             /* [n_places] the user's parts read this place */
     bool suits_user, knows_user;  /* this request's user suits the cache; `user` is set */
-    uint64_t *user;               /* [n_parts] of some candidate of this request */
-    uint64_t *parts;              /* [CHUNK_ROWS, n_parts] of the current chunk */
+    uint64_t *user;               /* [n_parts] the key parts of some candidate of this request */
+    uint64_t *parts;              /* [CHUNK_ROWS, n_parts] the key parts of the current chunk */
     bool is_cached[CHUNK_ROWS];
     struct arena arena;
 };

@@ -18,7 +18,7 @@ struct item_reader {
     const struct mtps_model *model;
     struct read_feature *features;
     size_t n_features;
-    size_t **rows; /* [n_joins][CHUNK_ROWS] in each side table; NULL: it is not read */
+    size_t **rows; /* [n_joins][CHUNK_ROWS] each item's row in each side table; NULL: not read */
     const struct row_part *part;
     /* The number of the current items. */
     size_t n;

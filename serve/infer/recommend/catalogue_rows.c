@@ -1,4 +1,4 @@
-/* Changed rows are applied when a version is opened, so that requests read plain arrays. */
+/* Reads a catalogue's arrays. Changed rows are applied when a version is opened, so that requests read plain arrays. */
 #include "serve/infer/recommend/catalogue_rows.h"
 
 #include <string.h>

@@ -10,7 +10,7 @@
 
 enum {
     COUNTED_OWN = 200,      /* candidates from each list of the user */
-    COUNTED_IN_DEMAND = 50, /* from each counter of the item */
+    COUNTED_IN_DEMAND = 50, /* candidates from each counter of the item */
     COUNTED_BY_MODEL = 100, /* further ones that the model finds by default */
     /* The longest queue. It bounds the work of a request whose rules refuse most items. */
     COUNTED_DEPTH = 2000

@@ -18,7 +18,7 @@ struct key_part {
     /* The part's value for the current user. Any part is 0 if its value is missing. */
     uint64_t of_user;
     uint64_t *of_slots;            /* [n_slots] the part's value in each cache slot */
-    uint64_t of_items[CHUNK_ROWS]; /* of the current items */
+    uint64_t of_items[CHUNK_ROWS]; /* the key part's value for each current item */
 };
 
 struct counted_column {

@@ -16,7 +16,7 @@ enum {
 struct filter_input {
     const struct loaded_counter *counter; /* NULL for a column */
     size_t *columns;                      /* among the item's: the column itself, or those of `of` */
-    struct text *cells;                   /* their values for the current item */
+    struct text *cells;                   /* the current item's values of `columns` */
     size_t n_columns;
     struct buffer list; /* the text of a counter's list */
 };

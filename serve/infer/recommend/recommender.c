@@ -91,7 +91,7 @@ struct job {
     struct mtps_scorer *s;
     struct recommender *r;
     const struct mtps_query *query;
-    const struct mtps_exploration *explore; /* or NULL */
+    const struct mtps_exploration *explore; /* NULL unless the list is explored */
     const struct item_index *items;
     const float *sought; /* the vector that is searched with */
     const struct asking_user *ranked_for;

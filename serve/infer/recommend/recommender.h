@@ -28,7 +28,7 @@ void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 struct list_order {
     const struct mtps_query *query;
     struct mtps_page_options page;
-    const struct mtps_related *related; /* or NULL */
+    const struct mtps_related *related; /* the items to find related ones for, or NULL */
     bool lists_candidates;              /* lists all candidates, as recommender_candidates() does */
 };
 enum status recommender_list(struct mtps_scorer *s, const struct list_order *order, struct mtps_recommendations *out,

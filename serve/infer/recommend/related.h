@@ -26,7 +26,7 @@ void related_close(struct related_items *r);
 
 struct related_request {
     const struct mtps_related *related;
-    const struct mtps_value *user; /* or NULL; the imagined user has its context */
+    const struct mtps_value *user; /* the real user, whose context the imagined one gets; or NULL */
     size_t width;                  /* of the user's row, and of the items' rows */
     struct item_source *vectors;
 };

@@ -10,7 +10,7 @@
 struct asking_user {
     /* The user of the last request: */
     struct mtps_value *row; /* [n_wide] */
-    float *vector;          /* [mtps_vector_width()], and then those of later retrieval tasks */
+    float *vector;          /* [mtps_vector_width()] the user's, and then those of later retrieval tasks */
     /* Whether the model knows the user, as data/feature/list_rules.h defines it. */
     bool is_known;
     uint64_t identity; /* a hash that differs between users, even if their vectors are equal */

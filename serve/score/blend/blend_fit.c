@@ -128,7 +128,7 @@ static bool is_sum_of_terms(const struct fitting *f, const float *named)
 
 struct targets {
     struct key_set items;
-    double *weights, total; /* [items.n], and their sum */
+    double *weights, total; /* [items.n] the targets' weights, and their sum */
 };
 
 static enum status find_targets(const struct fitting *f, const struct list_query *q, struct targets *t,
