@@ -25,7 +25,7 @@
 #include "serve/infer/include/mtps.h"
 
 enum {
-    MAX_ROWS = 64,     /* of one command, with the common ones */
+    MAX_ROWS = 64,     /* the most options of a command, with the common ones */
     FIRST_KEY = 1000,  /* argp's key of row i is its letter, or else FIRST_KEY + i */
     COMMON_GROUP = -2, /* argp lists this group after the command's own options */
     KEY_ROOM = 64      /* bytes that an assignment may need besides its value */
@@ -37,8 +37,8 @@ struct parser {
     const struct cli_option *rows[MAX_ROWS];
     bool given[MAX_ROWS];
     size_t n_rows;
-    struct argp_option table[MAX_ROWS + 2]; /* also a heading and the end */
-    const struct cli_option *open_list;     /* takes the words that come next, or NULL */
+    struct argp_option table[MAX_ROWS + 2]; /* the options for argp, plus a heading and the end mark */
+    const struct cli_option *open_list;     /* the list option that takes the next words, or NULL */
     char **words;                           /* the words that belong to no option */
     size_t n_words;
     char *text, *text_end; /* free room for assignments */

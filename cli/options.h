@@ -24,21 +24,21 @@ struct common_args {
     size_t n_sets;
     bool json;
     bool retrains; /* the options are those of one run of `mtps retrain` */
-    int verbosity; /* -q -1, -v +1 */
+    int verbosity; /* -1 for -q, and +1 for -v */
 };
 
 /* Which of the shared options a command takes. Each level includes those before it. */
 enum common_options {
-    WITH_LOG,   /* -q, -v */
-    WITH_JSON,  /* --json */
-    WITH_CONFIG /* -c, --set, --run-dir, --seed */
+    WITH_LOG,   /* adds -q and -v */
+    WITH_JSON,  /* also adds --json */
+    WITH_CONFIG /* also adds -c, --set, --run-dir and --seed */
 };
 
 /* What the functions of a command see while its command line is parsed. */
 struct cli_parser {
     void *args; /* the command's struct args */
     struct common_args *common;
-    const char *program; /* "mtps train" */
+    const char *program; /* the name in messages, such as "mtps train" */
     struct error *err;
 };
 
@@ -59,7 +59,7 @@ enum cli_type {
 };
 
 struct cli_option {
-    const char *name;  /* without dashes */
+    const char *name;  /* the long name, without dashes */
     char letter;       /* the short option, or 0 */
     const char *value; /* what the help calls the value; NULL if there is none */
     const char *help;  /* NULL hides the option */
@@ -121,7 +121,7 @@ struct cli_option {
     {"run-dir", letter, "DIR", AS_KEY("run_dir"),                                       \
      .help = "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}
 #define SERVERS_OPTION(field)                                                           \
-    {"servers", 's', "S", AS_WHOLE(field, 1, 65536 /* as cluster.servers */),           \
+    {"servers", 's', "S", AS_WHOLE(field, 1, 65536 /* the range of cluster.servers */),           \
      .help = "under mpirun: number of ranks that act as parameter servers"}
 /* clang-format on */
 
@@ -135,7 +135,7 @@ extern const int cli_precisions[2];
     "overwritten while it is in use"
 
 struct cli_syntax {
-    const struct cli_option *options; /* ends with {0}; may be NULL */
+    const struct cli_option *options; /* the command's options; ends with {0}; may be NULL */
     /* Words without an option are read after all options, wherever they stand. Each goes
      * to the first of these rows that takes it; a text that has its value takes no more. */
     const struct cli_option *words;

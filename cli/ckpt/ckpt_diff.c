@@ -13,10 +13,10 @@
 /* The comparison of two checkpoints. Results are printed as text or collected as JSON. */
 struct diff {
     struct ckpt *a, *b;
-    const char *second; /* the user's path for b */
+    const char *second; /* the path of checkpoint b, as the user typed it */
     bool json;
     struct ckpt_changes *changes; /* [tables of a] */
-    json_t *tables, *tensors;     /* NULL for text output */
+    json_t *tables, *tensors;     /* the results as JSON; NULL for text output */
     size_t n_changed;             /* tables and tensors that differ */
 };
 

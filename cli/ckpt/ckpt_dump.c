@@ -20,13 +20,13 @@ struct dumping {
     struct ckpt_table_args *args;
     bool to_folder;
     struct ckpt *ckpt;
-    struct table_model model;   /* zeroed unless ids are wanted */
+    struct table_model model;   /* the tables' model; zeroed unless ids are wanted */
     struct source_cfg searched; /* the files in which the ids are sought */
     struct sought_ids *tables;  /* [n] */
     size_t n;
     bool column_is_unnamed; /* the file of --ids has no header for its ids */
     bool lacks_pyarrow;
-    struct buffer path; /* of a file in the folder */
+    struct buffer path; /* the path of a file in the dump's folder */
 };
 
 static bool wants_ids(const struct ckpt_table_args *a)

@@ -55,7 +55,7 @@ enum { AT_ONCE = 256 }; /* keys that are looked up together, which hides the mis
 /* A table whose ids are sought. */
 struct target {
     const char *name;
-    struct id_rule rule;   /* of the dumped model */
+    struct id_rule rule;   /* how the dumped model makes keys of ids */
     struct key_set stored; /* the keys of the table's rows */
     bool *is_named;        /* [stored.n] whether the key's id has been found */
     struct keyed_ids *out;
@@ -226,7 +226,7 @@ static enum status search_rows(struct search *s, struct raw *raw, struct error *
             const size_t before = n_unnamed(s->leads[i].target);
             enum status st = before ? search_feature(s, s->leads[i], err) : ST_OK;
             s->n_sought -= before - n_unnamed(s->leads[i].target);
-            if (st != ST_DATA) TRY(st); /* training has left such a row out too */
+            if (st != ST_DATA) TRY(st); /* training has skipped a bad row too */
         }
     }
     return ST_OK;
@@ -367,7 +367,7 @@ static void search_run(struct search *s, struct ckpt *c, bool is_searched, struc
 static enum status search_origins(struct search *s, struct ckpt *c, struct error *err)
 {
     struct table_origin origin;
-    struct text_set seen = {0}; /* a source's folder may have got a later run since */
+    struct text_set seen = {0}; /* the sources visited; one's folder may hold a later run by now */
     search_run(s, c, true, &origin);
     while (first_lacking(s, NULL) && *origin.earlier) {
         struct ckpt *earlier = NULL;

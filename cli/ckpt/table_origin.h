@@ -10,7 +10,7 @@
 
 /* The direct sources of a checkpoint's rows. A path is empty if there is no such source. */
 struct table_origin {
-    char earlier[2 * PATH_MAX]; /* a checkpoint or a run directory */
+    char earlier[2 * PATH_MAX]; /* the checkpoint or run directory that the rows came from */
     char vectors[PATH_MAX];     /* the imported file or folder */
     char table[PATH_MAX];       /* the file's table, if its name does not tell it */
     bool is_import;             /* the checkpoint itself has trained nothing */

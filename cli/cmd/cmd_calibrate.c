@@ -32,7 +32,7 @@ struct args {
     struct scoring_args scoring;
     struct typed_command typed;
     const char *output;
-    const char *files[MAX_FILES]; /* in place of data.valid */
+    const char *files[MAX_FILES]; /* data files to use in place of data.valid */
     size_t n_files;
 };
 
@@ -172,7 +172,7 @@ static enum status write_checkpoint(const struct job *j, const char *from, const
     if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
     const struct ckpt_rewrite changes = {.config = config, .state = state, .n_state = n};
     if (st == ST_OK) st = ckpt_merge_with(ckpt, &changes, dir, path, err);
-    if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
+    if (st != ST_OK) rmdir(dir); /* the folder would be in the way of the next try */
     buffer_close(&files);
     mem_free(config);
     mem_free(state);
@@ -303,7 +303,7 @@ static enum status add_first_training(struct args *a, struct job *j, struct mode
     TRY(job_reset(j, ST_OK, err));
     char *checkpoint = j->leader ? holdout_counterpart(own->from) : NULL;
     enum status st = job_tell(j, &checkpoint, err);
-    job_log_level(j, LOG_ERROR); /* it would repeat the warnings of the run's own model */
+    job_log_level(j, LOG_ERROR); /* a second calibration would repeat the first one's warnings */
     if (st == ST_OK && checkpoint) st = calibrate_counterpart(a, j, checkpoint, m, err);
     job_log_level(j, LOG_WARN);
     mem_free(checkpoint);

@@ -351,7 +351,7 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     TRY(open_newest(request->run_dir, &c, err));
     enum status st = ckpt_read_state(c, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);
-    f->is_counted = f->done.mark == f->record; /* or a later erasure has come */
+    f->is_counted = f->done.mark == f->record; /* false if a later erasure has come */
     ckpt_close(c);
     return st;
 }

@@ -18,7 +18,7 @@
 #include "common/store/run_dir.h"
 #include "common/store/run_log.h"
 
-enum { TAIL_BYTES = 256 * 1024 }; /* read from the end of each log */
+enum { TAIL_BYTES = 256 * 1024 }; /* how much is read from the end of each log */
 
 struct args {
     struct common_args common;

@@ -117,7 +117,7 @@ enum status halving_begin(struct compare *c, size_t round, struct error *err)
         struct compare_run *r = &c->runs[i];
         if (r->state != RUN_WAITING && r->state != RUN_PAUSED) continue;
         const char *result = compare_run_file(c, r, RUN_RESULT);
-        if (result && file_exists(result)) continue; /* only its evaluation is missing */
+        if (result && file_exists(result)) continue; /* the run lacks only its evaluation */
         r->until = round < HALVING_ROUNDS ? round_step(&c->cells[r->cell], round) : 0;
         r->state = r->until && has_reached(r, r->until) ? RUN_PAUSED : RUN_WAITING;
     }
@@ -223,7 +223,7 @@ size_t halving_best(const struct compare *c)
     size_t best = 0;
     double most = -INFINITY;
     for (size_t i = 0; i < c->n_cells; i++) {
-        double score = 0; /* NaN when a run is not done */
+        double score = 0; /* the cell's score over all seeds; NaN if a run is not done */
         for (size_t k = 0; k < c->n_seeds; k++)
             score += tasks_score(&c->cells[i], c->runs[i * c->n_seeds + k].metrics[ON_VALID]);
         if (!(score > most)) continue;

@@ -8,8 +8,8 @@
 
 /* The measured memory of a comparison's runs and of the machine, in bytes. */
 struct runs_memory {
-    uint64_t at_start, free;  /* available before the first run (0: unknown), and now */
-    uint64_t working, paused; /* held by the runs now */
+    uint64_t at_start, free;  /* memory available before the first run (0: unknown), and now */
+    uint64_t working, paused; /* memory that the working and the paused runs hold now */
     uint64_t largest;         /* the most that any run has held so far */
 };
 

@@ -33,7 +33,7 @@ static enum status derive(struct planner *p, const struct compare_start *start, 
 {
     struct key_changes typed = {.arena = p->c->arena, .failed = start->keys.failed};
     struct common_args args = {.config = cell->file, .verbosity = p->c->args->log_level < LOG_INFO ? -1 : 0};
-    key_changes_put(&typed, "follow.publish", "null"); /* as in every trial, so that no warning says so */
+    key_changes_put(&typed, "follow.publish", "null"); /* no trial publishes; this avoids the warning */
     key_changes_add(&typed, cell->sets, cell->n_sets);
     key_changes_add(&typed, start->keys.v, start->keys.n);
     TRY(key_changes_use(&typed, &args, p->err));
@@ -140,7 +140,7 @@ enum status starts_open(struct planner *p, struct settings **out)
 /* ---- trying a start ---- */
 
 struct trial {
-    uint64_t n_tested; /* rows */
+    uint64_t n_tested; /* the number of rows tested */
     struct length decided;
 };
 

@@ -8,7 +8,7 @@
 struct compare_start {
     const char *label;
     struct next_run next;
-    struct key_changes keys; /* beyond those of all starts */
+    struct key_changes keys; /* the settings that only this start changes */
 };
 
 /* Chooses the test rows, and gives the settings of the first start (settings_destroy). */

@@ -13,9 +13,9 @@
 struct task_verdict {
     const char *task, *metric;
     struct cell_metric *cells; /* [n_cells] */
-    bool *worse;               /* [n_cells] significantly worse than the best */
+    bool *worse;               /* [n_cells] the cell is significantly worse than the best */
     size_t best;               /* the first cell with the best mean */
-    size_t n_rivals;           /* other models that have this metric */
+    size_t n_rivals;           /* rivals that are worse than the best; at most n_rivals */
     size_t n_worse;            /* at most n_rivals */
 };
 

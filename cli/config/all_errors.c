@@ -20,7 +20,7 @@
 struct error_search {
     const struct settings *s;
     struct problems problems;
-    struct raw_columns columns; /* of data.train; none if they are unknown */
+    struct raw_columns columns; /* the columns of data.train; none if they are unknown */
     size_t n_absent;            /* columns that the configuration names and the data lack */
     bool follows[PROBLEMS_MAX]; /* the error only follows from a misspelt column */
     bool has_bad_filter;        /* data.train.where has an error */
@@ -154,7 +154,7 @@ static enum status check_feature(struct error_search *x, const struct feature_cf
 
 static enum status check_task(struct error_search *x, const struct task_cfg *t)
 {
-    /* If one of these keys is misspelt, the label is wrongly the task's name. */
+    /* If `label` or `retrieve` is misspelt, the label wrongly defaults to the task's name. */
     if (!is_spoilt(x, "tasks", t->name, "label") && !is_spoilt(x, "tasks", t->name, "retrieve"))
         TRY(check_expression(x, &t->label));
     if (t->label.text && !strcmp(t->label.text, t->name)) excuse_references(x, CAUSE_UNKNOWN_TASK, t->name);
@@ -174,7 +174,7 @@ static enum status check_filters(struct error_search *x)
     double share;
     bool percent;
     if (d->holdout.text && !number_share(d->holdout.text, &share, &percent)) TRY(check_expression(x, &d->holdout));
-    /* Other files may have other columns. */
+    /* Test files that are not the training files may have other columns. */
     bool has_own_files = !d->eval.files.n || !d->train.files.n || strcmp(d->eval.files.v[0], d->train.files.v[0]) != 0;
     TRY((has_own_files ? check_syntax : check_expression)(x, &d->eval.where));
     TRY((d->valid.source.files.n ? check_syntax : check_expression)(x, &d->valid.where));
@@ -187,7 +187,7 @@ static enum status check_counter(struct error_search *x, const struct counter_cf
     const struct text_cfg *texts[] = {&c->where, &c->sum, &c->mean, &c->value, &c->once_per, NULL};
     for (size_t i = 0; i < x->columns.n; i++)
         if (x->columns.owner[i] != COLUMN_OF_COUNTER && !strcmp(x->columns.names[i], c->name))
-            return ST_OK; /* the files bring its values */
+            return ST_OK; /* the data files have a column for this counter */
     for (size_t i = 0; texts[i]; i++) TRY(check_expression(x, texts[i]));
     for (size_t i = 0; i < c->of.n; i++)
         TRY(check_expression(x, &(struct text_cfg){c->of.v[i], c->of.at, c->where.values}));

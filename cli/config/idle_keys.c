@@ -120,7 +120,7 @@ void idle_keys_warn_in_retraining(const struct common_args *args)
 {
     struct arena a = {0};
     struct assignment set;
-    struct error ignored; /* loading has reported it */
+    struct error ignored; /* loading the configuration has reported any error */
     for (size_t i = 0; i < args->n_sets && launcher_rank() == 0; i++)
         if (set_parse(&a, args->sets[i], &set, &ignored) == ST_OK) warn_if_replaced(&a, set.key, set.value);
     arena_close(&a);

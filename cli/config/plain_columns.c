@@ -93,7 +93,7 @@ static bool is_doubtful_id(const struct guess_column *c)
     const unsigned hints = guess_hints(c->name);
     const bool has_numbers = 4 * (p->numbers - p->zero_led + p->signed_numbers) > p->values;
     if (hints & HINT_KEY) return false;
-    /* A score may be empty or 0 until it goes live. */
+    /* An empty or constant column may be a score that is not live yet. */
     if (!p->present || (has_numbers && p->tally.n == 1)) return true;
     if (has_numbers && p->whole < p->numbers && !(hints & HINT_ID)) return true;
     uint64_t rows_of_value = 2;
@@ -108,7 +108,7 @@ static char possible_separator(const struct guess_column *c)
     for (size_t i = 0; i < LIST_SEPARATORS && !c->time && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
         const struct list_profile *l = &c->profile->lists[i];
         const char separator = list_separators[i];
-        if (10 * l->plain < 9 * l->pieces) continue; /* such as the interval (0,10] */
+        if (10 * l->plain < 9 * l->pieces) continue; /* the pieces are no plain items, as in the interval (0,10] */
         bool has_items = separator == ' ' ? guess_few(l->pieces - l->digits, l->pieces)
                                           : separator == '|' || (separator != '#' && 2 * l->spaced < l->rows);
         if (has_items && 20 * l->rows > c->profile->present) return separator;

@@ -23,7 +23,7 @@ enum plain_kind {
 /* How a plain column is read, and why. The guess owns the texts. */
 struct plain_reading {
     enum plain_kind kind; /* how a feature's column is read */
-    const char *keys;     /* a mapping, as flow text */
+    const char *keys;     /* the settings for the column, as a YAML flow mapping */
     const char *reason;
     const char *warning; /* or NULL; all doubtful ids share one warning */
 };

@@ -146,7 +146,7 @@ enum status train_check_interactions(const struct schema *schema, struct error *
     if (!written || preset_lacks_interactions(&schema->settings->model)) return ST_OK;
     for (size_t i = 0; i < written->n; i++) {
         const char *name = written->items[i]->text;
-        /* Patterns and ranges are no names. */
+        /* Skips patterns and ranges, which are not the names of single features. */
         if (!name || strpbrk(name, "*?[{") || strstr(name, "..")) continue;
         if (is_column_or_feature(schema, name)) continue;
         const char *intended = intended_feature(schema, written, name);

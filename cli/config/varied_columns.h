@@ -13,7 +13,7 @@ enum { VARIED_MOST_COLUMNS = 6 };
 
 struct varied_columns {
     const char *names[VARIED_MOST_COLUMNS]; /* [n] borrowed; the most varied comes first */
-    size_t n;                               /* 0 if the rows are so alike that the share would be far off */
+    size_t n; /* 0 if the rows are too alike for a split by these columns to get its share */
 };
 
 /* Chooses the columns to hash among `columns`, which are those of data.train. */

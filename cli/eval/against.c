@@ -135,7 +135,7 @@ static enum status check_times(const struct side *s, const char *whose, struct e
     const struct test_counts *rows = &s->outcomes.rows;
     if (!rows->all) return error_set(err, ST_DATA, "%s: there are no rows to test on", s->spec.what);
     const bool may_know_outcomes = s->spec.as_requests && is_covered(s);
-    /* A random split has such rows too, so they are not refused. */
+    /* Test rows that are older than training rows get only a warning, since a random split has them too. */
     if (!may_know_outcomes && (double)rows->early > MOST_COVERED * (double)rows->all)
         log_line(LOG_WARN, "eval",
                  "%s: %zu of %zu rows are no later than the %s model's newest training row, "

@@ -9,9 +9,9 @@
 #include "worker/judge/judge.h"
 
 struct task_finding {
-    char metric[48];               /* "": the task was not measured */
+    char metric[48];               /* the metric's name; "" if the task was not measured */
     bool has_served;               /* the served model has the task; a new one is compared with a constant */
-    struct task_evidence evidence; /* of both models as they are served */
+    struct task_evidence evidence; /* the results of both models, as they are served */
     struct label_signal signal;    /* the label signal, with the models as they are served */
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;

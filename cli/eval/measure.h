@@ -10,7 +10,7 @@ struct measure_spec {
     struct dataset *data;      /* the session's train, valid or eval */
     const char *name;          /* "train", "valid" or "eval" */
     const char *what;          /* names the rows in warnings */
-    const char *checkpoint;    /* of the model; only the leader needs it */
+    const char *checkpoint;    /* the model's checkpoint; only the leader needs it */
     uint64_t step;             /* the step of `checkpoint` */
     const struct text_cfg *by; /* also measures each value of this expression; or NULL */
     bool uncalibrated;

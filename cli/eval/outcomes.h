@@ -68,12 +68,12 @@ void outcomes_close(struct row_outcomes *o);
 
 struct user_outcomes {
     struct user_outcome {
-        uint64_t user; /* a hash */
+        uint64_t user; /* the hash of the user's id */
         size_t hits, targets;
         size_t old_hits, old_targets; /* without the new items, in the lists and the targets */
-    } * v;                            /* [n] sorted by user */
+    } * v;                            /* [n] the outcomes, sorted by user */
     size_t n;
-    const struct item_index *items; /* the model's */
+    const struct item_index *items; /* the model's index of items */
 };
 
 struct lists_test {

@@ -10,7 +10,7 @@
 struct paired_task {
     /* Both models' outcomes on the same rows. `served` is NULL for a new task. */
     const struct row_outcomes *candidate, *served;
-    size_t in_candidate, in_served; /* the task's index */
+    size_t in_candidate, in_served; /* the task's index in each model */
     const struct factors *candidate_factors, *served_factors;
 };
 

@@ -29,9 +29,9 @@ void shell_put_typed(struct buffer *b, const struct typed_command *c, const char
     for (int i = 1; i < c->argc; i++) {
         const char *word = c->argv[i];
         if (old && word + strlen(word) == old + strlen(old)) {
-            buffer_printf(b, " %.*s", (int)(old - word), word); /* such as --ckpt= */
+            buffer_printf(b, " %.*s", (int)(old - word), word); /* keeps a prefix such as --ckpt= */
             shell_quote(b, replacement);
-        } else if (strcmp(word, "--") != 0) { /* options may follow */
+        } else if (strcmp(word, "--") != 0) { /* drops "--", since options may be appended */
             shell_put_word(b, word);
         }
     }

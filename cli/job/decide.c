@@ -44,7 +44,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     const char *resume = start->resume;
     enum status st = ST_OK;
     if (!resume && s->hot_start.from) st = vector_start_find(s, start->checks_hashes, &start->hot, err);
-    if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without it */
+    if (st != ST_OK) hot_start_close(&start->hot); /* a preview may go on without the hot start */
     TRY(st);
     if (start->run_resumes) TRY(holdout_start_like_run(start->run->run_dir, &start->hot, err));
     if (!resume && !start->run && !start->is_pretraining) TRY(from_rows_settle_streams(s, true, err));

@@ -30,12 +30,12 @@ struct run_start {
     const char *erasures_from;
     double known_until;
     const char *published_in; /* a folder of versions whose erasures the run keeps too; NULL: that of follow.publish */
-    bool awaits_old_rows;     /* as in struct carried */
+    bool awaits_old_rows;     /* later runs will have more old rows of erased ids (struct carried) */
     bool is_pretraining;      /* no list of old rows has a pretraining's rows */
     /* Options of `mtps retrain` for the counted files (worker/counters/counted_files.h). `keeps_settings` is set at
      * the leader. */
     bool lists_counted_files, keeps_settings;
-    struct stale_check stale; /* applies if the run has finished */
+    struct stale_check stale; /* the check for changed inputs, if the run has finished */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* the opened checkpoint at `resume`; on workers */

@@ -21,7 +21,7 @@ struct comparison {
     bool may_read_any_join;
     struct buffer shown;
     size_t n_edits;
-    struct arena arena; /* of the lines */
+    struct arena arena; /* owns old_lines and new_lines */
 };
 
 /* ---- what the model reads ---- */

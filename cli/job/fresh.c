@@ -87,7 +87,7 @@ static enum status check_followed(const struct settings *s, const char *replay, 
 
 enum status fresh_check_followed(struct job *j, const char *replay, struct error *err)
 {
-    job_log_level(j, LOG_ERROR); /* the job repeats all of this */
+    job_log_level(j, LOG_ERROR); /* the job itself will log the same lines */
     enum status st = check_followed(j->settings, replay, err);
     job_log_level(j, (enum log_level)j->settings->log.level);
     return st;

@@ -131,7 +131,7 @@ void holdout_warn_of_shape(const struct settings *s)
     struct settings *then = stored_settings(s);
     if (!then) return;
     struct run_shape measured = shape_of(then);
-    measured.lanes = s->train.lanes; /* they change the bits, but not the quality */
+    measured.lanes = s->train.lanes; /* lanes change the bits, but not the quality */
     if (!shape_equal(measured, shape_of(s)))
         log_line(LOG_WARN, "train",
                  "data.holdout: the metrics are from a training with %s, and the run now has %s; "
@@ -207,7 +207,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     bool is_same = false;
     if (is_finished) TRY(give_same_result(then, s->holdout, &is_same, err));
     if (is_same) {
-        /* While the run has no checkpoint, only the first training's notices that the data have changed. */
+        /* While the run has no checkpoint, the first training is resumed, since only that notices if the data have
+         * changed. */
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }

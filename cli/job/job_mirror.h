@@ -6,7 +6,7 @@
 #include "common/store/mirror/mirror.h"
 
 struct job_mirror_spec {
-    const struct lock *lock; /* of the run directory */
+    const struct lock *lock; /* the lock on the run directory */
     enum resume_mode resume;
     bool is_restart; /* mtps launch has restarted the job */
 };

@@ -99,7 +99,7 @@ static enum status set_lowered(struct job *j, struct run_shape shape, const char
 static void warn_of_missed_batch(const struct job *j)
 {
     const struct settings *s = j->settings;
-    if (s->made_of) return; /* a pretraining has other keys */
+    if (s->made_of) return; /* a pretraining has other settings for its batch */
     struct large_batch b = large_batch_missed(s, session_shape_facts(j->session, s));
     if (b.batch) {
         log_line(LOG_WARN, "train",

@@ -210,7 +210,7 @@ static void log_hosts(const struct job *j)
                      "the job with %s",
                      transport_host(j->net, r), j->resources[r].withheld,
                      launcher_kind() == LAUNCHER_SRUN ? "srun --cpu-bind=none" : "mpirun --bind-to none");
-        else if (busy + (busy > 1) < j->resources[r].cores) /* an odd core is no fault */
+        else if (busy + (busy > 1) < j->resources[r].cores) /* one core left over is no fault */
             log_line(LOG_WARN, "job", "%s: %u of %u cores are idle; start a worker and a server on each host",
                      transport_host(j->net, r), j->resources[r].cores - busy, j->resources[r].cores);
     }
@@ -240,7 +240,7 @@ static void log_ranks(const struct job *j)
 void layout_log(const struct job *j, const struct session_spec *spec)
 {
     bool trains = spec->uses & SESSION_TRAIN;
-    bool is_run = spec->carried || spec->columns; /* scoring may read training rows too */
+    bool is_run = spec->carried || spec->columns; /* a training run, not a scoring of training rows */
     char ranks[160];
     if (!j->leader || !j->threads) return; /* a job without threads only decides */
     if (!trains) log_ranks(j);

@@ -137,7 +137,7 @@ static enum status lend(struct job *j, size_t n_servers, int *host, int *keeper,
     }
     sleepers_begin(j->net, keeper);
     if (lend_sleeps(j)) return ST_OK;
-    binding_move_threads(&cores); /* may_use() has tried them */
+    binding_move_threads(&cores); /* may_use() has checked that these cores are allowed */
     announce(j);
     return job_agree(j, assign_roles(j, host, keeper, err), "roles", err);
 }
@@ -166,7 +166,7 @@ enum status lend_sleep(struct job *j, int *code, struct error *err)
 {
     /* A worker acts on a signal even while the job prepares its data. */
     const pid_t worker = (pid_t)transport_pid(j->net, layout_first_on_host(j->net, transport_rank(j->net)));
-    assert(worker > 0); /* its cores were read */
+    assert(worker > 0); /* the worker is known, since its cores were read */
     for (uint32_t before = 0; lend_sleeps(j);) {
         const uint32_t requests = signals_take();
         if (requests & WIRE_CHECKPOINT) kill(worker, SIGUSR1);

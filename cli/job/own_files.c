@@ -16,7 +16,7 @@ enum { MOST_GUESSES = 16 };
 
 /* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
 enum attempt {
-    WITHOUT_LIKELY, /* unrecorded training files, and files that cannot be read */
+    WITHOUT_LIKELY, /* leaves out unrecorded training files, and files that cannot be read */
     WITHOUT_NONE,   /* no file: one without rows is the run's own, although the record lacks it */
     WITHOUT_FOUND,  /* the new files that the digest has confirmed */
     NO_ATTEMPT

@@ -142,7 +142,7 @@ static void write_page(const struct training_options *a, const char *run_dir)
         return;
     else if (!a->json && terminal_is_watched(STDOUT_FILENO))
         printf("report        %s\n", page);
-    else /* programs know the lines of stdout */
+    else /* stdout gets no new line, since programs parse it */
         log_line(LOG_INFO, "report", "the report is %s", page);
 }
 
@@ -160,7 +160,7 @@ static void record_end(const struct job *j, struct place *p, enum status st, str
 void place_leave(const struct training_options *a, const struct job *j, struct place *p, enum status st,
                  const struct error *err)
 {
-    if (!j->settings) return; /* they could not be loaded, so nothing has begun */
+    if (!j->settings) return; /* the settings could not be loaded, so nothing has begun */
     publisher_close(p->publisher);
     mirror_close(p->mirror);
     if (st != ST_OK) record_end(j, p, st, *err);

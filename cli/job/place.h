@@ -23,7 +23,7 @@ struct place {
     struct error refusal_error;
     const struct job *job;           /* set from place_open() on */
     json_t *held_out;                /* the result of the first training of data.holdout */
-    struct settings *stage_settings; /* of a job that follows a log, or NULL; the caller destroys them */
+    struct settings *stage_settings; /* the settings of a followed job's stage, or NULL; the caller destroys them */
 };
 
 /* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.

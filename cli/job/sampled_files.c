@@ -21,7 +21,7 @@ struct comparison {
     /* The folder of the last file, and whether it has a new time. */
     char folder[PATH_MAX];
     bool is_folder_new;
-    struct file_index index; /* of the whole record */
+    struct file_index index; /* an index of all recorded files */
     struct arena arena;
 };
 

@@ -55,7 +55,8 @@ static enum status add_keys_of_run(const char *config, const char *run, struct k
     char home[PATH_MAX];
     struct settings *stored;
     TRY(run_home_of_checkpoint(run, home, err));
-    if (settings_load(config, NULL, 0, &stored, &(struct error){0}) != ST_OK) return ST_OK; /* --set may mend it */
+    if (settings_load(config, NULL, 0, &stored, &(struct error){0}) != ST_OK)
+        return ST_OK; /* --set may mend a file that does not load */
     if (!file_is_same(home, ".")) stored_keys_anchor_sources(stored, home, keys);
     if (!stored->publish.with_counters && stored_config_has_old_counters(run))
         key_changes_put_text(keys, "publish.with_counters", "always");
@@ -174,8 +175,8 @@ enum status stored_config_unpublish(struct common_args *args, struct arena *aren
 {
     struct key_changes keys = {.arena = arena};
     struct settings *file = NULL, *wanted = NULL;
-    struct error why;   /* the command's own loading reports it */
-    struct stat status; /* a pipe can be read only once */
+    struct error why;   /* ignored: the command's own loading reports errors */
+    struct stat status; /* to recognise a pipe, which can be read only once */
     enum status st = ST_OK;
     if (!args->config || !key_changes_typed(args, "run_dir") || stat(args->config, &status) != 0 ||
         !S_ISREG(status.st_mode))

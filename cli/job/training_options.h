@@ -17,7 +17,7 @@ struct training_options {
     const char *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
     const char *replay;
     uint64_t until;           /* the step to stop at; 0: the end */
-    uint64_t pause_fd;        /* 0: none */
+    uint64_t pause_fd;        /* the descriptor through which `mtps compare` pauses the run; 0: none */
     bool is_earlier;          /* a training before the run's own: it neither prints nor publishes */
     struct run_sequel sequel; /* follows the run's own training, which then prints no result */
     /* A hook that may call a new run off once its rows are chosen, or NULL. Collective. */

@@ -48,7 +48,7 @@ static enum status check_sources(const struct data_cfg *data, struct error *err)
 
 /* What the configuration says about the servers. */
 struct servers {
-    size_t n; /* at least 1 */
+    size_t n; /* the number of servers; at least 1 */
     bool names_hosts;
 };
 
@@ -57,7 +57,7 @@ static enum status read_config(const struct common_args *c, struct servers *out,
     struct stat file;
     struct settings *s;
     *out = (struct servers){.n = 1};
-    if (!c->config) return ST_OK; /* the ranks say so */
+    if (!c->config) return ST_OK; /* the ranks report the missing configuration */
     if (!stat(c->config, &file) && S_ISFIFO(file.st_mode)) return refuse_pipe("the configuration", err);
     TRY(settings_load(c->config, c->sets, c->n_sets, &s, err));
     if (s->cluster.servers) out->n = s->cluster.servers;

@@ -28,16 +28,16 @@
 #include "common/store/journal.h"
 #include "common/store/run_dir.h"
 
-static const double EXIT_WAIT_S = 4;     /* for mpirun, after the job has reported a failure */
-static const double STOP_REPEAT_S = 2;   /* a stop request is lost if mpirun is not ready */
-static const double SECOND_SIGINT_S = 2; /* an earlier second Ctrl-C is ignored */
+static const double EXIT_WAIT_S = 4;     /* the wait for mpirun to exit after the job has reported a failure */
+static const double STOP_REPEAT_S = 2;   /* a stop request is repeated so often, as mpirun may not be ready */
+static const double SECOND_SIGINT_S = 2; /* a second Ctrl-C within this time is ignored */
 static const double BEGIN_WAIT_S = 5;    /* a stop request waits so long for the job to begin */
 enum { POLL_MS = 100, IDLE_POLL_MS = 500, LOCAL_POLL_MS = 20 };
 
 /* ---- signals ---- */
 
 static volatile sig_atomic_t stop_requested, checkpoint_requested, kill_requested;
-static volatile sig_atomic_t host_lost; /* in the current attempt */
+static volatile sig_atomic_t host_lost; /* a host was lost in the current attempt */
 static volatile double stopped_at;
 
 static void on_signal(int sig)

@@ -23,8 +23,8 @@ struct attempt {
     const char *run_dir;       /* its status.json has the job's progress and outcome */
     double deadline_s;         /* cluster.deadline */
     bool dry_run;              /* the job writes no status */
-    struct long_wait *storage; /* renewed while the run directory does not block us */
-    struct host_watch *watch;  /* may have the job stopped */
+    struct long_wait *storage; /* detects a hung run directory; renewed while that answers */
+    struct host_watch *watch;  /* watches the hosts, and may have the job stopped */
     /* If this is not 0, the job may fail after its training is done, and this exit code is a result and
      * no failure. */
     int verdict_code;

@@ -45,8 +45,8 @@ struct args {
     struct common_args common;
     const char *hosts;
     size_t use, per_host, retries, wait;
-    size_t restart_wait; /* 0: as `wait` */
-    size_t local;        /* ranks; 0 without --local */
+    size_t restart_wait; /* replaces `wait` for a restart, unless it is 0 */
+    size_t local;        /* the number of ranks on this host; 0 without --local */
     bool print_mpirun, sshd;
 };
 
@@ -97,7 +97,7 @@ struct launch {
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
     struct train_flags train;
-    struct retrain_config retrain; /* zeroed for `train` */
+    struct retrain_config retrain; /* the configuration of `retrain`; zeroed for `train` */
     /* The job's folder and its run directory. For `retrain`, they are the folder of --runs and its link to the
      * current run. */
     const char *folder, *run_dir;

@@ -118,7 +118,7 @@ int daemon_guard_run(char **argv)
     daemon_guard_adopt_orphans();
     /* The connection that started the guard may break before the job ends. */
     signal(SIGHUP, SIG_IGN);
-    /* Slurm sends these to the guard as it does to any task. */
+    /* Slurm sends the signals of these sets to the guard, as it does to any task. */
     sigset_t own, inherited;
     sigemptyset(&inherited);
     sigaddset(&inherited, SIGTERM);

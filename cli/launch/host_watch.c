@@ -17,7 +17,7 @@
 
 enum { NAP_MS = 100 };
 static const double LOOK_S = 1, LOGIN_S = 15;
-static const double REFUSED_PAUSE_S = 900; /* sites ban clients for refused keys */
+static const double REFUSED_PAUSE_S = 900; /* the pause after a host refuses our key, lest the site ban us */
 /* The first start also prepares the data, which a restart finds in the cache. */
 static const double LONGEST_FIRST_START_S = 60;
 
@@ -126,7 +126,7 @@ static void note_losses(struct host_watch *w, double now)
             join_note_lost(&k->record, now);
         join_note_probe(&k->record, false, now);
         k->is_newcomer = false;
-        k->is_explained = true; /* by the caller */
+        k->is_explained = true; /* the caller says why the host was lost */
         if (i < h->n && h->v[i].refuses) k->refused_until = now + REFUSED_PAUSE_S;
     }
 }

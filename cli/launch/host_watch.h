@@ -9,14 +9,14 @@
 #include "cli/launch/hosts.h"
 #include "cli/launch/mpirun.h"
 
-struct host_watch_spec { /* all borrowed */
+struct host_watch_spec { /* all pointers are borrowed */
     struct hosts *hosts; /* the watching thread owns them while it runs */
     const char *list;    /* the value of --hosts, or NULL */
-    size_t most;         /* --use */
+    size_t most;         /* the most hosts to use (--use) */
     const struct mpirun *mpirun;
     const char *run_dir;
     size_t lanes;   /* the lanes, if the configuration names them; else 0 */
-    uint64_t until; /* --until, or 0 */
+    uint64_t until; /* the step to stop at (--until), or 0 */
 };
 
 struct host_watch;

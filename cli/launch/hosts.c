@@ -38,7 +38,7 @@ static bool is_host_name(const char *s, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         if (!isalnum((unsigned char)s[i]) && !strchr("._-@+%", s[i])) return false;
-    return n && s[0] != '-' && s[0] != '+'; /* ssh and mpirun give these a meaning */
+    return n && s[0] != '-' && s[0] != '+'; /* ssh and mpirun give a leading - or + a meaning */
 }
 
 /* Adds the host of a word such as "node1" or "node1:4". */

@@ -19,8 +19,8 @@ struct host {
 struct hosts {
     struct host *v;
     size_t n, capacity;
-    bool remote;            /* probe_hosts() has found one that is not this host */
-    double slowest_login_s; /* of all probes that have succeeded */
+    bool remote;            /* probe_hosts() has found a host other than this one */
+    double slowest_login_s; /* the longest login time among the successful probes */
 };
 
 /* Reads the hosts from `list`, which is host names, or a file of them, separated by commas, spaces or line ends.

@@ -11,7 +11,7 @@ struct host_record {
     bool is_used;     /* the job uses the host, or has chosen it for its next attempt */
     bool answers;     /* the host is not used, and its last probe has succeeded */
     double since;     /* when the host was taken in, or began to answer */
-    double probed_at; /* the last time */
+    double probed_at; /* when the host was last probed */
     size_t silences;  /* probes that have failed in a row */
     size_t losses;    /* times that the host has left the job; an hour of work clears them */
 };
@@ -31,7 +31,7 @@ bool join_is_steady(const struct host_record *h, double restart_s);
 
 struct job_pace {
     size_t hosts, workers;
-    size_t lanes;     /* 0: unknown */
+    size_t lanes;     /* the equal parts of the job's batch; 0: unknown */
     double busy;      /* the share of its time in which the busiest worker computes */
     double left_s;    /* the training time that is left, at the present speed */
     double restart_s; /* the time to save, stop, start and load */

@@ -209,7 +209,7 @@ static void ask_for_shell_options(const struct mpirun *m, struct mpirun_login *o
     const char *value = n > 0 ? strstr(text, key) : NULL;
     if (!value) return;
     value += strlen(key);
-    bool is_quoted = *value == '"'; /* as is any value with a colon */
+    bool is_quoted = *value == '"'; /* Open MPI quotes any value with a colon */
     value += is_quoted;
     snprintf(out->shell_options, sizeof out->shell_options, "%.*s", (int)strcspn(value, is_quoted ? "\"\n" : "\n"),
              value);
@@ -270,7 +270,7 @@ static void match_probed_logins(const char *n_ranks)
  * fallback where shared memory is short, as in a container. */
 static void close_ports_of_ranks(size_t n_ranks)
 {
-    enum { BYTES_PER_RANK = 16 << 20 }; /* in Open MPI 5; version 4 takes less */
+    enum { BYTES_PER_RANK = 16 << 20 }; /* the shared memory of a rank in Open MPI 5; version 4 takes less */
     struct statvfs shared;
     if (access("/dev/shm", W_OK) == 0 && statvfs("/dev/shm", &shared) == 0 &&
         shared.f_bavail * shared.f_frsize / BYTES_PER_RANK >= n_ranks)
@@ -313,7 +313,7 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
 {
     const struct open_mpi_names *names = m->kind == LAUNCHER_OPEN_MPI_5 ? &open_mpi_5 : &open_mpi_4;
     ADD(line, "--bind-to", "none", "--oversubscribe");
-    setenv(names->binding, "none", 1); /* tells the ranks, too */
+    setenv(names->binding, "none", 1); /* the ranks see this variable too */
     ignore_default_mapping();
     /* The default packing of host names fails on long ones and on characters such as _.
      * It packs the name of this host too, even if there is no other. */

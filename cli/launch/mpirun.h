@@ -28,7 +28,7 @@ struct mpirun_job {
     const char *hosts; /* such as "a:2,b:2"; NULL: this host, with any number of ranks */
     bool remote;       /* some host is another than this one */
     size_t n_ranks;
-    char **command;  /* of a rank; ends with NULL */
+    char **command;  /* the command line of a rank; ends with NULL */
     int out, errors; /* descriptors for stdout and stderr; 0: our own */
 };
 
@@ -61,7 +61,7 @@ const char *mpirun_remote_shell(void);
 /* What Open MPI needs to start on another host. Each text is empty if it is unknown. */
 struct mpirun_login {
     char daemon[PATH_MAX];
-    char shell_options[1024]; /* which mpirun adds to those of the remote shell */
+    char shell_options[1024]; /* the options that mpirun adds to those of the remote shell */
 };
 /* Finds what Open MPI needs to log in. This may run ompi_info, which knows the files of parameters. */
 void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out);

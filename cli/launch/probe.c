@@ -35,13 +35,13 @@ struct stream {
     int fd;                      /* a pipe, while the probe runs */
     char line[HOST_REASON_SIZE]; /* the incomplete current line, of n bytes */
     size_t n;
-    char said[HOST_REASON_SIZE];    /* the last line that may be a reason */
+    char said[HOST_REASON_SIZE];    /* the last line of output that may explain a failure */
     char closing[HOST_REASON_SIZE]; /* ssh's line about the end of the connection */
     bool has_greeting;
 };
 
 struct probe {
-    pid_t pid; /* 0 while none runs */
+    pid_t pid; /* the probe's process; 0 while none runs */
     struct stream output, errors;
     double started_at, next_at;
     int tries;
@@ -62,7 +62,7 @@ static int check_writable(const char *marker)
 {
     char folder[MARKER_SIZE];
     const char *slash = strrchr(marker, '/');
-    if (!slash || slash == marker) return 0; /* launch could not write there either */
+    if (!slash || slash == marker) return 0; /* without a folder, launch could not write a marker either */
     snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
     if (access(folder, W_OK) == 0) return 0;
     fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));
@@ -231,7 +231,7 @@ static void give_up(const struct round *r, struct host *host, struct probe *p)
     kill(-p->pid, SIGKILL);
     child_wait(p->pid);
     close_streams(p);
-    if (*host->reason) return; /* that of an earlier try says more */
+    if (*host->reason) return; /* the reason from an earlier try says more */
     snprintf(host->reason, sizeof host->reason, "it did not answer within %.0f s%s%.200s", clock_seconds() - r->start,
              *p->errors.said ? "; its last message was: " : "", p->errors.said);
 }
@@ -241,7 +241,7 @@ static void give_up(const struct round *r, struct host *host, struct probe *p)
 struct tally {
     size_t ready, awaited;
     double limit_s;                   /* the longest time limit among the awaited hosts */
-    const struct host *first_awaited; /* NULL if only spares are */
+    const struct host *first_awaited; /* the first host waited for; NULL if only spares are awaited */
 };
 
 static struct tally advance_all(struct round *r)

@@ -15,7 +15,7 @@
 struct probe_spec {
     const struct mpirun *mpirun;
     const char *run_dir;
-    struct long_wait *storage; /* renewed while the run directory does not block us */
+    struct long_wait *storage; /* detects a hung run directory; renewed while that answers */
     size_t wanted;             /* so many hosts are enough; the others are spares */
     double limit_s;            /* how long a host may take to answer */
     /* The seconds for which the hosts that were reachable before are awaited, and tried again if they fail. */

@@ -19,7 +19,7 @@
 /* A rank's message on the pipe. A write of this size is atomic. */
 struct report {
     pid_t pid;
-    int code; /* -1: the rank has begun */
+    int code; /* the rank's exit code; -1: the rank has just begun */
 };
 
 enum status rank_watch_open(struct rank_watch *w, struct error *err)
@@ -68,7 +68,7 @@ void rank_watch_close(struct rank_watch *w)
 
 /* ---- in a rank ---- */
 
-static int to_watcher = -1; /* it stays open until the process ends */
+static int to_watcher = -1; /* the pipe to the watcher; open until the process ends */
 
 static bool tell(int code)
 {

@@ -43,14 +43,14 @@ void remote_shell_text(char text[REMOTE_SHELL_SIZE])
     static const char ssh[] = "ssh -x -oBatchMode=yes -oServerAliveInterval=5 -oServerAliveCountMax=3";
     const char *own = mpirun_remote_shell();
     snprintf(text, REMOTE_SHELL_SIZE, "%s", own ? own : remote_shell_is_srun() ? srun : ssh);
-    text[strcspn(text, ":")] = '\0'; /* without the later alternatives */
+    text[strcspn(text, ":")] = '\0'; /* keeps only the first of several alternative shells */
 }
 
 const char *remote_shell_library_path(void)
 {
     const char *path = getenv("LD_LIBRARY_PATH");
     if (!path || !*path || remote_shell_is_srun()) return NULL;
-    for (const char *c = path; *c; c++) /* Open MPI hands it to a shell as it is */
+    for (const char *c = path; *c; c++) /* Open MPI hands the path to a shell unquoted */
         if (!isalnum((unsigned char)*c) && !strchr("/:._-+@=,", *c)) return NULL;
     return path;
 }

@@ -10,7 +10,7 @@
 #include "common/base/os/child.h"
 
 enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 64 };
-enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
+enum { REMOTE_SHELL_LOST = SIGURG }; /* tells of a lost host; SIGURG is ignored by default */
 
 bool remote_shell_is_srun(void);
 /* Sets up our environment for every srun that follows, also the one inside mpirun. */

@@ -12,7 +12,7 @@
 #include "cli/launch/daemon_guard.h"
 #include "common/base/clock.h"
 
-static const double DRAIN_WAIT_S = 5; /* for a slow reader of the last lines */
+static const double DRAIN_WAIT_S = 5; /* the wait for a slow reader of the last lines */
 
 static void scan_lines(struct stderr_relay *relay, const char *text, size_t n)
 {

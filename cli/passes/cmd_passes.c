@@ -13,7 +13,7 @@ struct args {
     struct common_args common;
     const char *verb;
     struct pass_request request;
-    uint64_t pass, last; /* 0: not given */
+    uint64_t pass, last; /* a pass's number, and --last; 0: not given */
     bool findings;
 };
 

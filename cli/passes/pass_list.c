@@ -61,7 +61,7 @@ static const struct codec PASS_LIST_CODEC = CODEC(struct pass_list,
 
 struct publish_folder {
     bool is_known;
-    char path[PATH_MAX]; /* "": the run has none */
+    char path[PATH_MAX]; /* the folder of published versions; "" if the run has none */
 };
 
 static enum status note_folder(void *folder, const struct journal_record *r, struct error *err)

@@ -8,8 +8,8 @@
 
 struct pass_request {
     const char *run_dir;
-    bool queues;      /* only leaves the request for the job */
-    double timeout_s; /* for an answer of a running job; then ST_BUSY */
+    bool queues;      /* only leave the request for the job, and do not wait */
+    double timeout_s; /* the wait for a running job's answer; then ST_BUSY */
     bool verbose;     /* a job that is started shows its log */
 };
 

@@ -71,16 +71,16 @@ struct auto_batch {
 
 struct planner {
     const struct args *args;
-    struct settings *settings; /* with the shape for args->hosts */
+    struct settings *settings; /* with the batch settings for args->hosts */
     struct session *session;
     bool batch_is_auto, lanes_are_auto; /* the configuration file says auto */
     bool lanes_follow_hosts;
     struct auto_batch auto_batch;
     double byte_s;
-    struct step_setup setup; /* of the job as configured */
+    struct step_setup setup; /* the step model's setup for the job as configured */
     struct ckpt *resumed;    /* the run's checkpoint, if it has begun */
     struct estimate estimate;
-    struct peak_memory peak; /* of the job as configured */
+    struct peak_memory peak; /* the peak memory of the job as configured */
     /* The memory limits if each host has a worker and a server, or a rank for each core. */
     uint64_t two_ranks_limit, all_ranks_limit;
     struct step_advice speed;

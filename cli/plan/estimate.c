@@ -29,7 +29,7 @@ enum {
     SNAPSHOT_ROW = 5,
     SNAPSHOT_DIVISOR = 4,
     TALLIED_KEY = 24,      /* bytes of a key in a set, with its count */
-    TRIAL_BYTES = 32 << 20 /* written to measure a disk */
+    TRIAL_BYTES = 32 << 20 /* bytes that are written to measure a disk's speed */
 };
 
 /* ---- tables ---- */
@@ -212,7 +212,8 @@ void estimate_print(const struct estimate *e, const struct peak_memory *peak, si
     printf("dense parameters  %zu\n", e->n_params);
     printf("steps             %llu of %zu rows, %zu lane%s\n", (unsigned long long)session_total_steps(s),
            s->spec.settings->train.batch_size, lanes, lanes == 1 ? "" : "s");
-    const char *of_one = terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* programs expect one form */
+    const char *of_one =
+        terminal_is_watched(STDOUT_FILENO) ? "" : "s"; /* "s" always, unless a person reads: programs expect one form */
     printf("layout            %zu server%s, %zu worker%s\n", servers, servers == 1 ? of_one : "s", workers,
            workers == 1 ? of_one : "s");
     peak_memory_print(peak, e);

@@ -11,7 +11,7 @@
 struct estimate_table {
     const char *name; /* owned by the session, or by the resumed checkpoint */
     size_t dim;
-    uint64_t rows;   /* loaded and new ones, capped by eviction */
+    uint64_t rows;   /* loaded and new rows, capped by eviction */
     uint64_t memory; /* bytes at the servers */
     uint64_t file;   /* bytes in a checkpoint */
 };
@@ -19,7 +19,7 @@ struct estimate_table {
 /* The memory of all tables at all servers. */
 struct table_bytes {
     uint64_t learnt, vectors;
-    uint64_t snapshot;  /* while a checkpoint is written */
+    uint64_t snapshot;  /* further bytes while a checkpoint is written */
     uint64_t published; /* the keys and weights of a full version, as floats */
 };
 
@@ -29,7 +29,7 @@ struct estimate {
     struct table_ids *ids;         /* [schema->n_tables] the counts of ids, without their keys */
     struct estimate_table *tables; /* [n] */
     size_t n;
-    size_t n_params; /* dense ones, without the padding between tensors */
+    size_t n_params; /* dense parameters, without the padding between tensors */
     struct table_bytes bytes;
     struct table_bytes full_bytes; /* the tables' bytes at train.table_memory; zeroed without that key */
     uint64_t file;                 /* bytes of a checkpoint, without its stale parameters */

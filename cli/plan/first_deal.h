@@ -7,7 +7,7 @@
 
 /* How the lanes are first divided among the workers. A worker sends one *part* for each subtree of its lanes. */
 struct first_deal {
-    struct range lanes; /* of the busiest worker: the most lanes, then the most parts */
+    struct range lanes; /* the lanes of the busiest worker (most lanes, then most parts) */
     size_t parts;       /* of the busiest worker */
     size_t all_parts;
 };

@@ -4,7 +4,7 @@
 
 enum {
     MOST_HOSTS = 4096,
-    EXACT_HOSTS = 64 /* up to here every number is tried, and then the steps grow */
+    EXACT_HOSTS = 64 /* each number of hosts up to this is tried; then the steps grow */
 };
 
 /* Goes from `hosts` up or down to `last`, until a number fits. It does nothing once one has. */

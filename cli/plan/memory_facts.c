@@ -14,7 +14,7 @@
 #include "data/raw/raw_range.h"
 #include "worker/eval/shown_rows.h"
 
-enum { MOST_QUERY_ROWS = 1 << 16 }; /* of more rows, only some users' queries are counted */
+enum { MOST_QUERY_ROWS = 1 << 16 }; /* beyond so many rows, only some users' queries are counted */
 
 uint64_t source_file_bytes(const struct source_cfg *source)
 {

@@ -9,7 +9,7 @@
 /* The rows of one evaluation. */
 struct scored_rows {
     uint64_t rows;
-    uint64_t queries, targets; /* of a retrieval task */
+    uint64_t queries, targets; /* the numbers of a retrieval task's queries and target items */
     uint64_t baseline_rows;    /* the rows that the leader reads for the baseline item_rate */
     /* The ids that a row has beyond those of a training row, on average. */
     uint64_t more_ids;

@@ -28,8 +28,8 @@ enum step_change {
 struct step_job {
     struct step_cost cost;
     struct step_setup setup;
-    size_t rows;    /* of a step */
-    uint64_t steps; /* of the run */
+    size_t rows;    /* rows in a step */
+    uint64_t steps; /* steps in the whole run */
 };
 
 struct step_advice_spec {

@@ -30,7 +30,7 @@ struct step_sizes {
     size_t lanes, depth;
     bool bf16;
     uint64_t params;
-    struct key_counts lane, own; /* of one lane, and of all its lanes */
+    struct key_counts lane, own; /* the keys of one lane, and of all lanes of the worker */
 };
 
 /* Estimates the distinct keys of so many lanes. A log that is sorted by user has fewer ids in a batch than chance
@@ -49,7 +49,7 @@ enum status step_memory_example(const struct session *s, struct example_bytes *o
     const struct schema *schema = s->schema;
     struct record record;
     const enum status st = record_open(schema, s->fit, 1, &record, err);
-    double words = (double)record.lists + 1; /* with its place in the order */
+    double words = (double)record.lists + 1; /* one more for the row's place in the order */
     double keys = 0;
     for (size_t i = 0; st == ST_OK && i < schema->n_ids; i++) {
         const struct schema_feature *f = &schema->features[schema->plan->ids[i]];
@@ -155,7 +155,7 @@ static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out, stru
 /* The bytes between one sender and all servers in a step. */
 struct exchange_bytes {
     uint64_t push, answer;
-    uint64_t widened; /* the gradients of its embedding rows as floats, if they travel as bf16 */
+    uint64_t widened; /* bytes of the row gradients as floats, if they travel as bf16 */
 };
 
 static struct exchange_bytes exchange_of(const struct step_sizes *z, struct key_counts rows, size_t parts)

@@ -10,10 +10,10 @@
 
 /* The costs of operations, as multiples of a plain copy of a byte. They are rough, and are checked against
  * tests/bench/scaling/large_hosts.sh and tests/bench/hosts.sh. */
-static const double PACK_FLOAT = 4; /* packing or unpacking a float */
-static const double JOIN_FLOAT = 4; /* adding a float of one part */
-static const double JOIN_KEY = 50;  /* a key on one level of the merge */
-static const double FIND_KEY = 500; /* a look-up in a server's table */
+static const double PACK_FLOAT = 4; /* cost of packing or unpacking a float, in byte copies */
+static const double JOIN_FLOAT = 4; /* cost of adding a float of one gradient, in byte copies */
+static const double JOIN_KEY = 50;  /* cost of a key on one level of the merge, in byte copies */
+static const double FIND_KEY = 500; /* cost of a look-up in a server's table, in byte copies */
 /* The metrics of one score of one row: on any thread, and on a worker's main thread. */
 static const double MEASURE_SCORE = 1000, MEASURE_SERIAL = 100;
 static const struct tcp_cost {
@@ -21,9 +21,9 @@ static const struct tcp_cost {
 } SENDING = {4, 200000}, RECEIVING = {8, 400000};
 
 static const double ROW_FLOAT = 8;       /* server time for an embedding float, relative to a dense one */
-static const double CHANGE_BYTES = 1.05; /* of a parameter that is sent as a delta */
+static const double CHANGE_BYTES = 1.05; /* bytes of a parameter that is sent as a delta */
 
-static const double PAYLOAD = 1448.0 / 1514; /* fraction of an Ethernet frame */
+static const double PAYLOAD = 1448.0 / 1514; /* the fraction of an Ethernet frame that is payload */
 
 /* The seconds of all pushes, or of all answers, at the busiest worker and at a server. */
 struct transfer {

@@ -16,8 +16,8 @@ struct step_cost {
     double apply_s;          /* optimizers on one core: all dense parameters and these rows */
     double apply_path_s;     /* the time of that work on a host's cores */
     double spread;           /* standard deviation of the compute time, relative to that time */
-    double byte_s;           /* copying a byte that is in no cache */
-    double params;           /* dense floats */
+    double byte_s;           /* seconds for copying a byte that is in no cache */
+    double params;           /* the number of dense parameters */
     double keys, row_floats; /* distinct keys, and the floats of their rows */
     double shares;           /* all lanes, as a multiple of this worker's */
     double parts, all_parts; /* dense gradients that this worker sends, and that all do */
@@ -26,7 +26,7 @@ struct step_cost {
 struct step_setup {
     size_t hosts, cores;
     size_t servers, server_threads;
-    double bytes_per_s, latency_s; /* of a host's link, each way */
+    double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
     size_t staleness;              /* of both rows and the dense part */
     double synchronous;            /* fraction of steps that run synchronously */
     bool stale_rows;               /* with a staleness of 0, steps then travel in halves */
@@ -36,7 +36,7 @@ struct step_setup {
 /* The parts of a step's time, in seconds. With staleness they overlap. */
 struct step_time {
     double compute, serve; /* seconds on the threads of a worker, and of a server */
-    double copy;           /* processor time of both in MPI and the kernel */
+    double copy;           /* processor time of worker and server in MPI and the kernel */
     double slowest;        /* wait for the slowest host, beyond the mean */
     double wire;           /* round trip on the busiest link */
     double step;
@@ -50,7 +50,7 @@ struct scoring_cost {
     double server_threads; /* all threads that a server starts, not only those of a step */
     double byte_s;         /* seconds for copying a byte that is in no cache */
     /* The remaining members are for one row. */
-    double compute_s;        /* on one core: reading, look-ups and the forward pass */
+    double compute_s;        /* seconds on one core for reading, look-ups and the forward pass */
     double scores;           /* a row's scores that get metrics */
     double block_keys;       /* keys that are distinct in their thread's block */
     double keys, row_floats; /* keys that are distinct in their round, and the floats of their embedding rows */

@@ -70,7 +70,7 @@ static enum status sample(const struct job *j, struct trainer *t, struct samples
     enum status st = trainer_step(t, &flags, err);
     threads_measure(j->threads, NULL);
     const uint64_t rows = trainer_rows(t) - rows_before;
-    if (s->steps++ == 0) s->full_rows = rows; /* every epoch begins with such a step */
+    if (s->steps++ == 0) s->full_rows = rows; /* the first step of an epoch has a full batch */
     book_times(&account, threads_size(j->threads) > 1 ? BENCH_BARRIER_S : 0, s);
     if (s->steps > WARM_STEPS && rows >= s->full_rows) s->n++;
     return st;
@@ -90,7 +90,7 @@ static enum status train(struct job *j, struct range lanes, struct samples *s, s
     const struct trainer_spec spec = {.session = j->session,
                                       .client = j->client,
                                       .threads = j->threads,
-                                      .worker = 1, /* the other two stand for all the rest */
+                                      .worker = 1, /* workers 0 and 2 stand for all other workers */
                                       .lane_table = {3, before},
                                       .end_step = TRAINER_NO_END};
     struct trainer *t;
@@ -106,7 +106,7 @@ static enum status train(struct job *j, struct range lanes, struct samples *s, s
  * of this machine's speed does not count. */
 static double deviation_of(const double *x, size_t n)
 {
-    static const double NORMAL_DIFFERENCE = 0.954; /* the median for standard normal numbers */
+    static const double NORMAL_DIFFERENCE = 0.954; /* the median distance of two standard normal numbers */
     double differences[MAX_STEPS];
     for (size_t i = 1; i < n; i++) differences[i - 1] = fabs(x[i] - x[i - 1]);
     return bench_median(differences, n - 1) / NORMAL_DIFFERENCE;

@@ -14,8 +14,8 @@ struct step_trial_spec {
 };
 
 struct step_trial {
-    struct step_cost cost;       /* without byte_s */
-    uint64_t steps, fresh_steps; /* of a whole run with this shape */
+    struct step_cost cost;       /* the measured cost of a step; byte_s is not set */
+    uint64_t steps, fresh_steps; /* all steps, and those without staleness, of a run with these batch settings */
 };
 
 /* Trains the lanes of the busiest host against a temporary server, with all its threads. The time of

@@ -15,7 +15,7 @@ struct counting {
     const char *name;
     const struct table_ids *ids;
     uint64_t least_times; /* the occurrences with which an id gets a row by the run's end */
-    bool restores;        /* evict.each_epoch */
+    bool restores;        /* evict.each_epoch restores the loaded rows */
     struct table_rows fresh;
 };
 

@@ -21,12 +21,12 @@ struct whole_job {
     /* The job's trainings. They and the members up to `pretraining` are measured in this process. */
     struct planned_training own, holdout, pretrain;
     struct cpu_account prepare_cpu;
-    uint64_t log_bytes, side_bytes; /* of the raw files, and of the side tables */
-    uint64_t spilled_bytes;         /* of temporary files that found no room on this host */
-    uint64_t row_bytes;             /* of the prepared rows, without the states of counters */
+    uint64_t log_bytes, side_bytes; /* the sizes of the raw files, and of the side tables */
+    uint64_t spilled_bytes;         /* bytes of temporary files that found no room on this host */
+    uint64_t row_bytes;             /* bytes of the prepared rows, without the states of counters */
     bool was_cached;                /* most of the data had been prepared before */
     bool lacks_tests;               /* some files to evaluate on were not read */
-    uint64_t cache_bytes;           /* of the prepared data */
+    uint64_t cache_bytes;           /* bytes of the prepared data */
     uint64_t temporary_bytes;
     struct memory_facts facts;
     struct session *pretraining; /* the pretraining whose ids the run will load, or NULL; the caller closes it */
@@ -39,7 +39,7 @@ struct whole_job {
     double serial_s; /* the part of prepare_s that more cores do not shorten */
     double disk_s;
     uint64_t traffic;                  /* the whole job's bytes to and from the shared disk */
-    uint64_t n_checkpoints, run_bytes; /* the most that are on the disk at a time */
+    uint64_t n_checkpoints, run_bytes; /* the most checkpoints and bytes on the disk at a time */
     uint64_t checkpoint_bytes, host_memory;
 };
 

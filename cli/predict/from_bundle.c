@@ -142,7 +142,7 @@ enum status from_bundle_open(const char *path, unsigned flags, const struct comm
     if (st == ST_OK) st = open_path(copy, flags, common, model, settings, err);
     if (st == ST_OK) (*model)->info.path = (*model)->bundle->path = path; /* for messages */
     bucket_name_original(err, st, copy, path);
-    version_folder_discard(copy); /* the model stays open without its files */
+    version_folder_discard(copy); /* the model stays open without the copied files */
     return st;
 }
 
@@ -280,7 +280,7 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
-    if (spec->source->files.v != s->data.train.files.v) /* else they are known to be learnt */
+    if (spec->source->files.v != s->data.train.files.v) /* training files are known to be learnt */
         log_line(LOG_INFO, "data",
                  "a bundle does not list its training files, so it is unknown whether these "
                  "rows are held out; `mtps eval RUN FILE` checks that");

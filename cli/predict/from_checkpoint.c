@@ -30,10 +30,10 @@ struct prediction {
     struct team team;
     struct scorer *scorer;
     size_t width;                 /* floats of a row */
-    size_t stripe_blocks;         /* the leader's choice */
+    size_t stripe_blocks;         /* blocks in a stripe of rows, as the leader has chosen */
     struct formatter *formatters; /* [n_threads] */
     size_t n_threads;
-    bool has_warned; /* of a bad input of the named scores */
+    bool has_warned; /* a bad input of the named scores has been reported */
     struct costs costs;
     struct arena arena;
 };

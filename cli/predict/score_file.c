@@ -20,7 +20,7 @@ struct score_file {
     size_t first_task;            /* the task of the first vector */
     struct row_column *columns;   /* the kept input columns, then those of the scores or vectors */
     struct row_table table;
-    float *no_values;          /* [width] NaN */
+    float *no_values;          /* [width] a row of NaN */
     struct score_lines *lines; /* [n_threads] */
     size_t n_threads;
     struct arena arena;

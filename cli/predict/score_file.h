@@ -19,7 +19,7 @@ struct score_file_spec {
     struct row_form form;
     const char *const *keep;
     size_t n_keep;
-    const enum model_side *vectors; /* this side's vectors in place of scores; or NULL */
+    const enum model_side *vectors; /* the tower whose vectors are written in place of scores, or NULL */
     bool every_row;                 /* rows that cannot be scored have a line, too */
 };
 

@@ -12,9 +12,9 @@ struct list_file_spec {
     struct mtps_model *model;
     const struct settings *settings; /* how the files are read */
     const struct source_cfg *users;
-    const char *const *keep; /* columns of the users' files */
+    const char *const *keep; /* columns of the users' files to copy to the output */
     size_t n_keep;
-    struct mtps_query query;                /* without its user */
+    struct mtps_query query;                /* the query for every user, with the user left unset */
     const struct mtps_exploration *explore; /* how lists are explored, or NULL */
     bool is_similar;
     struct row_form form;
@@ -22,7 +22,7 @@ struct list_file_spec {
 
 struct list_counts {
     uint64_t users, items;
-    uint64_t unknown_users; /* who have got popular items */
+    uint64_t unknown_users; /* users that the model does not know, who got popular items */
     uint64_t short_lists;
 };
 

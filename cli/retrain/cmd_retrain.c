@@ -24,7 +24,7 @@ struct retraining {
     struct job job;
     struct run_series runs;
     struct common_args run_args;
-    struct settings *settings; /* of the current run */
+    struct settings *settings; /* the settings of the current run */
     struct promotion promotion;
     bool is_final;        /* the run is chosen for good; see runs_choose() */
     bool is_from_scratch; /* it trains from scratch in spite of --hot */
@@ -161,7 +161,7 @@ static enum status train(struct retraining *r, struct error *err)
     enum status st = train_current(r, err);
     if (st != ST_MISMATCH || r->is_final || j->serving) return st;
     if (j->leader) log_line(LOG_DETAIL, "retrain", "%s does not resume: %s", r->runs.current, err->text);
-    log_file(NULL); /* that run may be removed */
+    log_file(NULL); /* closes the log, since its run may be removed */
     TRY(job_reset(j, ST_OK, err));
     TRY(job_agree(j, j->leader ? runs_begin(&r->runs, err) : ST_OK, "--runs", err));
     return train_current(r, err);
@@ -178,7 +178,7 @@ static enum status retry_if_due(struct retraining *r, struct error *err)
     json_decref(p->test);
     json_decref(p->comparison);
     p->test = p->comparison = NULL;
-    log_file(NULL); /* that run may be removed */
+    log_file(NULL); /* closes the log, since its run may be removed */
     TRY(job_agree(j, ST_OK, "--runs", err));
     TRY(job_agree(j, j->leader ? runs_begin_another(&r->runs, err) : ST_OK, "--runs", err));
     r->is_from_scratch = true;

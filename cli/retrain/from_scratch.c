@@ -29,8 +29,8 @@ struct found_rows {
     double n_learnt, n_found;
     double n_unknown;                 /* rows from the learnt time that are not learnt */
     double n_inserted;                /* unknown rows that stand before a learnt row */
-    uint64_t labelled_tasks;          /* see learnt_task_bit() */
-    double first_learnt, first_found; /* times, or NaN */
+    uint64_t labelled_tasks;          /* a learnt_task_bit() for each task with labels */
+    double first_learnt, first_found; /* the times of the first learnt and first found row, or NaN */
 };
 
 struct search {
@@ -38,7 +38,7 @@ struct search {
     struct fingerprinter *fingerprinter;
     const struct learnt_sample_head *head;
     struct key_set learnt, found;
-    double n_new, n_inserted; /* without the rows that have no fingerprint */
+    double n_new, n_inserted; /* counts of new and inserted rows, of those that have a fingerprint */
     struct found_rows *out;
 };
 

@@ -10,7 +10,7 @@
 
 #include "cli/eval/against.h"
 
-#define MISPLACED_LABELS_KEY "signal" /* in the description of a test (survey.h) */
+#define MISPLACED_LABELS_KEY "signal" /* the label signal's key in the description of a test (survey.h) */
 
 /* Whether the current test's signal shows misplaced labels. `usual` is the least signal of the recent tests. */
 bool misplaced_labels_show(struct label_signal tonight, double usual);

@@ -60,7 +60,7 @@ static enum status count_differences(const char *run_dir, const struct ckpt_meta
     if (st == ST_OK) st = settings_load(args.config, args.sets, args.n_sets, &now, err);
     if (st == ST_OK) st = settings_inherit(now, config, INHERIT_RUN, err);
     if (st == ST_OK) st = shape_set(now, shape_resumed(now, shape_of(then)), err);
-    if (st == ST_OK && !now->data.n_counters) { /* the key has no effect */
+    if (st == ST_OK && !now->data.n_counters) { /* publish.with_counters then has no effect */
         now->publish.with_counters = then->publish.with_counters;
         now->publish.recounts = then->publish.recounts;
     }

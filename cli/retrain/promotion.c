@@ -27,7 +27,7 @@
 struct work {
     struct promotion *p;
     struct train_run *run;
-    uint64_t step; /* of the resulting model */
+    uint64_t step; /* the training step of the resulting model */
     struct session *session;
     struct settings *settings;
     struct data_cfg trained; /* the data settings as the training had them */
@@ -273,7 +273,7 @@ static enum status publish(void *work, struct error *err)
 
 struct folders {
     char candidate[PATH_MAX], served[PATH_MAX];
-    bool is_shared; /* all workers compare */
+    bool is_shared; /* all workers share the comparison of the models */
 };
 
 /* Whether all workers should share the comparison. Each that compares reads most of both versions, which takes

@@ -22,7 +22,7 @@ struct promotion {
     const struct retrain_options *options;
     const struct common_args *run_args; /* the options that gave the job its settings */
     struct job *job;
-    struct run_series *runs;      /* open at the leader */
+    struct run_series *runs;      /* the series of runs; open only at the leader */
     struct scratch_facts scratch; /* the facts for from_scratch.h, at the leader */
     /* The listener that replaces the training's, because no memory plan covers the comparison. */
     memory_listener *memory_listener;

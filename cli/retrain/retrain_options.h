@@ -14,7 +14,7 @@ struct retrain_options {
     struct common_args common;
     const char *test, *publish, *runs;
     uint64_t keep, until;
-    size_t servers; /* SIZE_MAX: as configured */
+    size_t servers; /* the number of servers; SIZE_MAX: as configured */
     bool hot, counts_test, force, is_launched, is_restart;
 };
 

@@ -332,7 +332,7 @@ bool runs_find_publisher(const struct run_series *r, const struct destination *d
 {
     struct served_version v;
     served_read(d->folder.dir, version, &v);
-    v.number = version; /* also if it is damaged */
+    v.number = version; /* a damaged version keeps its number too */
     for (uint64_t number = UINT64_MAX; step_back(r, &number, NULL) == ST_OK && number;)
         if (has_published(r, path_of_run(out, r, number), &v)) return true;
     return false;
@@ -487,7 +487,7 @@ static enum status take_lock(struct run_series *r, struct error *err)
     TRY(file_mkdirs(r->options->runs, err));
     const enum status st = lock_take_named(r->options->runs, "lock", 0, &r->lock, err);
     if (st != ST_BUSY) return st;
-    /* Only the refusal of an owner that lives has a hint. */
+    /* Only the refusal by a lock whose owner is alive has a hint. */
     if (!*err->hint) return st;
     error_wrap(err, st, "another retrain.sh or mtps retrain is running here");
     return error_hint(err, st, "wait for it to finish");

@@ -29,8 +29,8 @@
 
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
-#define RUNS_CANDIDATE "candidate" /* in a run: its version, if that was not published */
-#define RUNS_UNCOUNTED "uncounted" /* in a run, while it is compared: see reissue_without_test() */
+#define RUNS_CANDIDATE "candidate" /* a run's folder for a version that was not published */
+#define RUNS_UNCOUNTED "uncounted" /* a run's folder during a comparison; see reissue_without_test() */
 
 /* The opened folder of runs. Callers may read the first five members, and `number`. */
 struct run_series {
@@ -45,7 +45,7 @@ struct run_series {
 
     const struct retrain_options *options;                        /* borrowed */
     struct retrain_config *config;                                /* borrowed */
-    uint64_t number;                                              /* of the current run */
+    uint64_t number;                                              /* the current run's number */
     char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's contents of these files of a run */
     char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
     bool is_unverified;     /* the hot start has yet to verify the source's embedding rows */

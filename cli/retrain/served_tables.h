@@ -12,7 +12,7 @@
 
 struct served_tables {
     struct export_table *v; /* [data.n_joins]; they borrow from the served model */
-    size_t n_removed;       /* keys, of all tables */
+    size_t n_removed;       /* the removed keys of all tables */
     /* Why some unlisted items stay, or ST_OK. The tables can be used all the same. */
     enum status doubt;
     struct error why;
@@ -21,7 +21,7 @@ struct served_tables {
 
 struct served_tables_spec {
     const struct mtps_model *served;
-    const struct data_cfg *data; /* of the run that is exported */
+    const struct data_cfg *data; /* the data settings of the run that is exported */
     bool removes;                /* keys are removed; otherwise no file is read */
     struct erased_ids erased;    /* the ids erased since that run was trained */
 };

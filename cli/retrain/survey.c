@@ -33,7 +33,7 @@ struct sample {
     size_t n, n_tasks;
     /* So many of the first rows stand for files that the run has not read. */
     size_t n_unread;
-    double stride, negative_weight; /* a row stands for so many */
+    double stride, negative_weight; /* rows that one sampled row stands for; a further factor for a negative one */
     double *times, *weights;        /* [n] */
     float *labels;                  /* [n, n_tasks]; NaN if there is none */
     float *row_weights;             /* NULL, or [n, n_tasks] for the rows that are read */
@@ -463,7 +463,7 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
     enum status st = take_sample(s, s->eval, (struct unread_rows){0}, &arena, &v.test, err);
     if (st == ST_OK) st = sample_log(s, &arena, &v, err);
     if (st == ST_OK) {
-        /* The ends may be late rows, or have wrong clocks. */
+        /* Takes the test's period from quantiles, because its first and last rows may be late or have wrong clocks. */
         v.period = (struct time_span){quantile(&v.test, 0.1), quantile(&v.test, 0.9)};
         out->log_end = find_log_end(&v);
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;

@@ -12,7 +12,7 @@
 /* The outcome of the lists that were checked so far. A zeroed struct is ready. */
 struct lists_compared {
     uint64_t lists, items; /* lists that were checked; items of the catalogue */
-    double most;           /* the largest difference, relative to a score beyond 1 */
+    double most;           /* the largest difference of a score; relative if the score is beyond 1 */
 };
 
 /* Makes a list for the user of a row of the model, values[n_values], until there are enough. */

@@ -232,7 +232,7 @@ static int search_weights(struct weights *w, enum status st, struct error *err)
     bool scored = false;
     if (st == ST_OK) st = goal_open(&w->args->goal, w->settings, &w->goal, err);
     st = job_open(&job, w->settings, w->args->scoring.servers, st, err);
-    assert(st != ST_OK || (w->ckpt && w->settings)); /* it passes a failure on */
+    assert(st != ST_OK || (w->ckpt && w->settings)); /* job_open() passes an earlier failure on */
     if (st == ST_OK) st = get_rows(w, &job, &scored, err);
     size_t n_threads = st == ST_OK && job.leader ? threads_size(job.threads) : 0;
     int code = job_close(&job, st, err);

@@ -10,7 +10,7 @@
 
 enum {
     DEFAULT_REACH = 4, /* a default range's reach, as a multiple of the configured value */
-    MOST_PANELS = 4    /* of the picture, when there is no constraint */
+    MOST_PANELS = 4    /* the most panels of the picture when there is no constraint */
 };
 
 /* ---- names ---- */

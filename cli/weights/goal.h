@@ -5,7 +5,7 @@
 
 #include "data/feature/ranking/ranking.h"
 
-enum { GOAL_MOST_WORDS = 64 }; /* uses of --require, and of --range */
+enum { GOAL_MOST_WORDS = 64 }; /* the most uses of --require, and of --range */
 
 /* The words of the command line. */
 struct goal_args {
@@ -22,7 +22,7 @@ enum measure_kind { MEASURE_GAUC, MEASURE_GXAUC, MEASURE_NDCG };
 
 /* One metric of one task. */
 struct measure {
-    const char *name; /* "like.gauc" */
+    const char *name; /* the task and metric, such as "like.gauc" */
     size_t task;      /* an index in settings.scores */
     enum measure_kind kind;
     size_t k;    /* the cutoff of nDCG */
@@ -49,9 +49,9 @@ struct goal {
     /* The goal, then the constraints, then the tasks that are only reported. */
     struct measure *measures;
     size_t n_measures, n_constraints;
-    size_t n_tried;             /* the first measures, which every trial computes */
+    size_t n_tried;             /* so many measures, from the first on, are computed in every trial */
     struct param_range *ranges; /* [ranking->n_params] */
-    double margin;              /* in standard errors */
+    double margin;              /* the safety margin of the constraints, in standard errors */
     size_t trials;
     struct arena arena;
 };

@@ -20,7 +20,7 @@ enum {
     LEGEND_GAP = 36,
     LEGEND_CHAR = 6,
     TITLE_CHARS = 96,
-    MOST_DOTS = 500 /* of a panel; the first trials are those that are spread evenly */
+    MOST_DOTS = 500 /* trials drawn in a panel; the first ones are those spread evenly */
 };
 
 static const char style[] = "<style>\n"
@@ -40,7 +40,7 @@ struct point {
 
 struct panel {
     const struct search *search;
-    size_t measure; /* on the x axis */
+    size_t measure; /* the measure on the x axis */
     struct svg_axis x, y;
     struct point *front; /* [n_trials] */
     size_t n_front;
@@ -186,7 +186,7 @@ static void put_trial(const struct panel *p, size_t trial)
     if (!(x >= LEFT && x <= RIGHT && y >= TOP && y <= BOTTOM)) return;
     buffer_printf(p->out, "<circle class=\"trial%s\" cx=\"%.1f\" cy=\"%.1f\" r=\"2\"><title>",
                   search_is_feasible(p->search, trial) ? "" : " out", x, y);
-    result_put_params(p->search, trial, "", p->out); /* identifiers and numbers */
+    result_put_params(p->search, trial, "", p->out); /* names and numbers need no escaping */
     buffer_puts(p->out, "</title></circle>\n");
 }
 

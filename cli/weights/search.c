@@ -11,7 +11,7 @@
 
 enum {
     ROUNDS = 10,                 /* rounds that spread the trials; as many more close in */
-    LEAST_GROUPS = GROUPS_FOLDS, /* of the goal and of each constraint */
+    LEAST_GROUPS = GROUPS_FOLDS, /* groups that the goal and each constraint need */
     ALL_FOLDS = GROUPS_FOLDS,
     DIGITS = 3 /* the digits in which the values of a range differ */
 };
@@ -27,7 +27,7 @@ struct searching {
     struct threads *threads;
     struct groups_work **work; /* [threads] */
     size_t n_params;
-    double *steps;  /* [n_params] of the sequence of points */
+    double *steps;  /* [n_params] the increments of the sequence of trial points */
     double *points; /* [trials, n_params] where each trial lies in its ranges, from 0 to 1 */
     size_t n_spread;
     size_t n_measured;

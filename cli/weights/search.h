@@ -15,7 +15,7 @@
 
 /* One measure on one data set, for the chosen weights. */
 struct outcome {
-    double baseline; /* NaN if no group counts */
+    double baseline; /* the baseline's value; NaN if no group counts */
     struct change change;
     size_t n_groups;
 };
@@ -25,12 +25,12 @@ struct search {
     size_t n_trials;
     double *params;         /* [n_trials, n_params] */
     struct fold_sums *sums; /* [n_trials, goal->n_tried] */
-    double *bounds;         /* [goal->n_tried] of the constraints, as absolute changes */
+    double *bounds;         /* [goal->n_tried] the constraints' bounds, as absolute changes */
     /* The chosen trial. If none meets the constraints, this is the one that comes closest. */
     size_t chosen;
     bool feasible;
     struct change cross_validated; /* the goal's change on groups that had no part in the choice */
-    struct outcome *valid, *eval;  /* [goal->n_measures]; eval may be NULL */
+    struct outcome *valid, *eval;  /* [goal->n_measures] results on validation and test rows; eval may be NULL */
     struct arena arena;
 };
 

@@ -112,7 +112,7 @@ struct scoring {
     bool has_warned;
     size_t first_block;
     struct buffer own; /* the records of this worker */
-    size_t n_gathered; /* bytes, at the leader */
+    size_t n_gathered; /* bytes of records that the leader has gathered */
     double *terms;     /* [SCORE_BLOCK, n_terms] */
     float *logits;     /* [n_scores] scratch */
     struct arena arena;

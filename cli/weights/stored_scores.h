@@ -13,7 +13,7 @@
 struct stored_scores {
     size_t n_rows, n_terms, n_scores;
     uint64_t key;
-    char *records; /* in the order of the data set; NULL until read or scored */
+    char *records; /* a record for each row, in the data's order; NULL until read or scored */
 };
 
 /* One example. The pointers are into the records. */

@@ -22,7 +22,7 @@ struct checker {
     struct checked_column *columns; /* [n] */
     const char **names;             /* [n] */
     size_t n, n_warnings;
-    uint64_t n_bad; /* rows */
+    uint64_t n_bad; /* the number of rows with a bad value */
 };
 
 static bool is_time(const struct guess_column *c)

@@ -70,7 +70,7 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     if (guess_few(all->lists[LIST_COMMA].rows, all->present)) return COMMAS_NONE;
     if (!guess_few(p->no_numbers, p->cells) && (!has_zero_led || 20 * p->no_numbers > p->cells)) return COMMAS_LIST;
     if (has_zero_led || all->usual_low < 0) return COMMAS_NUMBER;
-    /* A tenth of varied fractions would begin with 0. */
+    /* Varied parts without a leading 0 are a list: a tenth of varied fractions would begin with 0. */
     if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
     /* No program writes both 12,60 and 12,6 as numbers. */

@@ -12,7 +12,7 @@ struct comma_profile {
     uint64_t cells, no_numbers;     /* all cells; those that are no number, as 12,65,60 or 03,17 */
     uint64_t zero_led, zero_ended;  /* cells such as 12,05, and such as 12,60 */
     uint64_t point_zero;            /* cells such as 12,0 */
-    uint64_t triples;               /* 101,205,330: all parts have three digits */
+    uint64_t triples;               /* cells whose parts all have three digits: 101,205,330 */
     uint64_t widths[4];             /* cells whose last part has 1, 2, 3 and more digits */
     unsigned __int128 heads, tails; /* a bit for the first two digits of the first and last part */
 };

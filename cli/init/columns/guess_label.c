@@ -14,10 +14,10 @@
 
 /* The distinct values of a label column. */
 struct label_values {
-    char v[SHOWN_TEXTS][BOOLEAN_TEXT]; /* [n] folded by boolean_fold() */
+    char v[SHOWN_TEXTS][BOOLEAN_TEXT]; /* [n] the distinct values, folded by boolean_fold() */
     bool eval_only[SHOWN_TEXTS];       /* the value occurs only in the evaluation files */
     size_t n;
-    char spellings[SHOWN_TEXTS][BOOLEAN_TEXT]; /* [n_spellings] as the files write them */
+    char spellings[SHOWN_TEXTS][BOOLEAN_TEXT]; /* [n_spellings] the values as the files write them */
     size_t n_spellings;
     bool missing;    /* some value is a marker such as NULL */
     bool incomplete; /* some values did not fit: too many, or too long */

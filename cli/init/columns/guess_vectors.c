@@ -44,7 +44,7 @@ static const char *const odd_advice[N_ODD_FORMS] = {
 struct width_vote {
     size_t width, lead, cells;
     size_t odd[N_ODD_FORMS];         /* the number of cells in each odd form */
-    size_t last_bytes, last_numbers; /* of the previous cell */
+    size_t last_bytes, last_numbers; /* the bytes and the count of numbers in the previous cell */
 };
 
 struct inspection {

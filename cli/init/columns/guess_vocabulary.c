@@ -31,7 +31,7 @@ WORD_LIST(requests, "impression", "impr", "imp", "request", "req", "query", "qid
 
 static const struct role_words {
     const char *const *nouns, *const *endings;
-    unsigned hint; /* of guess_hints(), which knows further plain names */
+    unsigned hint; /* the role's bit in guess_hints(), which knows further plain names */
 } role_words[N_ROLES] = {[ROLE_USER] = {users, id_endings, HINT_USER},
                          [ROLE_ITEM] = {items, id_endings, HINT_ITEM},
                          [ROLE_SESSION] = {sessions, id_endings, 0},

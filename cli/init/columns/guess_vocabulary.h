@@ -18,7 +18,7 @@ enum column_role {
 enum name_match {
     NAME_OTHER,
     NAME_QUALIFIED, /* other words come first, as in click_article_id */
-    NAME_PLAIN      /* visitorId, customer_no, sku */
+    NAME_PLAIN      /* a plain name for the role: visitorId, customer_no, sku */
 };
 
 /* How well a column's name fits the role. A name may fit several: order_number. */
@@ -63,19 +63,19 @@ enum id_look {
     ID_PLAIN,
     ID_SUSPECT_NUMBER, /* 0, -1 and 9999 may be real ids */
     ID_SUSPECT_WORD,   /* guest_7 and talbot may be real ids */
-    ID_PLACEHOLDER     /* guest, (not set), a UUID of zeros */
+    ID_PLACEHOLDER     /* a text that stands for no id: guest, (not set), a UUID of zeros */
 };
 
 enum id_look id_look_of(const char *id, bool is_user);
 
 /* What a kind of event says of the user's interest. Later values matter more. */
 enum interest {
-    INTEREST_AGAINST, /* dislike, remove_from_cart, refund */
-    INTEREST_NONE,    /* impression, skip, payment_failed */
+    INTEREST_AGAINST, /* the user rejects the item: dislike, remove_from_cart, refund */
+    INTEREST_NONE,    /* the event shows no interest: impression, skip, payment_failed */
     INTEREST_VIEW,
     INTEREST_CLICK,
     INTEREST_UNKNOWN, /* the word is not known */
-    INTEREST_ENGAGED, /* finish, comment, share */
+    INTEREST_ENGAGED, /* the user engages with the item: finish, comment, share */
     INTEREST_LIKE,
     INTEREST_CART,
     INTEREST_CHECKOUT,

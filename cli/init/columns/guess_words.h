@@ -8,7 +8,7 @@
 enum { MAX_WORDS = 16, MAX_WORD = 32 };
 
 struct words {
-    char v[MAX_WORDS][MAX_WORD]; /* in lower case */
+    char v[MAX_WORDS][MAX_WORD]; /* the words, in lower case */
     size_t n;
     char joined[128]; /* letters and digits of all words */
 };

@@ -11,7 +11,7 @@ enum nesting { OBJECTS, LISTS, SPARSE, PRINTED, N_NESTINGS };
 
 static const struct {
     const char *what, *remedy;
-    const char *patterns[8]; /* of a cell, for fnmatch() */
+    const char *patterns[8]; /* fnmatch() patterns that a cell may match */
 } forms[] = {
     [OBJECTS] = {"lists of objects",
                  "save one member of the objects as a plain list, with any weights as in [\"id:0.5\"]",

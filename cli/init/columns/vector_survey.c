@@ -15,7 +15,7 @@
 
 enum { KEY_FIELD, VECTOR_FIELD, N_FIELDS };
 enum {
-    LEAST_MEASURED = 10, /* vectors */
+    LEAST_MEASURED = 10, /* the fewest vectors that give statistics */
     MOST_MEASURED = 10000,
     LOG_ROWS = 10000,
     OUTLIER_SHARE = 32, /* one in so many elements of a vector may be extreme */
@@ -26,7 +26,7 @@ struct surveying {
     struct raw_reader *reader;
     struct key_set keys;
     float *vector;          /* [width] */
-    double *mean, *squares; /* [width] by Welford's method */
+    double *mean, *squares; /* [width] running statistics of each element, by Welford's method */
     size_t n_measured, n_unlisted;
 };
 
@@ -111,7 +111,7 @@ enum status vector_survey_read(struct vector_survey *s, struct error *err)
     const enum column_use uses[N_FIELDS] = {[VECTOR_FIELD] = COLUMN_VECTOR};
     const struct raw_wanted wanted = {
         .source = &s->join->source, .names = names, .missing = missing, .n = N_FIELDS, .uses = uses};
-    struct bad_rows malformed = {.max = 1, .max_is_share = true}; /* training reports them */
+    struct bad_rows malformed = {.max = 1, .max_is_share = true}; /* training reports malformed rows */
     struct surveying work = {.survey = s};
     struct arena arena = {0};
     ARENA_ARRAY(&arena, work.vector, s->width);

@@ -11,7 +11,7 @@ struct vector_survey {
     size_t width;
     bool reads_log; /* also read the log, to measure `unlisted` */
 
-    /* Results. After a bad vector, the others are 0. */
+    /* The results of the survey begin here. After a bad vector, all but first_bad are 0. */
     char first_bad[512]; /* FILE:ROW of a cell that a table of vectors refuses, or "" */
     double scale_ratio;  /* a large standard deviation of an element over a small one */
     double unlisted;     /* the share of the log's rows whose key the side table lacks */

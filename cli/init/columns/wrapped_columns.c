@@ -11,7 +11,7 @@
 struct unwrapping {
     struct guess *g;
     const struct guess_request *q;
-    const char **names; /* [n_columns] of the unwrapped columns; "" for the others */
+    const char **names; /* [n_columns] the names of the unwrapped columns; "" for the others */
     bool *is_longer;    /* [n_columns] some row has a list that cannot be unwrapped */
     const char **read;  /* [n_read] the columns being searched for longer lists */
     size_t n_read;

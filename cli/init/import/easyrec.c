@@ -52,7 +52,7 @@ const char *easyrec_count(struct proto *m, const char *name)
     uint64_t n;
     struct proto *f = proto_get(m, name);
     if (!f) return NULL;
-    f->used = f->text && number_count(f->text, &n); /* Otherwise it is listed as not imported. */
+    f->used = f->text && number_count(f->text, &n); /* An invalid count is listed as not imported. */
     return f->used && n > 0 ? f->text : NULL;
 }
 
@@ -111,7 +111,7 @@ static enum status import_data(struct easyrec *e, const struct guess_request *q,
     struct guess_request others = *q;
     if (!train->columns.n && !train->header) {
         TRY(guess_copy_list(g, q->columns.v, q->columns.n, &train->columns, err));
-        train->header = !q->columns.n; /* Only a header can name the columns then. */
+        train->header = !q->columns.n; /* Without given names, a header must name the columns. */
         others.columns.n = 0;
     }
     g->names_listed = !train->header;
@@ -151,7 +151,7 @@ static void import_loss(struct guess_task *t, struct proto *m)
         t->loss = LOSS_MSE;
     else if (type && type->text && strcmp(type->text, "CLASSIFICATION") != 0 &&
              strcmp(type->text, "BINARY_CROSS_ENTROPY_LOSS") != 0)
-        type->used = false; /* The draft lists it as not imported. */
+        type->used = false; /* The draft lists this loss as not imported. */
     proto_get(losses, "binary_cross_entropy");
 }
 

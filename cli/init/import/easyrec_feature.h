@@ -7,7 +7,7 @@
 /* How much of TorchEasyRec's feature generation has run before the data were written. From
  * INPUT_GENERATED on, a feature of any type is a column under the feature's name. */
 enum input_stage {
-    INPUT_RAW,       /* FG_DAG, FG_NORMAL, and all of EasyRec */
+    INPUT_RAW,       /* raw columns: FG_DAG, FG_NORMAL, and all of EasyRec */
     INPUT_GENERATED, /* FG_BUCKETIZE: values are looked up, crossed and normalized */
     INPUT_ENCODED    /* FG_NONE: numbers with boundaries are bucket numbers too */
 };
@@ -26,7 +26,7 @@ struct easyrec_feature {
     bool has_encoder, is_target, is_in_block;
     const char *pool;                      /* the YAML of the key `pool`, or NULL for the feature's own */
     const struct easyrec_feature *partner; /* the target whose table a sequence shares */
-    size_t max_len;                        /* 0: no limit */
+    size_t max_len;                        /* the greatest length of a sequence; 0: no limit */
 };
 
 /* Sets the stage and the column of each feature. It looks at the training files if they are

@@ -122,7 +122,7 @@ static enum status add_feature(struct easyrec *e, struct proto *m, struct proto 
         f.name = guess_print(e->g, "%s__%s", prefix, f.name);
         f.column = guess_print(e->g, "%s__%s", prefix, f.column);
     }
-    if (!is_read(e, f.name)) { /* The original lacks it too, so nothing is lost. */
+    if (!is_read(e, f.name)) { /* The original model does not read the feature either. */
         proto_mark(f.own);
         guess_unsupported(e->g, "feature", f.name, "no feature group of the model uses it");
         return ST_OK;
@@ -136,7 +136,7 @@ static enum status add_feature(struct easyrec *e, struct proto *m, struct proto 
 
 static bool is_readable_vector(struct easyrec *e, const struct easyrec_feature *f)
 {
-    if (f->form == IMPORT_BUCKETS) return e->torch; /* which pools the buckets */
+    if (f->form == IMPORT_BUCKETS) return e->torch; /* TorchEasyRec pools the buckets */
     bool is_text = !e->torch || easyrec_is(e->data, "dataset_type", "CsvDataset");
     const char *separator = is_text ? easyrec_separator(e, f) : proto_text(f->own, "separator");
     return !separator || (strlen(separator) == 1 && strchr(VECTOR_SEPARATORS, *separator));
@@ -205,7 +205,7 @@ enum status easyrec_features(struct easyrec *e, struct error *err)
     for (size_t i = 0; i < e->n_features; i++) {
         const struct easyrec_feature f = e->features[i];
         const char *why = why_omitted(e, &f);
-        if (why) { /* One line covers all its fields. */
+        if (why) { /* One line of the draft covers all fields of an omitted feature. */
             proto_mark(f.own);
             import_lose(e->g, "feature", f.name, why);
             continue;

@@ -72,7 +72,8 @@ static void choose_column(struct easyrec *e, const struct raw_columns *header, s
     } else {
         f->column = f->name;
     }
-    /* Without a plain id or number, these are the wrong data, and the draft's check says so. */
+    /* Only some features may lack their column. If that of a plain id or number is missing, the data are the wrong
+     * ones, and the draft's check says so. */
     bool is_optional =
         (f->stage != INPUT_RAW && !has_raw_form(f)) || (f->sequence && f->form != IMPORT_IDS) || easyrec_width(f);
     if (is_optional && lacks(header, f->column)) f->column = NULL;
@@ -83,9 +84,9 @@ static void choose_column(struct easyrec *e, const struct raw_columns *header, s
 struct encoded_column {
     struct easyrec_feature *feature;
     size_t n_boundaries;
-    const char *raw_separator; /* NULL if it is not written, or if encoded data have it too */
+    const char *raw_separator; /* a separator that only raw data have; NULL if none is written */
     bool has_raw_separator;
-    /* All numbers, and those that name no bucket. */
+    /* The count of all numbers in the column, and of those that name no bucket. */
     uint64_t n_numbers, n_foreign;
 };
 

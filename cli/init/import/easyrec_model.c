@@ -189,7 +189,7 @@ static void import_bottom(struct easyrec *e, const char *type)
 static void import_towers(struct easyrec *e, const char *type)
 {
     struct guess_plan *p = &e->g->plan;
-    bool aitm = !strcmp(type, "aitm"); /* needs equal, non-empty towers */
+    bool aitm = !strcmp(type, "aitm"); /* AITM needs equal, non-empty towers */
     struct proto *net = NETWORK_IN(e->towers[0], "dnn", "mlp");
     p->tower = hidden_layers(e, net, "model.towers", e->towers[0] ? "" : "64");
     if (aitm && !*p->tower) p->tower = import_assume_layers(e->g, "model.towers", "64");
@@ -279,7 +279,7 @@ static enum status import_side(struct easyrec *e, const char *side, struct proto
     if (!*names || !layers)
         return error_set(err, ST_USAGE, "%s: the %s tower of the DSSM model has no %s", e->file, side,
                          *names ? "layers (hidden_units or output_dim)" : "feature that mtps can import");
-    const bool has_hidden_layer = strchr(layers, ',') != NULL; /* The last one is linear. */
+    const bool has_hidden_layer = strchr(layers, ',') != NULL; /* The last layer is linear. */
     *out = guess_print(e->g, "{features: [%s], layers: [%s]%s}", names, layers,
                        has_hidden_layer ? easyrec_network_keys(e, net, false) : "");
     return ST_OK;

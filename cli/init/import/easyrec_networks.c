@@ -64,7 +64,7 @@ static double dropout_of(struct proto *net)
 const char *easyrec_network_keys(struct easyrec *e, struct proto *net, bool with_defaults)
 {
     const char *layers = easyrec_layers(e, net);
-    if (!layers || !strcmp(layers, "1")) return ""; /* The keys need a hidden layer. */
+    if (!layers || !strcmp(layers, "1")) return ""; /* An activation or dropout needs a hidden layer. */
     const char *activation = easyrec_activation(net);
     const bool has_norm = easyrec_is(net, "use_ln", "true");
     const double dropout = dropout_of(net);

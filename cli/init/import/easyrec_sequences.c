@@ -9,15 +9,15 @@
 #include "cli/init/import/lost_parts.h"
 #include "cli/init/write/guess_text.h"
 
-enum { USUAL_MAX_LEN = 100 }; /* A block needs a limit. */
+enum { USUAL_MAX_LEN = 100 }; /* the default length of a sequence, since a block needs a limit */
 
 enum encoder_kind { ENCODER_UNKNOWN, ENCODER_POOLING, ENCODER_DIN, ENCODER_DOT };
 
 struct sequence_group {
     const char *name;
-    struct proto *own, *encoder; /* The encoder may be NULL. */
+    struct proto *own, *encoder; /* the messages of the group and of its encoder (or NULL) */
     enum encoder_kind kind;
-    struct easyrec_feature **lists, **targets; /* Each has room for all features. */
+    struct easyrec_feature **lists, **targets; /* the sequences and targets; each array has room for all features */
     size_t n_lists, n_targets;
 };
 

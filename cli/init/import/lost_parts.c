@@ -35,7 +35,7 @@ void import_lose(struct guess *g, const char *what, const char *name, const char
 {
     const size_t n_listed = g->unsupported.n;
     guess_unsupported(g, what, name, why);
-    if (g->unsupported.n == n_listed) return; /* it was lost before */
+    if (g->unsupported.n == n_listed) return; /* the part is already listed as lost */
     remember(g, name ? guess_append(g, what, " ", name) : what, why);
 }
 

@@ -64,7 +64,7 @@ struct drafted_counter {
 struct counter_draft {
     struct guess *g;
     struct periods periods;
-    const char *comment, *of, *delay; /* of the counter that is added next */
+    const char *comment, *of, *delay; /* the comment, group and delay of the next counter to add */
     struct drafted_counter v[MOST_COUNTERS];
     size_t n;
 };
@@ -251,7 +251,7 @@ static void add_history(struct counter_draft *d, const struct guess_task *task)
     const char *key = guess_print(g, "last: %d, value: %s, where", HISTORY_ITEMS, item);
     d->comment = "The items that this user chose last.";
     group_by(d, g->impressions->user, NULL);
-    const struct guess_task label = {.label = task->label}; /* without a second `where` */
+    const struct guess_task label = {.label = task->label}; /* the task's label, without its `where` */
     add(d, "user_history", of_label(d, key, &label, lasting(d)), "", "");
     d->v[d->n - 1].feature = NULL;
 }

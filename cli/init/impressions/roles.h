@@ -10,13 +10,13 @@ struct guess_impressions {
     const struct guess_column *user, *item;
     const struct guess_column *time;     /* g->when, if it can be data.time */
     const struct guess_column *list;     /* the id of the rows that were shown together */
-    const struct guess_column *position; /* of the item in its list */
+    const struct guess_column *position; /* the column with the item's position in its list */
     /* g->group tells the lists apart: it is `list`, or else an expression of the user and the time. */
     bool has_lists;
     bool contiguous;       /* the rows of a list are neighbours in the files */
     bool spans_times;      /* the rows of some list differ in their time */
     bool may_be_torn;      /* lists have no id, and rows that stand alone may belong to one */
-    double mean_length;    /* in rows; 0 without lists */
+    double mean_length;    /* the mean rows of a list; 0 without lists */
     double user_rows;      /* the rows of a typical row's user; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */
     bool is_user_unsure, is_position_unsure;

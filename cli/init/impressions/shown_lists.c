@@ -32,7 +32,7 @@ struct list_sample {
     size_t n_columns;
     struct text *cells; /* row by row; a missing one is empty */
     size_t n_cells, capacity;
-    char *room; /* for values_next(), as long as the longest cell */
+    char *room; /* scratch for values_next(), as long as the longest cell */
     size_t n_room;
 };
 

@@ -105,7 +105,7 @@ static enum status write_draft(struct step *s, struct buffer *b, struct error *e
                  "Drafted by mtps init: the feed of %s learns from the lists that it has shown "
                  "(docs/serve/impressions.md). Review it. Then stop the feed's job, and start it again with this file.",
                  s->q->feed);
-    if (s->feed->version == 1) buffer_puts(b, "version: 1\n"); /* that of an included file does not count */
+    if (s->feed->version == 1) buffer_puts(b, "version: 1\n"); /* the version of an included file does not count */
     text_entry(b, "include: ", include, "\n");
     step_write_body(s, b);
     return b->failed ? guess_no_memory(err) : guess_status(s->g, ST_OK, err);

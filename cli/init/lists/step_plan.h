@@ -7,7 +7,7 @@
 
 /* A join with some of the events. */
 struct step_join {
-    const char *where; /* NULL: all events */
+    const char *where; /* the condition that chooses the events; NULL: all */
     const char *flag;
 };
 
@@ -29,7 +29,7 @@ struct step {
      * takes the events' other columns from the first join that has them. */
     struct step_join *joins;
     size_t n_joins;
-    const char *displayed;                 /* a flag; NULL: every listed item counts as shown */
+    const char *displayed;                 /* the flag of displayed items; NULL: every listed item counts as shown */
     const char *row_filter, *event_filter; /* what data.train.where becomes, or NULL */
     const char **labels;                   /* [feed->n_tasks] */
     const char **counted;                  /* [feed->data.n_counters] each counter's `where` */

@@ -104,7 +104,7 @@ static void write_old_counters(const struct step *s, struct buffer *b)
     if (data->n_counters) text_comment(b, 4, "The feed's counters go on counting events.");
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
-        if (counter_is_seen_items(c)) continue; /* No file has it. */
+        if (counter_is_seen_items(c)) continue; /* No configuration file has this counter. */
         text_entry(b, "    - {name: ", c->name, "");
         if (c->time.text && strcmp(c->time.text, s->row_time) != 0) text_entry(b, ", time: ", s->row_time, "");
         text_entry(b, ", where: ", s->counted[i], "}\n");

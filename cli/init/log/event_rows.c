@@ -25,11 +25,11 @@ enum choice { LEFT_OUT, SAMPLED, BY_NUMBER };
 
 struct reading {
     struct event_table *t;
-    const struct event_column *user, *item; /* NULL for the first rows */
-    double share;                           /* of the users that are kept */
+    const struct event_column *user, *item; /* the id columns; NULL while the first rows are read */
+    double share;                           /* the fraction of the users that are kept */
     struct values_screen screen;            /* words such as NULL are no values, as in training */
     size_t n_codes[EVENT_COLUMNS];
-    bool is_idle[EVENT_COLUMNS]; /* a copy, away from the cache lines that consumers write */
+    bool is_idle[EVENT_COLUMNS]; /* a copy of the columns' flags, away from the cache lines that consumers write */
 };
 
 /* ---- cells ---- */
@@ -274,7 +274,7 @@ enum status event_table_read_head(struct event_table *t, uint64_t rows, struct e
 
 static double share_of_users(const struct event_table *t, const struct event_column *user)
 {
-    /* A log of very few users would otherwise leave none. */
+    /* The least number of users to sample, or a log of very few users would leave none. */
     enum { FEWEST_USERS = 20 };
     return fmax(most_rows(t) / t->g->rows, FEWEST_USERS / (double)user->keys.n);
 }

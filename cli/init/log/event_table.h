@@ -13,7 +13,7 @@ enum { EVENT_COLUMNS = 48, NO_VALUE = SET_NONE };
 enum { EVENT_TEXTS = 64, EVENT_TEXT_ROWS = 10 };
 
 struct event_value {
-    double number; /* seconds since 1970 in a clock; NaN for a text */
+    double number; /* the value, in seconds since 1970 if it is a time; NaN for a text */
     size_t rows;
     const char *text; /* the value's text, which the guess owns; NULL if it is not kept */
     bool is_against;  /* the value shows that an event is not positive */

@@ -22,15 +22,15 @@ static const double OFTEN_NEXT = 0.25;
  * Without that column, all rows are of kind 0. */
 struct sequels {
     size_t n_kinds, rows[GUESS_BEHAVIOURS];
-    size_t after[GUESS_BEHAVIOURS][GUESS_BEHAVIOURS]; /* [j][k] rows of j with an earlier k */
-    size_t next[GUESS_BEHAVIOURS][GUESS_BEHAVIOURS];  /* [j][k] rows of j directly after a k */
+    size_t after[GUESS_BEHAVIOURS][GUESS_BEHAVIOURS]; /* [j][k] rows of behaviour j with an earlier row of k */
+    size_t next[GUESS_BEHAVIOURS][GUESS_BEHAVIOURS];  /* [j][k] rows of behaviour j directly after a row of k */
     size_t all_rows, repeats;
 };
 
 /* What the current user has done with an item. Events with one time are not each other's sequels. */
 struct item_past {
     size_t user;              /* the user's code plus 1 */
-    double time;              /* of the latest event */
+    double time;              /* the time of the item's latest event */
     unsigned earlier, latest; /* sets of kinds of events: before `time`, and at it */
     uint32_t last_kind;
 };
@@ -178,8 +178,8 @@ enum status log_find_event(struct log_reading *l, struct error *err)
 
 struct ranked_kinds {
     const struct sequels *s;
-    enum interest interest[GUESS_BEHAVIOURS]; /* by code */
-    uint32_t codes[GUESS_BEHAVIOURS];         /* in the order of guess_retrieval.behaviours */
+    enum interest interest[GUESS_BEHAVIOURS]; /* the interest that each kind of event shows, by its code */
+    uint32_t codes[GUESS_BEHAVIOURS];         /* the kinds' codes, in the order of guess_retrieval.behaviours */
     size_t n_positive;
 };
 

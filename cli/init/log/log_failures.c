@@ -104,7 +104,7 @@ bool log_is_status(const struct event_column *c)
     if (verdict != VERDICT_STATUS || c->keys.n > EVENT_TEXTS) return false;
     bool has_failures = false;
     for (size_t k = 0; k < c->keys.n; k++) {
-        /* No order is in such a state, so these values are kinds of events. */
+        /* A view, like or cart is not the status of an order, so a column with such values holds kinds of events. */
         enum interest interest = interest_of(c->values[k].text);
         if (interest == INTEREST_VIEW || interest == INTEREST_LIKE || interest == INTEREST_CART) return false;
         has_failures |= text_tells_failure(c->values[k].text);

@@ -10,7 +10,7 @@
 #include "common/math/busy_users.h"
 
 enum {
-    FEWEST_IDS = 30, /* fewer do not show what is usual */
+    FEWEST_IDS = 30, /* fewer ids do not show how many rows are usual */
     MOST_FALSE = 50, /* the most false ids that a draft lists for a column */
     OUTSIZED = 4,    /* a suspect id has so many times the rows of others */
     MANY_ROWS = 100
@@ -21,7 +21,7 @@ struct busy_id {
     const char *text;
     uint64_t key;
     double rows;
-    uint32_t code; /* NO_VALUE for a user outside the sample */
+    uint32_t code; /* the id's code in its column; NO_VALUE for a user outside the sample */
 };
 
 /* What is usual in a column. All are numbers of rows. */

@@ -162,7 +162,8 @@ enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USE
 static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a, const struct event_column *b)
 {
     if (a->is_numbered && !b->is_numbered) return USER_STEPS;
-    /* A few items have most of the rows. */
+    /* If the rows are much less evenly spread over a than over b, a is rather the item: a few items have most of the
+     * rows. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b)) return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
     /* The other signs are weak, and a wide table without times is rarely a log of events. */
@@ -265,7 +266,7 @@ void log_find_other_ids(struct log_reading *l)
     if (l->user.c && l->item.c && !l->user_is_session) log_choose(l, &l->session, as_session_of_user, DIVIDES_USERS);
     bool is_mostly_known = l->user.c && 2 * l->user.c->present >= l->table.n_rows;
     if (is_mostly_known || l->q->user || l->has_labels || !l->session.c) return;
-    /* A feed needs someone to have a history. */
+    /* Without a user, the session takes that role, because a feed needs someone to have a history. */
     l->user = l->session;
     l->session.c = NULL;
     l->user_is_session = true;

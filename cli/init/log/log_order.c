@@ -108,7 +108,8 @@ void log_find_positions(struct log_reading *l)
 {
     LOG_COLUMNS (c, l) {
         if (!may_count(l, c)) continue;
-        /* Each owner has a number at most once, and there are few that lack the commonest. */
+        /* Estimates the number of owners by the rows of the commonest position: each owner has it at most once, and
+         * few lack it. */
         double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
@@ -192,7 +193,7 @@ static enum guess_time form_of_clock(const struct event_column *c)
     if (!c->is_clock) return TIME_OTHER;
     if (!guess_is_number(p) || p->times[TIME_DATE] || p->times[TIME_TEXT])
         return p->times[TIME_TEXT] ? TIME_TEXT : TIME_DATE;
-    /* Only as a text does each value get its own unit. */
+    /* Seconds mixed with milliseconds are read as text, because only then does each value get its own unit. */
     if (p->times[TIME_SECONDS] && p->times[TIME_MILLIS]) return TIME_TEXT;
     if (p->usual_high < 1e11) return TIME_SECONDS;
     return p->usual_high < 1e13 && p->times[TIME_MILLIS] ? TIME_MILLIS : TIME_TEXT;

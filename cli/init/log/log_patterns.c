@@ -34,7 +34,7 @@ static double chance_to_differ(const struct event_column *c)
 
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c)
 {
-    enum { LEAST_EXPECTED = 7 }; /* chance gives none of so many differences once in 1,000 times */
+    enum { LEAST_EXPECTED = 7 }; /* if so many differences are expected, chance gives none once in 1,000 times */
     if (!owner) return 0;
     const struct event_groups *groups = event_table_group(t, owner);
     double compared = 0, differing = 0;

@@ -27,7 +27,7 @@ struct log_role {
 
 /* The values of one kind of event. */
 struct log_spellings {
-    const char *constants; /* for an expression, with commas between them */
+    const char *constants; /* the values as constants of an expression, with commas between them */
     size_t n;
 };
 

@@ -60,7 +60,7 @@ static enum status take_options(struct log_reading *l, struct error *err)
             q->time);
     /* guess_kinds() has set g->group if the format has lists. */
     if (!q->group) return take_asked(l, "the file format", l->g->group, &l->list, err);
-    /* As a mere list, the user would be no feature. */
+    /* A --group column that is named like a user becomes the user, since a mere list id would be no feature. */
     if (!l->user.c && name_says(q->group, ROLE_USER) == NAME_PLAIN)
         TRY(take_asked(l, "--group", q->group, &l->user, err));
     if (!l->user.c || guess_find(l->g, q->group) != l->user.c->column)

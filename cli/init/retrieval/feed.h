@@ -33,8 +33,8 @@ struct feed_plan {
     const char *seen;       /* an expression for the rows that make their item seen; NULL: all */
     struct feed_blend blend;
     struct feed_weights weights;
-    size_t negatives;   /* 0: the default */
-    double temperature; /* 0: the default */
+    size_t negatives;   /* sampled negative items; 0: the default */
+    double temperature; /* the softmax temperature; 0: the default */
     bool is_trial;      /* the draft is that of a short trial run */
 };
 

@@ -30,7 +30,8 @@ static double period_of(const struct guess *g)
     const struct guess_retrieval *r = g->retrieval;
     if (!r->order || !r->log.is_interleaved) return 0;
     if (g->feed->is_short_lived) return 2 * r->log.lifetime;
-    /* A few wrong times must not decide, and a coarse time may be the same in all of the tenth. */
+    /* Measures the newest tenth of the rows by quantiles, so that a few wrong times do not decide. A coarse time may
+     * be the same in the whole tenth. */
     const double end = guess_time_before(&r->log, 0.995);
     const double tenth = end - guess_time_before(&r->log, 0.895);
     const double period = tenth > 0 ? tenth : (end - guess_time_before(&r->log, 0.005)) / 10;
@@ -49,7 +50,7 @@ static struct blend_term *add_term(struct guess *g, struct blend_term term)
 static void add_demand(struct guess *g, double period)
 {
     enum { N = sizeof DEMANDS / sizeof *DEMANDS };
-    /* Anything shorter would be gone before the next version of the feed. */
+    /* The shortest period of a count of demand. A shorter one would have faded before the next version of the feed. */
     const double shortest = !g->retrieval->is_real_time ? 0.25 : g->feed->is_short_lived ? 300 : 3600;
     double weight = 0;
     for (size_t i = 0; i < N; i++) {

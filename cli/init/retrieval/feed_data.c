@@ -60,9 +60,9 @@ static const char *idle_gap(struct guess *g)
 
 struct user_list {
     const char *name;
-    const char *size;                 /* keys such as "last: 50" */
-    const char *where;                /* NULL: all rows count */
-    const struct guess_column *value; /* NULL: the item */
+    const char *size;                 /* the settings that limit the list, such as "last: 50" */
+    const char *where;                /* the condition for a row to enter the list; NULL: all do */
+    const struct guess_column *value; /* the column that is listed; NULL: the item */
 };
 
 static void write_list(struct guess *g, struct user_list list, struct buffer *b)

@@ -41,10 +41,10 @@ const char *feed_duration(struct guess *g, double seconds)
 const char *feed_memory(struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
-    const double most_days = 36500, margin = 1.25; /* for the held-out rows */
+    const double most_days = 36500, margin = 1.25; /* the margin allows for the held-out rows */
     if (r->order && !r->is_real_time) return NULL;
     double unit = g->feed->is_short_lived || r->user_is_session ? 90 : 365;
-    /* A few wrong times must not decide. */
+    /* Measures the log's span by quantiles, so that a few wrong times do not decide. */
     double span = guess_time_before(&r->log, 0.999) - guess_time_before(&r->log, 0.001);
     double units = fmax(1, ceil(margin * span / 86400 / unit));
     return guess_print(g, "%.0f d", fmin(units * unit, most_days));
@@ -58,7 +58,7 @@ static void choose_tasks(const struct guess_retrieval *r, struct feed_plan *f)
         const struct guess_behaviour *b = &r->behaviours[k];
         if (b != r->goal && b->is_positive && b->rows >= FEED_TASK_ROWS) f->tasks[f->n_tasks++] = b;
     }
-    if (f->n_tasks == 1) f->n_tasks = 0; /* it would repeat the task of all events */
+    if (f->n_tasks == 1) f->n_tasks = 0; /* a single task would repeat the task of all events */
 }
 
 void feed_allow_repeats(struct guess *g)

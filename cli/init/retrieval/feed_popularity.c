@@ -19,7 +19,7 @@ struct regression {
     float *z;                                   /* [n, width] the content */
     double *y;                                  /* [n] the logarithm of 1 + the positive rows */
     double *w, *residual, *direction, *product; /* [width] */
-    struct table_cfg table;                     /* of the vector that is being read */
+    struct table_cfg table;                     /* the table of the vector that is being read */
     size_t offset;                              /* where the vector being read begins within the content */
 };
 

@@ -215,7 +215,7 @@ enum status feed_tune(struct guess *g, struct error *err)
         return ST_OK;
     }
     enum status st = trial_runner_sample(s.runner, user, share, err);
-    /* The model for short-lived items learns those settings in its tables. */
+    /* Short-lived items need no trials of the model, whose tables learn what the trials would set. */
     if (st == ST_OK && !g->feed->is_short_lived) st = choose_model(g, &s, err);
     if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
     trial_runner_close(s.runner);

@@ -44,7 +44,7 @@ enum { GUESS_QUANTILES = 1000 };
  * and the counts are then scaled. Times are values of guess_retrieval.seconds. */
 struct guess_log {
     double rows, users, items;
-    double sessions; /* 0 without a session column */
+    double sessions; /* the number of sessions; 0 without a session column */
     /* times[k] is the time before which k / GUESS_QUANTILES of the training rows lie, so
      * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
      * holds out do not count here. All are 0 without an order. */
@@ -88,7 +88,7 @@ struct guess_retrieval {
      * matters most, though --goal may name any of them. There are none without `event`. */
     struct guess_behaviour behaviours[GUESS_BEHAVIOURS];
     size_t n_behaviours;
-    const struct guess_behaviour *goal; /* matters most; NULL without `event` */
+    const struct guess_behaviour *goal; /* the behaviour that matters most; NULL without `event` */
     const char *goal_why;               /* the reason why it is the goal */
     /* An expression that is false for the rows of guests' ids, bots and placeholder items; NULL: there are none. It
      * is the `where` of the sources and of every counter, because a label must not read ids. */

@@ -15,7 +15,7 @@ enum { MAX_SIDES = 2 };
 struct side_table {
     struct list_cfg files;
     const char *key;
-    struct list_cfg columns; /* once it has been inspected */
+    struct list_cfg columns; /* the table's columns, once it has been inspected */
 };
 
 static bool has_name(const struct list_cfg *names, const char *name)

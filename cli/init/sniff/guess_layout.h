@@ -11,8 +11,8 @@ enum { MAX_LINES = 200 };
 /* The first lines of a file that have more than separators. They are consecutive in one
  * buffer, each followed by a newline, so a quoted value that spans lines is one piece of text. */
 struct first_lines {
-    struct buffer text;       /* closed by the caller */
-    struct text v[MAX_LINES]; /* [n] without the newline */
+    struct buffer text;       /* holds the lines' text; the caller closes it */
+    struct text v[MAX_LINES]; /* [n] the lines, without their newline */
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
     size_t skipped; /* the number of the last dropped comment above the lines, or 0 */

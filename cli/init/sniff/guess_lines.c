@@ -112,7 +112,8 @@ static enum status read_lines(const char *path, const char *name, enum encoding 
     buffer_clear(&l->escaped);
     *letters = (struct letters){0};
     TRY(source_lines_open(path, encoding, &source, err));
-    if (path != name) source_file_unguard(source_lines_file(source)); /* converted text */
+    if (path != name)
+        source_file_unguard(source_lines_file(source)); /* `path` holds converted text, not the user's file */
     enum status st = collect(source, name, l, letters, err);
     if (st == ST_OK && l->n == MAX_LINES) st = scan_on(source, l, letters, err);
     source_lines_close(source);

@@ -64,7 +64,7 @@ bool guess_locale(struct guess *g)
     }
     enum decimal_sign decimal = decimal_of(g);
     if (decimal != DECIMAL_OPEN) cfg->decimal = decimal;
-    if (cfg->dates != DATES_OPEN) days = months = 0; /* --dates has set it. */
+    if (cfg->dates != DATES_OPEN) days = months = 0; /* --dates has set the order of day and month. */
     if (days && !months) cfg->dates = DATES_DAY_FIRST;
     if (months && !days) cfg->dates = DATES_MONTH_FIRST;
     return cfg->decimal != before.decimal || cfg->dates != before.dates;

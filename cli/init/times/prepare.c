@@ -26,9 +26,9 @@ struct time_census {
     /* Counts of the column's values by class. `unlikely` times, such as those of 1975, are no usual placeholders. */
     uint64_t real, ambiguous, placeholders, unlikely, unreadable;
     uint64_t day_first, month_first; /* dates that prove this order */
-    struct span by_day, by_month;    /* of the ambiguous dates, with each order */
+    struct span by_day, by_month;    /* the span of the ambiguous dates, read day first and month first */
     bool has_early, has_small_numbers;
-    double first_late; /* INFINITY if no time is too late */
+    double first_late; /* the earliest time that is too late; INFINITY if none is */
     const char *odd_text;
     struct digit_times digits;
 };

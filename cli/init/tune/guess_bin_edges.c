@@ -43,10 +43,10 @@ struct booster {
     struct guess_shape *shapes; /* [g->n_columns] the result */
     size_t n_rows, most_rows;
     uint64_t stride;            /* every stride-th row is kept */
-    struct tally_value *sorted; /* [2 * most_rows] for one column; n is the row */
+    struct tally_value *sorted; /* [2 * most_rows] scratch to sort one column; `n` holds the row */
     float *values;              /* [n_columns][most_rows], NaN: missing */
-    float *y;                   /* [n_tasks][most_rows], NaN: no label */
-    unsigned char *bins;        /* [n_all][most_rows]; 0: missing */
+    float *y;                   /* [n_tasks][most_rows] the labels; NaN: no label */
+    unsigned char *bins;        /* [n_all][most_rows] each value's bin; 0: missing */
     float (*edges)[BINS];       /* [n_all]; edges[b] is the least value of bin b + 1 */
     size_t *n_bins;
     double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
@@ -54,8 +54,8 @@ struct booster {
     double *score;
     row_sums *of_row; /* [most_rows] */
     struct threads *pool;
-    size_t task, n_nodes;               /* of the current tree, and of its deepest level */
-    struct tree_split (*splits)[NODES]; /* [n_all] the best ones of each column */
+    size_t task, n_nodes;               /* the current tree's task, and the nodes of its deepest level */
+    struct tree_split (*splits)[NODES]; /* [n_all] each column's best split of each node */
 };
 
 /* ---- rows ---- */
@@ -133,7 +133,7 @@ static void find_bins(struct booster *t, size_t column)
     t->n_bins[column] = n ? bins + 1 : 1;
     unsigned char *out = t->bins + column * t->most_rows;
     for (size_t r = 0; r < t->n_rows; r++) {
-        size_t low = 0, high = n ? bins : 0; /* edges at or below x */
+        size_t low = 0, high = n ? bins : 0; /* a binary search counts the edges at or below x */
         while (low < high && !isnan(x[r])) {
             size_t middle = (low + high) / 2;
             if (edges[middle] <= x[r])

@@ -179,9 +179,9 @@ struct search {
     size_t n_folds, n_tried;
     double sampled, rows; /* rows of the sample, and training rows of a fold */
     bool is_by_user;      /* users are sampled whole, so ids recur as they do in the log */
-    const char *gains;    /* of the trials so far, for the draft's comment */
+    const char *gains;    /* the gains of the trials so far, as text for the draft's comment */
     double budget, spent;
-    double least_loss; /* of the trials that ran to their end */
+    double least_loss; /* the lowest loss of the trials that ran to their end */
     struct recipe best;
     struct trial_result result;               /* of the best recipe; NaN until a trial succeeds */
     struct trial_result stages[TRIAL_STAGES]; /* of the best recipe, if trials have stages */
@@ -533,7 +533,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
         struct trial_fold *fold = &t->folds[i];
         *fold = (struct trial_fold){g->valid_where, g->shapes};
         if (!folds) break;
-        /* Shapes that have seen the validation rows of small data look better than they are. */
+        /* Fits the bin edges again without the fold's validation rows. On small data, edges that have seen those
+         * rows look better than they are. */
         fold->valid_where = guess_print(g, "%s %% %d == %zu", hash, TRIAL_FOLDS, i);
         g->data.train.where.text = both(g, where, guess_print(g, "not %s", fold->valid_where));
         TRY(guess_bin_edges(g, &fold->shapes, err));

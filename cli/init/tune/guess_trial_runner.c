@@ -32,7 +32,7 @@ enum { N_SIGNALS = sizeof stop_signals / sizeof *stop_signals };
 static volatile sig_atomic_t stopped;
 
 struct fold_run {
-    const char *dir; /* NULL if the fold was not reached */
+    const char *dir; /* the run's folder; NULL if the fold was not reached */
     struct fork_server *server;
     bool is_staged;
     size_t n_scores; /* the scores that have been read from this run */
@@ -78,7 +78,7 @@ static bool wait_for(struct fork_server *server)
 
 struct score_reader {
     const struct guess *g;
-    size_t n_read, n_wanted; /* validations */
+    size_t n_read, n_wanted; /* the numbers of validation results read and wanted */
     struct trial_result result;
 };
 
@@ -280,7 +280,7 @@ struct sample_writer {
     const struct guess *g;
     struct list_cfg columns;
     struct buffer text;
-    double share, part; /* `part` is that of the current row, or NaN */
+    double share, part; /* the fraction of rows to keep; the current row's hash part, or NaN */
     uint64_t n_read;
 };
 

@@ -13,8 +13,8 @@
 enum { TRIAL_FOLDS = 3 };
 
 struct trial_fold {
-    const char *valid_where;          /* NULL: the draft's valid_fraction */
-    const struct guess_shape *shapes; /* fitted without the validation rows */
+    const char *valid_where;          /* chooses the validation rows; NULL: the draft's valid_fraction does */
+    const struct guess_shape *shapes; /* the columns' bin edges, fitted without the validation rows */
 };
 
 /* A trial's metrics: means over the folds and tasks, after the last epoch. NaN if a run failed. */

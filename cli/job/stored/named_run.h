@@ -17,7 +17,7 @@ bool named_run_is_trial(const char *folder);
 struct named_run {
     const char *folder;
     const struct training_options *options;
-    struct arena *arena; /* gets all that is derived */
+    struct arena *arena; /* owns everything that is derived from the run */
     bool tells;          /* whether to log warnings */
 };
 

@@ -225,7 +225,7 @@ static enum status settle_absent(struct settling *x, struct error *err)
     struct key_changes more = {.arena = x->arena};
     struct settings *s;
     for (size_t i = 0; i < x->n_tasks; i++) put_member(x, &x->tasks[i], "label", x->tasks[i].label, &more);
-    key_changes_put(&more, "data.optional_columns", "null"); /* these would count as absent */
+    key_changes_put(&more, "data.optional_columns", "null"); /* optional columns would count as absent */
     TRY(probe(x, &more, &s, err));
     const enum status st = allow_absent(x, s, err);
     settings_destroy(s);

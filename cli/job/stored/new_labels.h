@@ -9,7 +9,7 @@ struct new_labels_spec {
     const struct next_run *next;
     const char *caller; /* begins a refusal, such as "--add-task" */
     const char *config;
-    const struct settings *old;      /* of that file */
+    const struct settings *old;      /* the settings of the file `config` */
     const struct settings *begun;    /* of the run that the command resumes, or NULL */
     const struct common_args *typed; /* the user's own keys, which the caller applies last */
     /* Whether the rules see the configuration with those keys. Otherwise they do so only if it fails without them,

@@ -9,11 +9,11 @@
 /* All texts are in the caller's arena. */
 struct old_rows {
     bool are_gone;        /* the source names files that cannot be listed any more */
-    bool are_left_out;    /* they exist, and the new run does not train on all of them; the rest is set only then */
-    struct list_cfg old;  /* their patterns, as seen from the current folder */
+    bool are_left_out;    /* the run does not train on all old rows; only then are the next members set */
+    struct list_cfg old;  /* the patterns of the old files, as seen from the current folder */
     struct list_cfg both; /* the patterns of the old and the new files */
-    const char *where;    /* chooses the old and the new rows among those; NULL for all rows */
-    bool is_loose;        /* files and conditions both differ, so that condition may choose further rows */
+    const char *where;    /* chooses the old and the new rows in `both`; NULL for all rows */
+    bool is_loose;        /* files and conditions both differ, so `where` may choose further rows */
     const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
 };
 

@@ -19,7 +19,7 @@
 struct search {
     const struct run_home_spec *spec;
     const char *likely;
-    char run[PATH_MAX], real_run[PATH_MAX]; /* absolute, as typed and without links */
+    char run[PATH_MAX], real_run[PATH_MAX]; /* the run's absolute path, as typed and without links */
     struct ckpt *ckpt;                      /* the run's checkpoint, or NULL */
     char *found;                            /* [PATH_MAX] */
 };

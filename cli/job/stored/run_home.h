@@ -9,14 +9,14 @@
 #include "common/config/settings.h"
 
 struct run_home {
-    char path[PATH_MAX]; /* absolute */
+    char path[PATH_MAX]; /* the absolute path of the folder that the run was started in */
     bool is_guess;       /* the path is only the likely folder, without evidence */
 };
 
 struct run_home_spec {
     const char *run, *config;      /* the run directory, and its config.yaml */
     const struct settings *stored; /* the settings of the file `config` */
-    const char *likely;            /* an absolute path; NULL for the current folder */
+    const char *likely;            /* the absolute path of the likely home folder; NULL: the current one */
 };
 
 enum status run_home_find(const struct run_home_spec *spec, struct run_home *out, struct error *err) MUST_USE;

@@ -20,7 +20,7 @@
 /* One training of the command. */
 struct trial {
     const struct training_options *options;
-    const char *run_dir; /* of the whole run */
+    const char *run_dir; /* the directory of the whole run */
     struct job job;      /* the command's ranks, with this training's settings and session */
     struct run_start start;
     bool is_skipped;

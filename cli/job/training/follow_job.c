@@ -72,7 +72,7 @@ struct following {
     struct postponed_change change;
     struct journal *journal;
     struct prometheus *prometheus;
-    struct hot_start_cfg wanted_hot_start; /* a stage may adapt that of `wanted` */
+    struct hot_start_cfg wanted_hot_start; /* a copy of wanted->hot_start, which a stage may adapt */
     struct stage stage;
     char first_file[PATH_MAX]; /* set if that file changes the settings; the intake writes it before INTAKE_END */
 };

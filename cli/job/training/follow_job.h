@@ -11,12 +11,12 @@ struct follow_job {
     struct job *job; /* the leader has locked its run directory */
     const char *replay;
     bool follows;        /* the job follows the log after the journal's end */
-    bool requests_only;  /* as in struct follow_request */
-    struct run_spec run; /* with the members that all stages share */
+    bool requests_only;  /* the job ends once it has served the requests */
+    struct run_spec run; /* the run's options that all stages share */
     /* Each stage opens the report and the hot start anew. The caller closes the last ones. */
     struct report **report;
     struct hot_start *hot;
-    struct settings **settings; /* of a stage that has its own; they outlive the job */
+    struct settings **settings; /* gets a stage's own settings, if any; they outlive the job */
     /* Runs the pretraining of job->settings, and opens *hot at the leader. */
     enum status (*pretrain)(void *arg, struct error *err);
     void *arg;

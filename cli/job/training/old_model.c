@@ -18,7 +18,7 @@
 
 struct measuring {
     struct job job;            /* the run's ranks, with the old model's settings */
-    const struct session *run; /* NULL at a server */
+    const struct session *run; /* the new run's session; NULL at a server */
     struct ckpt *ckpt;
     bool is_on_eval;       /* the model is measured on data.eval, not on data.valid */
     struct error obstacle; /* why there are no figures; else its text is empty */
@@ -62,7 +62,7 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
     if (!then->group.text) then->group = now->group; /* for the metrics of groups */
     then->eval = as_read_by(&then->eval, now->eval);
     if (!is_on_eval) {
-        then->holdout = now->holdout; /* the cache's key has the columns that it reads */
+        then->holdout = now->holdout; /* the cache's key has the columns that data.holdout reads */
         then->valid = now->valid;
         then->valid.source = as_read_by(&then->train, now->valid.source);
         then->train = as_read_by(&then->train, now->train);
@@ -122,7 +122,8 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, m->ckpt, keys, err);
     arena_close(&arena);
     TRY(st);
-    /* The files are for the new model, which checks them. They may have vectors of another length. */
+    /* The files of vectors are meant for the new model, which checks them. Their vectors may have another length
+     * than the old model's. */
     st = vectors_refresh(j->session, j->client, m->ckpt, err);
     return st == ST_DATA ? ST_OK : st;
 }
@@ -138,7 +139,7 @@ static enum status score(struct measuring *m, struct error *err)
                                        .uncalibrated = !m->is_on_eval};
     enum status st = j->leader ? load(m, scorer.data, err) : ST_OK;
     if (st != ST_OK && !saver_may_be_damage(st)) return st;
-    if (st != ST_OK) m->obstacle = *err; /* the hot start falls back, or reports it */
+    if (st != ST_OK) m->obstacle = *err; /* the hot start itself handles or reports the damage */
     TRY(crew_tell(&j->crew, &st, sizeof st, "the old model's tables", err));
     if (st != ST_OK) return ST_OK;
     TRY(session_share_calibration(j->session, err));
@@ -193,7 +194,7 @@ enum status old_model_measure(struct job *j, const char *path, struct error *err
     }
     if (j->leader && *m.obstacle.text)
         log_line(LOG_INFO, "hot", "the old model is not measured for comparison: %s", m.obstacle.text);
-    j->serving = m.job.serving; /* only after a failure, which then ends all ranks */
+    j->serving = m.job.serving; /* true only after a failure, which then ends all ranks */
     if (!job_aborts(j, st)) close_measuring(&m);
     mem_free(told);
     return st;

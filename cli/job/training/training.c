@@ -100,7 +100,7 @@ static enum status train_earlier(const struct training_options *a, struct job *j
     struct session *session = j->session;
     struct training_options own = {
         .resume = a->resume, .is_restart = a->is_restart, .draws_curve = a->draws_curve, .is_earlier = true};
-    if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* the run has met that */
+    if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* only the run itself must have a checkpoint */
     j->settings = earlier;
     j->session = NULL;
     enum status st = job_outcome(j, train(&own, j, place, err), err);
@@ -202,7 +202,7 @@ static bool has_few_steps(const struct job *j)
     enum { FEW_STEPS = 50 };
     const struct settings *s = j->settings;
     return session_total_steps(j->session) < FEW_STEPS && !s->hot_start.from && !s->retrieve &&
-           s->train.batch_size == SHAPE_BASE_BATCH && /* a resumed run may have been given another */
+           s->train.batch_size == SHAPE_BASE_BATCH && /* a resumed run may have been given another batch */
            !config_given(s, "train.batch_size") && !config_given(s, "train.max_steps");
 }
 

@@ -10,7 +10,7 @@
 #include "worker/session/session.h"
 
 struct unseen_rows {
-    struct row_times times; /* of data.eval */
+    struct row_times times; /* the times of the rows of data.eval */
     bool is_new_to_served;  /* the served version has learnt no row of data.eval */
 };
 

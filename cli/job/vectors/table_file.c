@@ -23,16 +23,16 @@ struct reading {
     struct values_cfg values;
     struct source_cfg source;
     const char **files;
-    struct raw_names names; /* of all columns */
+    struct raw_names names; /* the names of all columns of the file */
     struct raw_wanted want;
     const char **wanted;
     enum column_use *uses;
     size_t id, key, count, last_step; /* places among the wanted columns, or ABSENT */
-    size_t weights, n_weights;        /* the first of their columns, and how many there are */
+    size_t weights, n_weights;        /* the first column of weights, and the number of such columns */
     bool is_list;
     struct bad_rows bad;
     struct raw_reader *reader;
-    const struct raw_field *fields; /* of the current row; NULL at the end */
+    const struct raw_field *fields; /* the fields of the current row; NULL at the end */
     struct keyed_place *respelt;    /* [n_respelt] the normalized keys that differ, if the model is unknown */
     size_t n_respelt, max_respelt;
     struct arena arena;
@@ -131,7 +131,7 @@ static void want_others(struct reading *r)
 {
     for (size_t i = 0; i < r->names.n; i++)
         if (may_be_weight(r, r->names.v[i])) want_column(r, r->names.v[i], COLUMN_FLOAT);
-    r->is_list = r->want.n == r->weights + 1; /* or a single number, which reads as a list of one */
+    r->is_list = r->want.n == r->weights + 1; /* one column is a list; a single number reads as a list of one */
     if (r->is_list) r->uses[r->weights] = COLUMN_VECTOR;
 }
 

@@ -154,7 +154,7 @@ bool table_folder_is(const char *path)
     struct table_folder f = {0};
     struct error ignored;
     if (!file_exists(path) || is_run(path)) return false;
-    (void)list(&f, path, &ignored); /* whoever reads the folder reports that */
+    (void)list(&f, path, &ignored); /* whoever reads the folder reports a failure */
     const bool has_tables = f.n || f.foreign.path;
     table_folder_close(&f);
     return has_tables;

@@ -14,7 +14,7 @@ struct table_folder {
     struct table_file *files; /* [n] */
     size_t n, capacity;
     struct table_file foreign; /* the first file in another program's format, such as .npy; or else zeroed */
-    struct keyed_rows *rows;   /* [n_rows] once they are read */
+    struct keyed_rows *rows;   /* [n_rows] each table's rows, once they are read */
     size_t n_rows;
     struct arena arena;
 };
