@@ -19,7 +19,7 @@
 struct background {
     size_t stack_bytes; /* may be set before the start; 0: the system's default */
     bool running;       /* the thread was started and not yet joined, even if it has ended */
-    /* private */
+    /* This member and those after it are private. */
     pthread_t id;
     const char *name;
     void *(*run)(void *arg);

@@ -9,7 +9,7 @@
 
 enum cpu_use {
     CPU_SERIAL, /* work that no other thread shares; every thread begins with this */
-    CPU_POOLED, /* in threads_run() or parallel_for(), even on a single thread */
+    CPU_POOLED, /* work in threads_run() or parallel_for(), even on a single thread */
     CPU_WAITING /* waiting for other threads or ranks, including the polls that move messages */
 };
 

@@ -71,7 +71,7 @@ struct log_clock {
     /* A time for measuring ages. It advances with the clock, but never goes back, and does not count a period again
      * after the clock has gone back. */
     double steady;
-    double unbroken; /* for log_clock_follows_on() alone */
+    double unbroken; /* how far the log reaches without a gap; only for log_clock_follows_on() */
 };
 
 enum time_verdict {

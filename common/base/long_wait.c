@@ -15,7 +15,7 @@
 /* Time is counted in ticks, so that a process that was suspended has not waited. */
 enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
 
-static struct long_wait files; /* for all of the process's calls in file_calls.h */
+static struct long_wait files; /* watches all of the process's calls in file_calls.h */
 
 /* Warns if the job is at its memory limit. Before the kernel kills at a limit, it drops the pages of programs and
  * files, which can go on for minutes. */

@@ -11,7 +11,7 @@
 #include "common/base/compiler.h"
 
 enum notice_kind {
-    /* Files. */
+    /* Notices about files. */
     NOTICE_FOLDER_UNAVAILABLE, /* a followed folder cannot be listed */
     NOTICE_FILE_INCOMPLETE,    /* a file has lacked its done file for long */
     NOTICE_FILE_SKIPPED,       /* a file cannot be read, or lacks a column */
@@ -20,7 +20,7 @@ enum notice_kind {
     NOTICE_STORE_UNAVAILABLE, /* requests to an object store keep failing */
     NOTICE_MIRROR_BEHIND,     /* the copy of the run at an address cannot be written */
 
-    /* Joins and time. */
+    /* Notices about joins and time. */
     NOTICE_SIDE_TABLE_REFUSED,
     NOTICE_JOIN_AWAITED,   /* rows wait for a side table, or unusually long for events */
     NOTICE_LABELS_UNKNOWN, /* rows are learnt without the labels of an event log */
@@ -29,14 +29,14 @@ enum notice_kind {
     NOTICE_CLOCK_JUMPED,   /* far times have lasted, and are believed */
     NOTICE_COUNTERS_FULL,  /* groups are forgotten for lack of memory */
 
-    /* Passes. */
+    /* Notices about passes. */
     NOTICE_PASS_SET_ASIDE,
     NOTICE_PASS_SUSPECT,    /* a pass breaks a rule of the guard, but is learnt */
     NOTICE_CHANGE_ACCEPTED, /* a broken rule has lasted, and is the new norm */
     NOTICE_STEP_SKIPPED,
     NOTICE_CONFIG_POSTPONED,
 
-    /* Versions. */
+    /* Notices about published versions. */
     NOTICE_MODEL_HELD,
     NOTICE_VERSION_HELD,     /* a version is held back for its side tables, or as an unsound rollback */
     NOTICE_OTHER_JOB_SERVED, /* another job's version is served, and this job's model does not match it yet */

@@ -21,10 +21,10 @@
 /* Describes a warning about input files. Every field may be 0. Warnings with the same format and subject become one
  * line, which has the first of their paths in alphabetical order and the sum of their counts. */
 struct read_warning {
-    const char *subject; /* such as a column's name */
+    const char *subject; /* what the warning is about, such as a column's name */
     const char *path;    /* a file, or the first entry of a source's `files` */
     uint64_t count;
-    const char *topic; /* of the log line; "data" by default */
+    const char *topic; /* the topic of the log line; "data" by default */
 };
 
 /* Gives the warning to this thread's collection. Without one it is logged, unless that was done before. */

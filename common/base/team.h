@@ -19,7 +19,7 @@
 #include "common/base/text/text.h"
 
 struct team {
-    size_t self, size; /* member 0 is the leader */
+    size_t self, size; /* this member's index, and the number of members; 0 is the leader */
     /* Starts to send a copy of the bytes. Messages between two members keep their order. */
     enum status (*send)(void *link, size_t to, struct text bytes, struct error *err);
     /* Waits for a message, which is valid until the next one from that member. */

@@ -16,7 +16,7 @@
 enum decision_type { DECISION_FLAG, DECISION_COUNT, DECISION_NUMBER, DECISION_TEXT };
 
 struct decision {
-    const char *name; /* scripts read it, so it never changes */
+    const char *name; /* the decision's name; scripts read it, so it never changes */
     enum decision_type type;
     union {
         bool flag;

@@ -7,7 +7,7 @@
 #include "common/config/shape.h"
 
 struct large_batch {
-    size_t batch;          /* 0: no setting prevents a large batch */
+    size_t batch;          /* the large batch that some setting prevents; 0: none does */
     struct buffer causes;  /* clauses that name the settings */
     struct buffer options; /* " --set KEY=VALUE" for each cause; together they give `batch` */
 };

@@ -15,7 +15,7 @@ enum { PROBLEMS_MAX = 20, PROBLEMS_PATHS = 4 * PROBLEMS_MAX, PROBLEMS_PATH = 256
 struct problems {
     struct error errors[PROBLEMS_MAX];
     size_t n;
-    char spoilt[PROBLEMS_PATHS][PROBLEMS_PATH]; /* such as features.price.kind */
+    char spoilt[PROBLEMS_PATHS][PROBLEMS_PATH]; /* keys with errors, such as features.price.kind */
     size_t n_spoilt;
 };
 

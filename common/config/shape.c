@@ -10,10 +10,10 @@
 #include "common/kinds/optimizer.h"
 
 enum {
-    LEAST_EPOCH_STEPS = 8,       /* the last batch of an epoch is not full */
-    MOST_BATCH = 1 << 24,        /* as in the option table */
-    DEFAULT_WINDOW = 65536,      /* as in the option table */
-    MOST_INPUT_BYTES = 256 << 20 /* one process holds the inputs of a whole batch */
+    LEAST_EPOCH_STEPS = 8,       /* steps that an epoch needs, since its last batch is not full */
+    MOST_BATCH = 1 << 24,        /* the limit of train.batch_size in the option table */
+    DEFAULT_WINDOW = 65536,      /* the default shuffle window in the option table */
+    MOST_INPUT_BYTES = 256 << 20 /* limits the inputs of a batch, which one process holds whole */
 };
 
 static const struct origin nowhere = {"default", 0, 0};
@@ -409,7 +409,7 @@ uint64_t shape_steps(const struct train_cfg *t, uint64_t base_steps)
 
 uint64_t shape_fresh_steps(const struct train_cfg *t)
 {
-    enum { LEAST = 10 }; /* Adam's first updates are its least steady ones */
+    enum { LEAST = 10 }; /* the fewest synchronous steps: Adam's first updates are its least steady */
     uint64_t steps = shape_steps(t, t->fresh_steps);
     if (steps < LEAST) steps = LEAST;
     return steps < t->fresh_steps ? steps : t->fresh_steps;

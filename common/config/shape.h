@@ -31,7 +31,7 @@ struct run_shape {
 struct shape_facts {
     uint64_t rows;        /* training rows of an epoch */
     size_t params;        /* dense parameters */
-    size_t row_floats;    /* the embeddings and numbers of one example */
+    size_t row_floats;    /* floats in the embeddings and numbers of one example */
     bool continues_model; /* the run continues a model, so train.continued_epochs applies */
 };
 

@@ -10,10 +10,10 @@
 
 /* The valid labels, which also decide the metrics. The values are bits, for sets of them. */
 enum loss_labels {
-    LABELS_BINARY = 1,  /* from 0 to 1; the link must be LINK_SIGMOID */
-    LABELS_NUMBERS = 2, /* of any sign; the link must be LINK_IDENTITY */
-    LABELS_AMOUNTS = 4, /* at least 0, such as times or money */
-    LABELS_ITEMS = 8    /* of retrieval: 1 or absent */
+    LABELS_BINARY = 1,  /* labels from 0 to 1; the link must be LINK_SIGMOID */
+    LABELS_NUMBERS = 2, /* labels of any sign; the link must be LINK_IDENTITY */
+    LABELS_AMOUNTS = 4, /* labels of at least 0, such as times or money */
+    LABELS_ITEMS = 8    /* the labels of retrieval: 1 or absent */
 };
 
 /* How an output becomes a prediction, in training, in scoring and in ONNX. */
@@ -21,7 +21,7 @@ enum loss_link {
     LINK_IDENTITY,
     LINK_SIGMOID,
     LINK_EXP,
-    LINK_EXPM1 /* e^z - 1, at least 0; the target is log(1 + label) */
+    LINK_EXPM1 /* predicts e^z - 1, at least 0; the target is log(1 + label) */
 };
 
 struct loss_entry {
@@ -35,7 +35,7 @@ struct loss_entry {
     const char *key;   /* the task's key that gives the loss's parameter */
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
-    bool is_squared;   /* the value is (z - y)^2 */
+    bool is_squared;   /* the loss is (z - y)^2 */
     /* With LINK_IDENTITY: about the loss of errors of this size, by which a standardised loss is
      * divided. The default is the error itself. */
     double (*of_error)(double parameter, double error);

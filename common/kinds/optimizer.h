@@ -34,7 +34,7 @@ struct optimizer_use {
 };
 
 struct optimizer_slot {
-    const char *name; /* in checkpoints; NULL if the slot is not used */
+    const char *name; /* the slot's name in checkpoints; NULL if it is not used */
     bool has_squares; /* the slot has squares of gradients; otherwise it grows in proportion to them */
 };
 

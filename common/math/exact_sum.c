@@ -7,7 +7,7 @@
 
 enum {
     DIGIT_BITS = 32,
-    LOWEST_EXPONENT = -352, /* of digit 0 */
+    LOWEST_EXPONENT = -352, /* the binary exponent of digit 0 */
     MANTISSA_BITS = 52,
     EXPONENT_BIAS = 1023,
     HIGHEST_POSITION = 300 - MANTISSA_BITS - LOWEST_EXPONENT,

@@ -13,8 +13,8 @@
 enum { EXACT_SUM_DIGITS = 24 };
 
 struct exact_sum {
-    int64_t digits[EXACT_SUM_DIGITS]; /* of 32 bits, with spare bits for carries */
-    uint64_t n_added;                 /* since the last carry */
+    int64_t digits[EXACT_SUM_DIGITS]; /* the sum in digits of 32 bits, with spare bits for carries */
+    uint64_t n_added;                 /* numbers added since the last carry */
 };
 
 /* Adds x * times. */

@@ -6,7 +6,7 @@
 
 double optim_rescaled_rate(const struct optimizer_cfg *cfg)
 {
-    enum { AFTER_RISING = 1000 }; /* updates */
+    enum { AFTER_RISING = 1000 }; /* a number of updates after which the rate has stopped rising */
     if (!optimizer_entry(cfg)->raises_rate) return cfg->lr;
     return cfg->lr * (double)optim_make(cfg, cfg->lr, AFTER_RISING).rise;
 }

@@ -11,7 +11,7 @@
 /* The rows that are still to be prefetched. A zeroed struct has none. */
 struct prefetch_rows {
     const char *first;
-    size_t stride, bytes; /* of a row */
+    size_t stride, bytes; /* the distance between rows, and the size of one */
     size_t rows;
 };
 

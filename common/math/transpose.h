@@ -48,12 +48,12 @@ ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, siz
 #pragma GCC unroll 8
     for (size_t i = 0; i < 8; i++) a[i] = *(const transpose_row *)((const float *)from + i * ld_from);
 #pragma GCC unroll 4
-    for (size_t i = 0; i < 8; i += 2) { /* pairs of rows */
+    for (size_t i = 0; i < 8; i += 2) { /* interleaves pairs of rows */
         b[i] = TRANSPOSE_PICK(a[i], a[i + 1], 0, 8, 1, 9, 4, 12, 5, 13);
         b[i + 1] = TRANSPOSE_PICK(a[i], a[i + 1], 2, 10, 3, 11, 6, 14, 7, 15);
     }
 #pragma GCC unroll 4
-    for (size_t i = 0; i < 4; i++) { /* groups of four rows */
+    for (size_t i = 0; i < 4; i++) { /* interleaves groups of four rows */
         size_t j = i / 2 * 4 + i % 2;
         a[2 * i] = TRANSPOSE_PICK(b[j], b[j + 2], 0, 1, 8, 9, 4, 5, 12, 13);
         a[2 * i + 1] = TRANSPOSE_PICK(b[j], b[j + 2], 2, 3, 10, 11, 6, 7, 14, 15);

@@ -7,7 +7,7 @@
 
 enum {
     LINE = 64,               /* a copy is only cut at multiples of so many bytes */
-    THREAD_BYTES = 32 << 10, /* the least that a thread is woken for */
+    THREAD_BYTES = 32 << 10, /* the fewest bytes for which a thread is woken */
     SPREAD_BYTES = 128 << 10 /* fewer bytes take no longer than waking the threads */
 };
 

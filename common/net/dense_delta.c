@@ -11,7 +11,7 @@ enum {
     INDEX_MASK = DENSE_DELTA_BLOCK - 1,
     MASK_BITS = 64,
     LINE_BYTES = 64,
-    AHEAD = 4 * DENSE_DELTA_BLOCK /* elements that are being prefetched */
+    AHEAD = 4 * DENSE_DELTA_BLOCK /* the prefetch distance, in elements */
 };
 
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s)

@@ -13,7 +13,7 @@
 
 #include "common/base/mem.h"
 
-enum { DENSE_DELTA_BLOCK = 256 }; /* elements; an index in a block fits in a byte */
+enum { DENSE_DELTA_BLOCK = 256 }; /* elements of a block; an index in it fits in a byte */
 
 struct dense_delta {
     size_t n, n_patches;

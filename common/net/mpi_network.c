@@ -44,7 +44,7 @@ static bool ucx_lacks_threads(void *library)
     struct {
         uint64_t asked;
         int thread_level;
-    } answer = {ASK_THREAD_LEVEL, MANY_THREADS}; /* ucp_lib_attr_t */
+    } answer = {ASK_THREAD_LEVEL, MANY_THREADS}; /* has the layout of UCX's ucp_lib_attr_t */
     int8_t (*query)(void *);
     return find_function(library, "ucp_lib_query", &query) && query(&answer) == 0 &&
            answer.thread_level != MANY_THREADS;

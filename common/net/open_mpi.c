@@ -98,7 +98,7 @@ static const char *find_symbols(void)
 static enum status check_release(enum launcher_kind *kind, struct error *err)
 {
     static const char label[] = "Open MPI v";
-    char text[8192] = ""; /* the longest that any MPI writes */
+    char text[8192] = ""; /* room for the longest version text of any MPI */
     int length;
     MPI_Get_library_version(text, &length);
     const bool is_open_mpi = !strncmp(text, label, strlen(label));

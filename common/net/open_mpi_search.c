@@ -46,7 +46,7 @@ static bool next_folder(const char **list, char folder[PATH_MAX])
 /* Gives the folder into which pip has installed this program's package, if it has. */
 static bool find_site_packages(char folder[PATH_MAX])
 {
-    static const char packaged[] = "/mtps/native/bin/mtps"; /* cmake/Wheel.cmake */
+    static const char packaged[] = "/mtps/native/bin/mtps"; /* where cmake/Wheel.cmake installs the program */
     if (!realpath(CHILD_SELF, folder) || strlen(folder) < strlen(packaged)) return false;
     char *end = folder + strlen(folder) - strlen(packaged);
     if (strcmp(end, packaged) != 0) return false;
@@ -63,8 +63,9 @@ bool open_mpi_search_mpirun(bool (*accept)(const char *mpirun, void *context), v
         for (size_t i = 0; i < sizeof names / sizeof *names; i++)
             if (find_in(folder, names[i], path) && accept(path, context)) return true;
     if (!find_site_packages(folder)) return false;
-    if (find_in(folder, "bin/mpirun", path) && accept(path, context)) return true; /* pip install --target */
-    go_up(folder, 3);                                                              /* lib/python3.N/site-packages */
+    if (find_in(folder, "bin/mpirun", path) && accept(path, context))
+        return true;  /* the layout of pip install --target */
+    go_up(folder, 3); /* leaves lib/python3.N/site-packages */
     return find_in(folder, "bin/mpirun", path) && accept(path, context);
 }
 

@@ -21,7 +21,7 @@
 #include "common/net/wake.h"
 
 enum {
-    HEAD_BYTES = 3968, /* Open MPI hands up to 4 KiB to a rank of the same host at once */
+    HEAD_BYTES = 3968, /* a message's first part: Open MPI hands up to 4 KiB to a rank of the same host at once */
     HEAD_WORDS = 8,    /* words of a head before the segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
     BIG_PIECE = 32 * 1024, /* a piece of this size is sent without being packed */
@@ -37,7 +37,7 @@ enum {
 /* First words of a head. */
 struct mpi_head {
     uint64_t magic, bytes, n_segments;
-    struct shared_note note; /* when n_segments is IN_SHARED_MEMORY */
+    struct shared_note note; /* locates the body if n_segments is IN_SHARED_MEMORY */
 };
 
 _Static_assert(sizeof(struct mpi_head) <= HEAD_WORDS * 8, "a head has its place");
@@ -77,7 +77,7 @@ struct mpi_transport {
     struct transport base; /* must come first, for mpi_of() */
     MPI_Comm comm;
     struct mpi_lane *lanes; /* [size * CHANNEL_ALL] */
-    MPI_Request *heads;     /* [size * CHANNEL_ALL], null where none is posted */
+    MPI_Request *heads;     /* [size * CHANNEL_ALL] receives of message heads, null where none is posted */
     int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses;   /* scratch of a poll, as long as `done` */
     MPI_Request *tested;    /* scratch of a poll, as long as `done` */
@@ -85,10 +85,10 @@ struct mpi_transport {
     int n_polled;
     int *bodies; /* lanes with segments coming in */
     int n_bodies;
-    long *pids;            /* [size]; 0 = on another host */
+    long *pids;            /* [size] each rank's process id; 0 = on another host */
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
     struct wake wake;
-    int *wake_of;       /* [size] for wake_up; -1 = none */
+    int *wake_of;       /* [size] each rank's descriptor for wake_up(); -1 = none */
     uint64_t far_bytes; /* bytes received from ranks that cannot call wake_up */
     size_t far_step;    /* the largest step message or reply from those ranks, in bytes */
     bool woken;         /* all far_bytes came over sockets, so every message ends a sleep */

@@ -18,7 +18,7 @@
 #include "common/remote/upload_process.h"
 
 static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4;
-static const double NOTICE_AFTER = 5; /* seconds without an answer */
+static const double NOTICE_AFTER = 5; /* seconds without an answer before the user is told */
 /* Keys that rclone has read so recently are not read again, since some refusals are usual. */
 static const double FRESH_KEYS_SECONDS = 1;
 

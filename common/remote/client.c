@@ -39,7 +39,7 @@ static struct {
     int socket_handle; /* keeps the socket within reach once it has no name, or -1 */
     atomic_bool has_worked;
 
-    /* The keeper's results. */
+    /* The results of the thread that keeps rclone running begin here. */
     atomic_bool has_ended;
     _Atomic pid_t pid;
     int start_error; /* an errno value */
@@ -84,9 +84,9 @@ int rclone_spawn(const char *const *words, int output, int log, pid_t *pid)
     const char *const usual[] = {"--ask-password=false", "--contimeout=10s",
                                  /* Otherwise a listing costs one more request for each object. */
                                  "--use-server-modtime",
-                                 /* The callers read ahead by themselves. */
+                                 /* rclone need not read ahead, because the callers do. */
                                  "--buffer-size=0",
-                                 /* Some causes of failures are told only at this level. */
+                                 /* rclone tells some causes of failures only at the level DEBUG. */
                                  "--log-level=DEBUG", getenv("RCLONE_TIMEOUT") ? NULL : "--timeout=30s", NULL};
     const char *argv[1 + MOST_WORDS + sizeof usual / sizeof *usual] = {program()};
     size_t n = 0;
@@ -128,7 +128,7 @@ static int start_process(int log, pid_t *pid)
                                  "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
                                  /* rclone would drop a reply that takes over an hour. exchange.c sets the limits. */
                                  "--rc-server-read-timeout=0", "--rc-server-write-timeout=0",
-                                 /* The requests are repeated here, where they are counted and can be given up. */
+                                 /* mtps repeats failed requests itself, so that it can count them and give them up. */
                                  "--low-level-retries=1", NULL};
     return rclone_spawn(words, 0, log, pid);
 }

@@ -17,7 +17,7 @@
 
 enum {
     LONGEST_HEAD = 16 << 10,
-    SILENT_SECONDS_IF_LONG = 6 * 3600 /* in place of RCLONE_SILENT_SECONDS */
+    SILENT_SECONDS_IF_LONG = 6 * 3600 /* replaces RCLONE_SILENT_SECONDS for a request that may take long */
 };
 
 void rclone_request_call(struct rclone_request *r, const char *function, const struct buffer *json)

@@ -43,7 +43,7 @@ static void add_s3(struct buffer *fs, const char *provider, const char *endpoint
     add_default(fs, "s3", "endpoint", endpoint);
     add_default(fs, "s3", "region", region ? region : aws_profile_region());
     add_default(fs, "s3", "chunk_size", "32Mi");
-    /* A misspelt bucket must not be created, and the look at each new object is not needed. */
+    /* rclone must not create a misspelt bucket, and need not check each new object with a HEAD request. */
     buffer_puts(fs, ",no_check_bucket,no_head:");
 }
 

@@ -10,8 +10,8 @@
 struct remote_location {
     const char *address; /* borrowed */
     struct address_parts parts;
-    char fs[1280];       /* a connection string; it holds no key */
-    char path[PATH_MAX]; /* below fs, without empty parts or outer slashes */
+    char fs[1280];       /* rclone's connection string; it holds no access key */
+    char path[PATH_MAX]; /* the path below fs, without empty parts or outer slashes */
     char bucket[256];    /* the first part of the whole path */
     bool is_in_bucket;   /* fs ends with the bucket, and path does not begin with it */
 };

@@ -11,7 +11,7 @@
 
 enum {
     LONGEST_LINE = 8192, /* has room for a path and a cause */
-    KEPT_CAUSES = 64     /* more than the requests that are under way at once */
+    KEPT_CAUSES = 64     /* causes of failures kept: more than the requests under way at once */
 };
 /* How long to wait for a cause. rclone logs it before it answers, so only the thread that reads the log can be late. */
 static const double CAUSE_WAIT_SECONDS = 2;
@@ -22,7 +22,7 @@ static struct {
     uint64_t retries;
     struct cause {
         uint64_t path;           /* a hash of the object's path */
-        char text[RCLONE_CAUSE]; /* empty once it is taken */
+        char text[RCLONE_CAUSE]; /* the cause of the failure; empty once a caller has fetched it */
     } causes[KEPT_CAUSES];
     size_t n_causes; /* all causes so far; the newest replaces the oldest */
 } heard = {.lock = PTHREAD_MUTEX_INITIALIZER};

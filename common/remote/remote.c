@@ -89,7 +89,7 @@ static enum status call_on(const struct remote_location *l, const char *function
 /* ---- kinds of stores ---- */
 
 enum {
-    HAS_BUCKETS = 1,        /* other stores have real folders, and files that are seen while they are written */
+    HAS_BUCKETS = 1,        /* the store has buckets; others have real folders, and show files while they are written */
     COMPUTES_CHECKSUMS = 2, /* the store reads a whole file for each checksum, as a disk or SFTP does */
     IS_ALL_OF_S3 = 4,       /* a path begins with the name of a bucket of S3 */
     ALL_TRAITS = 7
@@ -195,7 +195,7 @@ static enum status list(const struct place *p, unsigned how, struct remote_listi
     if (st == ST_OK) remember_bucket(l);
     if (st != ST_NOINPUT) return st;
     if (!(p->traits & HAS_BUCKETS)) return ST_OK;
-    /* In a bucket every prefix can be listed. */
+    /* Every prefix of a bucket can be listed, so the bucket itself is missing. */
     remote_count_failure();
     return remote_no_bucket(l, err);
 }

@@ -60,8 +60,8 @@ struct remote_listing {
     struct remote_entry {
         const char *name; /* relative to the folder, without a final slash */
         bool is_folder;
-        struct remote_info info; /* zeros for a folder */
-    } * v;                       /* sorted by strcmp() of the names; an object precedes its namesake folder */
+        struct remote_info info; /* the object's size and time; zeros for a folder */
+    } * v; /* the entries, sorted by strcmp() of the names; an object precedes its namesake folder */
     size_t n, capacity;
     struct arena arena;
 };
@@ -102,7 +102,7 @@ enum status remote_remove(const char *address, struct error *err) MUST_USE;
 
 /* How long each call of one thread goes on repeating a request. */
 struct remote_patience {
-    double seconds;          /* 0: MTPS_STORE_PATIENCE, or 60; INFINITY is allowed */
+    double seconds;          /* how long to retry; 0: MTPS_STORE_PATIENCE, or 60; INFINITY is allowed */
     const atomic_bool *stop; /* may be NULL; once it is true, calls end soon with ST_IO */
 };
 /* Sets the patience of the calling thread, and gives the one it had. */

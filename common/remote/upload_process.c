@@ -16,8 +16,8 @@
 
 enum {
     POLL_MS = 50,
-    ABORT_SECONDS = 5, /* for removing the parts from the store */
-    MOST_TRIES = 100   /* S3's library allows no more in a row */
+    ABORT_SECONDS = 5, /* the time allowed for removing an upload's parts from the store */
+    MOST_TRIES = 100   /* S3's library allows no more attempts in a row */
 };
 
 /* ---- starting ---- */

@@ -22,7 +22,7 @@
 
 enum field_presence {
     REQUIRED,
-    OPTIONAL,    /* left out if it is zero, false, NULL or empty, and read as that */
+    OPTIONAL,    /* the field is left out if it is zero, false, NULL or empty, and is then read as such */
     OPTIONAL_NAN /* a double that is left out if it is NaN, and read as that */
 };
 

@@ -33,10 +33,10 @@ enum {
 
 struct journal {
     char *run_dir;
-    char path[PATH_MAX]; /* of the newest file */
+    char path[PATH_MAX]; /* the path of the newest journal file */
     struct append_file file;
     uint64_t end;
-    uint64_t bytes, snapshot_bytes; /* of the newest file */
+    uint64_t bytes, snapshot_bytes; /* the sizes of the newest file and of its snapshot */
     struct journal_record *last[N_RECORD_KINDS];
 };
 
@@ -56,7 +56,7 @@ static enum status format(const struct journal_record *record, struct buffer *ou
 {
     size_t start = out->n;
     TRY(codec_print(&RECORD_CODEC, record, out, err));
-    out->n--; /* the closing brace */
+    out->n--; /* removes the closing brace */
     buffer_printf(out, CHECK_FORMAT "\n", hash_bytes(out->text + start, out->n - start, 0));
     return out->failed ? mem_error(err, "a journal record", out->n) : ST_OK;
 }

@@ -17,11 +17,11 @@ typedef void listed_rows_copy(const void *server, size_t table, struct listed_ke
                               float *weights);
 
 struct listed_rows {
-    struct range buckets; /* of the server */
+    struct range buckets; /* the key buckets that this server owns */
     size_t n_tables, n_threads;
     const char *const *name;    /* [n_tables] */
     const size_t *dim;          /* [n_tables] */
-    struct listed_keys *tables; /* [n_tables]; a list may be replaced */
+    struct listed_keys *tables; /* [n_tables] each table's listed keys; a list may be replaced */
     listed_rows_copy *copy;
     const void *server;
 };

@@ -34,7 +34,7 @@ void lock_stop_waiting_when(bool (*stopping)(void));
 uint64_t lock_attempt(const struct lock *l); /* the number of this owner: one more than the last one's */
 /* True if the file system has no locks, so that only the record keeps other jobs out. */
 bool lock_is_weak(const struct lock *l);
-bool lock_is_ours(const struct lock *l); /* reads the record again */
+bool lock_is_ours(const struct lock *l); /* reads the lock file again to see who owns it */
 void lock_release(struct lock *l);
 
 /* Whether a living job holds the lock. It watches an owner on another host for only a few

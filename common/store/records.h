@@ -17,7 +17,7 @@ struct file_entry {
     uint64_t bytes;
     int64_t modified_ns;
     uint64_t hash;
-    uint64_t id, head, text_bytes, text_hash, lines; /* as in log_file.h */
+    uint64_t id, head, text_bytes, text_hash, lines; /* identify the file's contents, as in log_file.h */
     uint64_t first_row, rows;
     bool complete; /* the file has no rows after these */
     struct file_range {
@@ -298,7 +298,7 @@ struct journal_record {
     double time; /* in Unix seconds */
     union {
         struct start_record start;
-        struct pass_record pass; /* also of RECORD_ACCEPT */
+        struct pass_record pass; /* the record of a pass; RECORD_ACCEPT uses it too */
         struct skip_record skip;
         struct wait_record wait;
         struct review_record review;

@@ -19,7 +19,7 @@
 #define RUN_DATA_READ "data_read.json"         /* how many rows were read and kept */
 #define RUN_MODEL "model.json"                 /* the blocks of the model */
 #define RUN_HOT_START "hot_start.json"         /* what a hot start has loaded */
-#define RUN_HOT_BEFORE "hot_start_before.json" /* the metrics of that start's source */
+#define RUN_HOT_BEFORE "hot_start_before.json" /* the metrics of a hot start's source model */
 
 /* ---- what it has learnt ---- */
 

@@ -24,7 +24,7 @@ bool run_log_read(const char *run_dir, const char *name, size_t tail_bytes,
         if (json_is_object(json)) visit(arg, &(struct run_log_line){json, kind ? kind : "", {text, (size_t)n}});
         json_decref(json);
     }
-    free(text); /* getline() has it from malloc() */
+    free(text); /* getline() has allocated it with malloc() */
     fclose(f);
     return true;
 }
@@ -37,6 +37,6 @@ bool run_log_add(struct append_file *log, const json_t *doc, size_t flags)
     size_t n = strlen(text);
     text[n] = '\n'; /* in place of the final 0 */
     bool added = append_file_add(log, text, n + 1);
-    free(text); /* jansson has it from malloc() */
+    free(text); /* jansson has allocated it with malloc() */
     return added;
 }

@@ -22,7 +22,7 @@ struct uncounted_run {
     struct ckpt *ckpt;
     struct settings *then;
     const bool *is_wanted;   /* [then->data.n_counters] */
-    struct carried *carried; /* gets the states */
+    struct carried *carried; /* receives the states of the counters */
 };
 /* Counts the states from the run's training files. It only warns if these cannot be read. */
 enum status upgrade_count_files(const struct uncounted_run *g, struct error *err) MUST_USE;

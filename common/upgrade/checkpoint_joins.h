@@ -7,7 +7,7 @@
 /* The files of an event log that a job has read, as the first ledgers list them. */
 struct released_files {
     struct released_file {
-        const char *path, *text; /* "BYTES MODIFIED HASH" */
+        const char *path, *text; /* a file, and its record as "BYTES MODIFIED HASH" */
     } * v;
     size_t n;
 };

@@ -13,8 +13,8 @@
 
 struct former_default {
     const char *key;   /* a path, in which * is each task, table or feature */
-    const char *value; /* flow text */
-    bool is_of_model;  /* a hot start keeps it too, and not only the same run */
+    const char *value; /* the former default, as YAML flow text */
+    bool is_of_model;  /* a hot start keeps the default too, and not only the same run */
 };
 
 /* The defaults that have changed. A stored configuration that lacks the key gets the value, and so does a file that

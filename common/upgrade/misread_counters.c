@@ -9,7 +9,7 @@
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
 
-enum { MENDED_IN = 14 }; /* release 0.14.0 */
+enum { MENDED_IN = 14 }; /* release 0.14.0, the first to read counters right with a decimal comma */
 
 static bool has_counters_and_commas(const struct data_cfg *data)
 {

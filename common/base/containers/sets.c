@@ -101,7 +101,7 @@ static uint32_t add_key(struct key_set *s, uint64_t key, size_t slot)
 
 uint32_t key_set_find(const struct key_set *s, uint64_t key)
 {
-    assert(s->n_slots || !s->n); /* not frozen */
+    assert(s->n_slots || !s->n); /* a frozen set has no hash table to search */
     if (!s->n_slots) return SET_NONE;
     size_t i = hash_mix(key) & (s->n_slots - 1);
     for (; s->slots[i]; i = (i + 1) & (s->n_slots - 1))

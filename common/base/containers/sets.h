@@ -19,7 +19,7 @@ enum { SET_NONE = UINT32_MAX };
 struct key_set {
     uint64_t *keys; /* [n] in the order of adding */
     size_t n, max;
-    uint32_t *slots; /* [n_slots] index + 1; 0: empty */
+    uint32_t *slots; /* [n_slots] hash table of a key's index + 1; 0: empty */
     size_t n_slots;  /* a power of two */
 };
 

@@ -13,8 +13,8 @@ enum { NO_STORE = -1 };
 static const struct scheme {
     const char *name;
     int store;        /* enum address_store, or NO_STORE */
-    bool has_port;    /* HOST:PORT is no user with a password */
-    bool has_account; /* CONTAINER@ACCOUNT is no token with a host */
+    bool has_port;    /* A:B in the address is a host and port, not a user and password */
+    bool has_account; /* A@B in the address is a container and account, not a token and host */
 } schemes[] = {{"s3", ADDRESS_S3, false, false},     {"s3a", ADDRESS_S3, false, false},
                {"s3n", ADDRESS_S3, false, false},    {"gs", ADDRESS_GCS, false, false},
                {"oss", ADDRESS_OSS, false, false},   {"az", ADDRESS_AZURE, false, false},

@@ -31,8 +31,8 @@ enum address_store {
 struct address_parts {
     enum address_store store;
     struct text root;    /* the bucket, the name node (which may be empty), or the remote */
-    struct text account; /* of abfs://CONTAINER@ACCOUNT.dfs.core.windows.net; else empty */
-    const char *key;     /* the rest: "", or from a slash on */
+    struct text account; /* the ACCOUNT of abfs://CONTAINER@ACCOUNT.dfs.core.windows.net; else empty */
+    const char *key;     /* the path after the root: "", or from a slash on */
 };
 /* Splits an address into its parts, and fails like address_check(). The text must be an address. */
 enum status address_parse(const char *address, struct address_parts *out, struct error *err) MUST_USE;

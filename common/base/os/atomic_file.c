@@ -134,7 +134,7 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 
 /* What the name of a temporary file tells. */
 struct temp_name {
-    size_t target_length; /* of the final name; 0 if this is no temporary file */
+    size_t target_length; /* the length of the final name; 0 if this is no temporary file */
     const char *holder;   /* the writer's name; NULL in the names of earlier releases */
     bool was_locked;
 };
@@ -177,7 +177,7 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
     if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* as its release decides */
+    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* without a named holder, the free lock decides */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;

@@ -13,8 +13,8 @@
 
 /* What survives a power failure once atomic_file_close() has returned. */
 enum atomic_sync {
-    ATOMIC_SYNC_NONE,     /* nothing: for caches whose readers check the contents */
-    ATOMIC_SYNC_CONTENTS, /* the old file or the complete new one */
+    ATOMIC_SYNC_NONE,     /* nothing need survive a power failure: for caches that readers check */
+    ATOMIC_SYNC_CONTENTS, /* a power failure leaves the old file or the complete new one */
     ATOMIC_SYNC_ALL,      /* the new file survives a power failure */
 };
 

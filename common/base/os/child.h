@@ -16,7 +16,7 @@
 struct child_stream {
     const char *path; /* a file to open; an output is created, or emptied */
     bool append;      /* the output at path is not emptied */
-    int fd;           /* or, if above 0, a descriptor; STDOUT_FILENO is the child's own */
+    int fd;           /* if above 0, a descriptor in place of `path`; STDOUT_FILENO is the child's own */
 };
 
 /* Describes a child process to start. Fields that are zero change nothing, but SIGPIPE always has its default
@@ -27,7 +27,7 @@ struct child_spec {
     const char *const *environment; /* ends with NULL; NULL: the parent's */
     struct child_stream in, out, errors;
     bool close_other_fds; /* close even the descriptors without FD_CLOEXEC, such as MPI's */
-    int keep_fd;          /* stays open in spite of FD_CLOEXEC */
+    int keep_fd;          /* a descriptor that the child keeps in spite of FD_CLOEXEC */
     bool own_group;       /* a process group of its own: Ctrl-C does not reach it */
     int death_signal;     /* sent to the child when the thread that started it ends */
     unsigned cpu_seconds; /* the child is killed after so much processor time */

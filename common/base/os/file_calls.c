@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 static atomic_bool is_recording;
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the list */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the list of calls in progress */
 static struct file_call *newest;
 
 void file_calls_record(bool on)

@@ -70,7 +70,7 @@ static void read_line(const char *path, char *line, int size)
 }
 
 struct process {
-    uint32_t pid, born; /* 0 if /proc does not show the process */
+    uint32_t pid, born; /* the id and start time; 0 if /proc does not show the process */
     bool has_ended;     /* the process has ended, but its parent has not collected it */
 };
 
@@ -79,7 +79,7 @@ static struct process read_process(const char *path)
     enum { START_TIME_FIELD = 22 }; /* see proc_pid_stat(5) */
     char line[1024];
     read_line(path, line, sizeof line);
-    const char *at = strrchr(line, ')'); /* ends field 2, which may contain anything */
+    const char *at = strrchr(line, ')'); /* the last ')' ends field 2, the name, which may contain anything */
     if (!at || !at[1]) return (struct process){0};
     struct process p = {.pid = (uint32_t)strtoul(line, NULL, 10), .has_ended = at[2] == 'Z' || at[2] == 'X'};
     for (int field = 2; at && field < START_TIME_FIELD; field++) at = strchr(at + 1, ' ');

@@ -11,7 +11,7 @@
 enum file_lock_mode {
     FILE_LOCK_EXCLUSIVE,
     FILE_LOCK_SHARED,
-    FILE_LOCK_SHARED_WAITING, /* waits for an exclusive holder; the others never wait */
+    FILE_LOCK_SHARED_WAITING, /* waits for an exclusive holder; the other modes never wait */
 };
 
 enum file_lock_result {
@@ -34,7 +34,7 @@ int holder_name_length(const char *text);
 enum holder_state {
     HOLDER_LIVES,
     HOLDER_GONE,
-    HOLDER_OUT_OF_SIGHT, /* only a sign of life in the file can tell */
+    HOLDER_OUT_OF_SIGHT, /* the holder's process cannot be seen; only the file can show that it lives */
 };
 
 /* Tells whether a file's holder still lives. `name` begins with the holder's name, and `lock` is what file_lock()

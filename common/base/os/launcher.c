@@ -76,7 +76,7 @@ static enum slurm_place find_slurm_place(void)
 {
     if (!getenv("SLURM_STEP_NUM_TASKS")) return SLURM_OUTSIDE_OF_STEP;
     if (is_in_batch_script() || launcher_ancestors().daemon) return SLURM_OUTSIDE_OF_STEP;
-    /* Later steps inherit the port, but their tasks have no terminal. */
+    /* Later Slurm steps inherit the variable with the terminal's port, but their tasks have no terminal. */
     const long task = number_of("SLURM_TASK_PID");
     if (!getenv("SLURM_PTY_PORT") || number_of("SLURM_PROCID") != 0 || task == getpid() || !has_terminal(task))
         return SLURM_IN_TASK;

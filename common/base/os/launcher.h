@@ -12,7 +12,7 @@ enum launcher_kind {
     LAUNCHER_NONE,
     LAUNCHER_OPEN_MPI_4,
     LAUNCHER_OPEN_MPI_5,
-    LAUNCHER_HYDRA, /* of MPICH and of the libraries derived from it */
+    LAUNCHER_HYDRA, /* the launcher of MPICH and of the libraries derived from it */
     LAUNCHER_SRUN
 };
 
@@ -27,7 +27,7 @@ struct launcher_start {
     enum launcher_kind kind;
     const char *name, *variable; /* the launcher's command, and a variable without which it is not seen; or NULL */
     long rank;                   /* 0 if the process is alone */
-    long size;                   /* 0 if the launcher does not tell */
+    long size;                   /* the number of ranks; 0 if the launcher does not tell */
 };
 
 /* Says who has started this process (launcher_table.h). The first call decides, and must precede all threads. */
@@ -66,7 +66,7 @@ char *launcher_command(void);
 struct launcher_ancestors {
     long daemon;                     /* mpirun, or its daemon on this host */
     long started;                    /* the daemon's child, which may be this process */
-    unsigned long long daemon_began; /* clock ticks since the boot */
+    unsigned long long daemon_began; /* the daemon's start, in clock ticks since the boot */
 };
 struct launcher_ancestors launcher_ancestors(void);
 

@@ -131,7 +131,7 @@ bool launcher_table_has_variable(const char *entry)
                                              "PMIX_",          "HYDRA_",        "MPI_LOCAL",   "SLURM_STEP",
                                              "SLURM_PROCID",   "SLURM_LOCALID", "SLURM_GTIDS", "SLURM_PMIX",
                                              "SLURM_TASK_PID", "SLURM_OVERLAP", "ALPS_APP_PE", "TORCHELASTIC_"};
-    if (raw_text_begins_with(entry, "OMPI_ALLOW_RUN_AS_ROOT")) return false; /* only users set it */
+    if (raw_text_begins_with(entry, "OMPI_ALLOW_RUN_AS_ROOT")) return false; /* only users set this variable */
     for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++)
         if (raw_text_begins_with(entry, beginnings[i])) return true;
     return false;

@@ -35,7 +35,7 @@ static bool replace_by_zeros(uintptr_t address)
         const size_t bytes = f->bytes, offset = address - (uintptr_t)data;
         /* Another thread may have given the record to another file between the two loads. */
         if (!data || offset >= bytes || data != f->guarded) continue;
-        f->lost = offset + 1; /* before any thread can see a zero */
+        f->lost = offset + 1; /* set before any thread can see a zero */
         return mmap(data, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
     }
     return false;

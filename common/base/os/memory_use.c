@@ -43,7 +43,7 @@ uint64_t memory_use_private(const char *root, int pid)
 {
     char path[PATH];
     snprintf(path, sizeof path, "%s/proc/%d/status", root, pid);
-    const uint64_t bytes = read_bytes(path, "RssAnon:"); /* not every kernel has it */
+    const uint64_t bytes = read_bytes(path, "RssAnon:"); /* not every kernel reports RssAnon */
     return bytes ? bytes : memory_use_resident(root, pid);
 }
 

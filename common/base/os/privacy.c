@@ -12,7 +12,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 
-enum { MOST_GUARDED = 16 }; /* the newest are kept; a command guards a handful */
+enum { MOST_GUARDED = 16 }; /* the most guarded paths; the newest are kept, and a command has a handful */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct readers readers;
@@ -90,7 +90,7 @@ void privacy_limit_to(int fd, const struct readers *only)
     if (r.who == READERS_OWNER || (s.st_gid != r.group && fchown(fd, (uid_t)-1, r.group) != 0))
         mode &= ~(mode_t)S_IRWXG;
     else if (S_ISDIR(s.st_mode) && s.st_gid != r.group)
-        mode |= S_ISGID; /* its files get that group too */
+        mode |= S_ISGID; /* the folder's files get its group too */
     (void)fchmod(fd, mode);
 }
 

@@ -21,7 +21,8 @@ enum {
      * 15% is free. */
     FREE_ONE_IN = 6,
     LEAST_FREE_BYTES = 1 << 30,
-    /* Other threads and ranks take room meanwhile, so this is small beside what stays free. */
+    /* The bytes written between two checks of the free space. Other threads and ranks take room meanwhile, so this
+     * is small beside what stays free. */
     BYTES_BETWEEN_CHECKS = 1 << 20
 };
 
@@ -44,7 +45,7 @@ void spill_file_close(struct spill_file *f)
  * server may be slower than the fallback. So only the known file systems of disks qualify. */
 static bool is_on_own_disk(int fd)
 {
-    enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 }; /* which the kernel's headers may lack */
+    enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 }; /* file system types that the kernel's headers may lack */
     struct statfs fs;
     if (fstatfs(fd, &fs)) return false;
     const uint32_t type = (uint32_t)fs.f_type;
@@ -61,7 +62,7 @@ static bool has_room(const struct spill_file *f, uint64_t bytes)
     const uint64_t block = (uint64_t)fs.f_bsize, room = fs.f_bavail * block;
     const uint64_t size = (fs.f_blocks - fs.f_bfree) * block + room;
     if (room >= bytes + LEAST_FREE_BYTES && room >= bytes + size / FREE_ONE_IN) return true;
-    /* The fallback spares the disk nothing if it lies on it too. */
+    /* Moving to the fallback folder frees nothing if that is on the same disk. */
     struct stat local, fallback;
     return !fstat(f->local.fd, &local) && !stat(f->fallback.dir, &fallback) && local.st_dev == fallback.st_dev;
 }

@@ -17,13 +17,13 @@
 #include "common/base/text/utf8.h"
 
 enum {
-    MOST_PER_BYTE = 10, /* bytes that filter_byte() writes, with the final zero */
+    MOST_PER_BYTE = 10, /* the most bytes that filter_byte() writes, with the final zero */
     BLOCK = 8 << 10
 };
 
 /* The state of the escaping between writes, since a write may end in the middle of a character. */
 struct filter {
-    int n_missing; /* bytes of the current UTF-8 character */
+    int n_missing; /* bytes that the current UTF-8 character still lacks */
     uint32_t held; /* the character's first one or two bytes, while it may become a control character */
 };
 

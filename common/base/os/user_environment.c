@@ -8,7 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 
-static const char **kept; /* ends with NULL, and lasts as long as the process */
+static const char **kept; /* the user's variables; ends with NULL, and lasts as long as the process */
 static bool is_of_other_process;
 
 /* Copies only the array of pointers: setenv() and unsetenv() change the array, but never free a string. */

@@ -71,7 +71,7 @@ void csv_quote(struct text t, char separator, enum csv_quote_mode mode,
         for (size_t i = 0; i < t.n; i++) {
             if (t.s[i] != '"') continue;
             put(arg, t.s + from, i + 1 - from);
-            from = i; /* the quote also begins the next piece, which doubles it */
+            from = i; /* the quote also begins the next piece, and so is written twice */
         }
     put(arg, t.s + from, t.n - from);
     if (quoted) put(arg, "\"", 1);

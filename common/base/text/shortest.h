@@ -8,7 +8,7 @@
 
 /* A decimal number, whose magnitude is `digits` times ten to the power of `exponent`. */
 struct shortest {
-    uint64_t digits; /* without trailing zeros */
+    uint64_t digits; /* the decimal digits, without trailing zeros */
     int exponent;
     double value; /* the nearest double, with the sign */
 };

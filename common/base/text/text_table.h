@@ -18,7 +18,7 @@
 #include "common/base/log.h"
 
 struct text_table {
-    size_t width;        /* 0: TERMINAL_TEXT_COLUMNS, or those of a narrower terminal */
+    size_t width;        /* the longest line; 0: TERMINAL_TEXT_COLUMNS, or a narrower terminal's */
     uint64_t left;       /* bit i aligns column i to the left, as column 0 always is */
     struct buffer cells; /* a line end begins each row, and a tab each cell */
 };

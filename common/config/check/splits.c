@@ -39,7 +39,7 @@ enum status splits_resolve(struct settings *s, struct text_cfg *where, const cha
     assert(source);
     const struct text written = splits_written(s, where);
     const char *both = arena_printf(s->arena, "%.*s%s%s", (int)written.n, written.s, MARK, resolved);
-    /* The old node may be a part of the written tree too. */
+    /* Makes a new node, because the old one may be a part of the written tree too. */
     struct node *value = both ? node_scalar(s->arena, both, strlen(both), false, where->at) : NULL;
     if (!value || !node_put(s->arena, source, "where", where->at, value)) return config_no_memory(err);
     where->text = both + written.n + strlen(MARK);

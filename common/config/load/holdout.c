@@ -12,7 +12,7 @@ static enum status narrow(struct arena *a, struct node *source, const char *cond
                           struct error *err)
 {
     const struct node *own = node_given(source, "where");
-    if (own && own->kind != NODE_SCALAR) return ST_OK; /* binding reports it */
+    if (own && own->kind != NODE_SCALAR) return ST_OK; /* reading the settings reports a `where` that is no text */
     if (own && condition) condition = arena_printf(a, "(%s) and (%s)", own->text, condition);
     return derived_put_text(a, source, "where", condition, at, err);
 }

@@ -19,7 +19,7 @@
 
 #define HASH_BEGIN "hash(concat("
 #define HASH_END ")) % 1000000 < "
-#define FINDINGS "the data"      /* the origin of what the rows have settled */
+#define FINDINGS "the data"      /* names the origin of values that the rows have settled */
 #define AS_NUMBER "%s_as_number" /* the second feature of a column that may hold ids or quantities */
 enum { HASH_PARTS = 1000000 };
 
@@ -488,7 +488,7 @@ static struct text find_hash(const struct node *root)
     const char *text = text_of(child(data, "holdout"));
     if (!text) text = text_of(child(child(data, "eval"), "where"));
     const char *end = text ? strstr(text, HASH_END) : NULL;
-    /* The source's own filter, which may have a hash too, comes first. */
+    /* Searches backwards, because the source's own filter comes first and may have a hash too. */
     for (size_t i = end ? (size_t)(end - text) : 0; i-- > 0;)
         if (!strncmp(text + i, HASH_BEGIN, strlen(HASH_BEGIN)))
             return (struct text){text + i, (size_t)(end - text) - i + strlen(HASH_END)};

@@ -13,7 +13,7 @@
 /* ---- for commands ---- */
 
 enum inheritance {
-    INHERIT_RUN,    /* a resume, a replay, or scoring */
+    INHERIT_RUN,    /* inherits from the same run: a resume, a replay, or scoring */
     INHERIT_WEIGHTS /* a hot start, which has its own epochs and schedule */
 };
 

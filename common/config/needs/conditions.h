@@ -23,7 +23,7 @@ struct need_site {
     const char *key;
     const struct node *map, *value; /* the mapping around the key, and the key's value */
     size_t element;                 /* the number of the feature, table, task or side table around the key */
-    unsigned shapes;                /* enum option_shapes; 0 for a mapping of keys */
+    unsigned shapes;                /* the key's enum option_shapes; 0 for a mapping of keys */
 };
 
 /* Whether a key's need (need.h) is met. A command that scores is asked only for the needs that concern commands, so

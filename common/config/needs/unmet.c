@@ -19,7 +19,7 @@ struct search {
 struct place {
     const char *owner;   /* the element around the key, such as "tasks.click"; or "" */
     const char *path;    /* the key's path within the owner */
-    const char *section; /* see struct need_site */
+    const char *section; /* the mapping's path without element names, as in struct need_site */
     size_t element;
     struct option_effect effect;
 };
@@ -30,7 +30,7 @@ struct key {
     const struct node *map, *value;
     const char *section; /* the section of the key's mapping */
     struct place place;
-    enum need shared_need; /* see struct option_group */
+    enum need shared_need; /* what all keys of its group need; see struct option_group */
 };
 
 static const char *joined(const struct search *x, const char *outer, const char *inner)

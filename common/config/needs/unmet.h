@@ -6,7 +6,7 @@
 #include "common/config/needs/conditions.h"
 
 struct unmet_key {
-    enum need need; /* NEED_NOTHING if the model's type does not use the key */
+    enum need need; /* what the key lacks; NEED_NOTHING if the model's type does not use it */
     struct origin at;
     const char *path; /* the key's path */
     const char *text; /* a message with the key, the reason and the remedy */
@@ -14,7 +14,7 @@ struct unmet_key {
 };
 
 struct unmet_keys {
-    struct unmet_key *v; /* in the order of the option table */
+    struct unmet_key *v; /* the keys without effect, in the order of the option table */
     size_t n, capacity;
 };
 

@@ -7,9 +7,9 @@
 /* Who has written a value. A later writer in this list is more likely to expect an effect in this very run. */
 enum writer {
     WRITER_NOBODY,  /* the value is a default, or equals one */
-    WRITER_PRINTED, /* mtps, in a file such as a run's config.yaml */
-    WRITER_IN_FILE, /* the user, in a file */
-    WRITER_TYPED    /* the user, on the command line */
+    WRITER_PRINTED, /* mtps wrote the value, in a file such as a run's config.yaml */
+    WRITER_IN_FILE, /* the user wrote the value in a file */
+    WRITER_TYPED    /* the user typed the value on the command line */
 };
 
 /* Whether the command line gives the value, or a key inside it. The value may be NULL. */

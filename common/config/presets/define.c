@@ -14,7 +14,7 @@ struct writer {
     struct arena *arena;
     const struct model_cfg *model;
     const struct task_cfg *tasks;
-    size_t n_tasks; /* without the retrieval task */
+    size_t n_tasks; /* the number of tasks, without the retrieval task */
     const struct preset_features *features;
     struct definition *out;
     struct origin at; /* the origin of what the preset itself says */
@@ -24,7 +24,7 @@ struct writer {
 /* An entry of model.blocks, before it is added to the definition. */
 struct entry {
     const char *name, *kind;
-    const char *options; /* flow text without its braces; NULL: none */
+    const char *options; /* a YAML flow mapping without its braces; NULL: none */
     struct list_cfg of, except;
     size_t count;
     bool for_tasks;

@@ -17,7 +17,7 @@ enum {
 struct model_size {
     unsigned types;
     const char *part, *key, *value;
-    const char *of_task; /* the key with which a task overrides it, or NULL */
+    const char *of_task; /* the key with which a task overrides this size, or NULL */
 };
 static const struct model_size sizes[] = {
     {WITH_BOTTOM, "bottom", "layers", "[128, 64]", NULL},

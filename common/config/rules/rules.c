@@ -91,7 +91,7 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* both end with TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* lists of traits, each ended by TRAIT_NONE */
     const char *reason, *hint;
 };
 
@@ -118,7 +118,7 @@ struct check {
 /* What a subject belongs to: the job, or an element of one of its lists. */
 struct owner {
     size_t index;
-    char path[300]; /* such as "features.price: "; empty for the job */
+    char path[300]; /* begins a message, as "features.price: "; empty for the job */
     struct origin at;
 };
 

@@ -80,7 +80,7 @@ struct source_cfg {
     size_t skip_lines;
     bool trim; /* cut blanks around every value */
     enum encoding encoding;
-    enum quote_style quotes;  /* csv, tsv */
+    enum quote_style quotes;  /* how csv and tsv cells are quoted */
     bool backslash;           /* csv, tsv: a backslash escapes */
     bool short_rows;          /* csv, tsv: a row may end before the last columns, which are missing then */
     bool skip_empty_rows;     /* csv, tsv: rows of only separators count as blank lines */
@@ -88,7 +88,7 @@ struct source_cfg {
     struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
-    const struct values_cfg *values;    /* filled in */
+    const struct values_cfg *values;    /* how cells are read as values; filled in */
     const char *cache;                  /* filled in: data.cache; NULL = none */
     const struct feature_cfg *features; /* [n_features] filled in: the features whose `split` a list gets */
     size_t n_features;
@@ -178,7 +178,7 @@ enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED, EVAL_COUNT
 struct valid_cfg {
     bool given;
     struct source_cfg source; /* source.files.n > 0: rows of these files */
-    struct text_cfg where;    /* else: training rows for which this holds */
+    struct text_cfg where;    /* without files: the training rows for which this condition holds */
     double fraction;          /* without files or `where`: this fraction of the training rows, by a hash */
     struct text_cfg by;       /* the expression that is hashed; NULL: the row number */
 };
@@ -215,7 +215,7 @@ struct data_cfg {
     struct text_cfg group;            /* column for per-user metrics */
     struct text_cfg time;             /* when a row happened, for event logs and eviction */
     struct list_cfg optional_columns; /* columns that all files may lack */
-    double bad_rows_max;              /* absolute count, or a share when bad_rows_is_share */
+    double bad_rows_max;              /* the limit of bad rows: a count, or a share if bad_rows_is_share */
     bool bad_rows_is_share;
     const char *cache;       /* folder of prepared files */
     bool verify;             /* read raw files whole to see whether they have changed */

@@ -30,9 +30,9 @@ enum { MAX_TRANSFORMS = 8 };
 struct feature_cfg {
     struct list_cfg names;
     bool is_group;
-    struct list_cfg except; /* patterns taken out of a group */
+    struct list_cfg except; /* patterns of columns that a group of features leaves out */
     enum feature_kind kind;
-    const char *column;       /* NULL = the feature's name */
+    const char *column;       /* the column to read; NULL = the feature's name */
     struct text_cfg expr;     /* computes the feature, instead of a column */
     struct list_cfg cross;    /* names of the two id features to cross; empty = not a cross */
     size_t bucketize;         /* N quantile buckets; 0 = not bucketized */
@@ -40,10 +40,10 @@ struct feature_cfg {
     const char *weight_split; /* separates an item's id from its weight; NULL = no weights */
     bool multi;               /* slot format: every id feature is multi-valued */
     enum keep_side keep;
-    size_t max_len; /* 0 = no limit */
+    size_t max_len; /* the most values of a list; 0 = no limit */
     enum pool pool;
-    struct attention_cfg attention; /* of pool: attention */
-    const char *table;              /* NULL = the feature's name */
+    struct attention_cfg attention; /* the options of `pool: attention` */
+    const char *table;              /* the embedding table's name; NULL = the feature's name */
     size_t dim;                     /* the width of its table, copied into settings.tables; 0 = the table says */
     enum key_kind key;
     size_t width; /* the length of a dense vector; 1 otherwise */
@@ -74,10 +74,10 @@ enum optimizer_kind { OPT_SGD, OPT_ADAGRAD, OPT_ROWWISE_ADAGRAD, OPT_ADAM, OPT_F
 struct optimizer_cfg {
     enum optimizer_kind kind;
     double lr;
-    double initial_accumulator; /* adagrad, rowwise_adagrad */
-    double beta1, beta2;        /* adam */
+    double initial_accumulator; /* the initial sum of squares of adagrad and rowwise_adagrad */
+    double beta1, beta2;        /* the decay rates of adam's moments */
     double eps;
-    double beta, l1, l2; /* ftrl */
+    double beta, l1, l2; /* the parameters of ftrl */
     double weight_decay; /* decoupled; dense part only */
     double batches;      /* base batches in one step (shape.h); 0 stands for 1 */
     bool rescales_beta2; /* adam: beta2 acts once for each base batch; dense part only */
@@ -103,8 +103,8 @@ struct table_cfg {
     struct {
         size_t unseen_days; /* a hot start drops rows that were unseen for so many days; 0: none */
         double unseen;      /* seconds after which a followed job evicts a row; 0: never */
-        size_t max_rows;    /* 0: any number */
-        bool each_epoch;    /* all rows go when another epoch begins */
+        size_t max_rows;    /* the most rows of the table; 0: any number */
+        bool each_epoch;    /* all rows are evicted when another epoch begins */
     } evict;
     struct origin at;
 };

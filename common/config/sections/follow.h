@@ -10,7 +10,7 @@ struct guard_cfg {
     enum guard_mode passes, models;
     size_t patience;
     double tolerance;
-    struct list_cfg ignore; /* names and patterns of features and tasks */
+    struct list_cfg ignore; /* names and patterns of the features and tasks that the guard ignores */
 };
 
 enum completion { COMPLETE_AUTO, COMPLETE_DONE_FILE, COMPLETE_RENAME, COMPLETE_UNCHANGED };

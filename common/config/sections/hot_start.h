@@ -25,7 +25,7 @@ struct freeze_cfg {
 
 struct new_task_cfg {
     uint64_t only_new, ramp, open; /* lengths of the phases, in steps */
-    const char *gate;              /* "uniform", or a task's name */
+    const char *gate;              /* how a new task's gate begins: "uniform", or as that of the named task */
 };
 
 struct hot_start_cfg {
@@ -34,12 +34,12 @@ struct hot_start_cfg {
     enum hot_mode mode;
     struct list_cfg include, exclude;         /* patterns of parts */
     struct pairs_cfg rename;                  /* maps each new name to the old one */
-    enum hot_state state_sparse, state_dense; /* filled in by mode */
-    enum hot_statistics statistics;           /* filled in by mode */
+    enum hot_state state_sparse, state_dense; /* what becomes of the optimiser's state; filled in by mode */
+    enum hot_statistics statistics;           /* where the features' statistics come from; filled in by mode */
     enum hot_resize resize;
     bool relearn, has_relearn;
     struct {
-        uint64_t min_count, max_age; /* max_age 0 = any */
+        uint64_t min_count, max_age; /* limits on the rows that are loaded; max_age 0 = any */
     } rows;
     struct perturb_cfg *perturb;
     size_t n_perturb;

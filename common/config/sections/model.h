@@ -13,7 +13,7 @@ enum loss_kind {
     LOSS_WEIGHTED_LOGISTIC,
     LOSS_COMPLETION,
     LOSS_LOG_MSE,
-    LOSS_SOFTMAX /* of the retrieval task: a label is 1 or absent, and a prediction is a score */
+    LOSS_SOFTMAX /* the retrieval task's loss: a label is 1 or absent, and a prediction is a score */
 };
 enum norm { NORM_NONE, NORM_LAYER };
 
@@ -37,7 +37,7 @@ enum draw_new { DRAW_NEW_EVENLY, DRAW_NEW_BY_SCORE };
 struct popularity_cfg {
     bool given;
     struct list_cfg of;
-    double weight; /* of the prediction in the score */
+    double weight; /* the weight of the predicted popularity in the score */
 };
 /* The Euclidean length of the popularity regression's input. Its weights are then small enough for Adam's usual rate
  * to reach them in a few hundred steps. */
@@ -51,7 +51,7 @@ struct retrieve_cfg {
     const char *item_column; /* filled in: the column that the item's feature reads */
     enum catalogue_source catalogue;
     struct list_cfg columns;      /* further columns of the log that belong to the item */
-    struct mlp_cfg side[N_SIDES]; /* `of` is filled in */
+    struct mlp_cfg side[N_SIDES]; /* the layers of the user and item towers; `of` is filled in */
     size_t negatives;             /* negative items drawn in each step; 0 with all_negatives */
     bool all_negatives;
     double sampling; /* items are drawn by their count to this power */
@@ -59,7 +59,7 @@ struct retrieve_cfg {
     bool normalize, bias;
     const char *bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
     struct popularity_cfg popularity;
-    struct text_cfg seen;       /* name of a list counter */
+    struct text_cfg seen;       /* name of the list counter with the user's seen items */
     bool keep_seen;             /* lists may repeat seen items, unless a request drops them */
     struct list_cfg candidates; /* names of counters whose items are ranked too */
     enum draw_new draw_new;     /* how items are drawn for the reserved places of an explored list */
@@ -117,7 +117,7 @@ enum balance_kind { BALANCE_FIXED, BALANCE_UNCERTAINTY, BALANCE_DWA, BALANCE_PCG
 struct balance_cfg {
     enum balance_kind kind;
     uint64_t window;    /* dwa: steps of one mean loss */
-    double temperature; /* dwa */
+    double temperature; /* dwa: the temperature of the softmax over the tasks */
 };
 
 /* The key of a mapping that the option table does not list, with its value as it was written. */
@@ -135,7 +135,7 @@ struct block_cfg {
     struct list_cfg of, except;
     struct list_cfg tasks; /* the tasks of `for`, unless the block is for all tasks */
     bool for_all_tasks;
-    size_t count; /* 0: one block, without a number in its name */
+    size_t count; /* the number of copies; 0: one block, without a number in its name */
     struct origin at;
 };
 
@@ -144,25 +144,25 @@ struct model_cfg {
     struct block_cfg *blocks;
     size_t n_blocks;
     struct list_cfg output;
-    struct mlp_cfg bottom;                  /* share_bottom, esmm, aitm, dnn and what builds on it */
-    size_t expert_count;                    /* omoe, mmoe */
-    size_t expert_own;                      /* cgc, ple */
-    size_t expert_shared;                   /* cgc, ple */
+    struct mlp_cfg bottom;                  /* shared layers of share_bottom, esmm, aitm, dnn and what builds on it */
+    size_t expert_count;                    /* the number of experts in omoe and mmoe */
+    size_t expert_own;                      /* each task's own experts in cgc and ple */
+    size_t expert_shared;                   /* the shared experts in cgc and ple */
     bool has_expert_own, has_expert_shared; /* the number is given, even if it is 0 */
-    size_t expert_levels;                   /* ple */
+    size_t expert_levels;                   /* the stacked levels of experts in ple */
     struct list_cfg wide_features;          /* wide_deep: names and patterns, ranges expanded */
     struct list_cfg wide_only;              /* the wide features that nothing else reads */
     bool has_wide_only;                     /* if false, wide_only stands for the crosses */
     struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: the optimiser of direct inputs */
     struct mlp_cfg experts;                 /* layers of one expert */
-    struct mlp_cfg gates;                   /* hidden layers; none = one linear layer */
+    struct mlp_cfg gates;                   /* hidden layers of a gate; none = one linear layer */
     struct mlp_cfg towers;
     struct mlp_cfg bias_tower;    /* hidden layers over the features for training only */
     struct list_cfg interactions; /* types with towers: names and patterns, ranges expanded */
-    size_t cross_layers;          /* every type but lr and fm */
-    size_t cross_rank;            /* 0 = full matrices */
+    size_t cross_layers;          /* the number of cross layers; for every type but lr and fm */
+    size_t cross_rank;            /* the rank of a cross layer's matrix; 0 = full */
     struct balance_cfg balance;
-    struct side_cfg user, item; /* two_tower */
+    struct side_cfg user, item; /* the features of each tower in two_tower */
     double temperature;         /* two_tower: divides the cosine */
     struct list_cfg funnel;     /* names of tasks in order, two or more; empty: none */
     struct sizes_cfg steps;     /* filled in: the funnel's tasks as indices */
@@ -177,7 +177,7 @@ enum { SCORE_OF_TASK = -1 };
 struct score_cfg {
     const char *name;
     size_t task;
-    ptrdiff_t given; /* task of the step before; SCORE_OF_TASK: the task itself */
+    ptrdiff_t given; /* the previous task in the funnel; SCORE_OF_TASK: the task's own score */
 };
 
 #endif

@@ -18,7 +18,7 @@ enum precision { PRECISION_F32, PRECISION_BF16 };
 enum products { PRODUCTS_OWN, PRODUCTS_BLAS };
 
 struct train_cfg {
-    size_t batch_size;      /* global; while it is auto, the base batch (shape.h) */
+    size_t batch_size;      /* rows of a step over all workers; while it is auto, the base batch (shape.h) */
     size_t base_batch_size; /* filled in: the batch that the optimisers' settings and state refer to */
     size_t lanes;           /* power of two dividing batch_size; 1 while it is auto */
     size_t window_rows;     /* filled in: the rows of a lane that are shuffled together */
@@ -36,7 +36,7 @@ struct train_cfg {
     double clip_norm;      /* global norm of the dense gradient; 0 = off */
     bool average_weights;  /* scoring uses a running mean of the dense weights */
     enum layer1_form form;
-    enum precision precision;    /* of matrix products */
+    enum precision precision;    /* the number format of matrix products */
     enum products products;      /* what computes matrix products in f32 */
     struct every_cfg eval_every; /* how often data.valid is evaluated */
     bool early_stop;
@@ -50,10 +50,10 @@ struct publish_cfg {
     size_t keep; /* the number of versions to keep */
     enum publish_rows rows;
     bool with_joins, with_counters;
-    bool recounts;          /* with_counters: always (export_spec.recounts_early_rows) */
-    struct list_cfg shared; /* names and patterns of features */
+    bool recounts;          /* set by `with_counters: always` (export_spec.recounts_early_rows) */
+    struct list_cfg shared; /* names and patterns of the features that all rows of a request share */
     size_t min_count;
-    size_t max_age; /* steps; 0: any age */
+    size_t max_age; /* the greatest age of a published row, in steps; 0: any age */
     bool project;
 };
 
@@ -69,10 +69,10 @@ struct checkpoint_cfg {
 enum wire_format { WIRE_FORMAT_F32, WIRE_FORMAT_BF16, WIRE_FORMAT_AUTO };
 
 struct cluster_cfg {
-    size_t servers;             /* 0 = auto */
-    struct list_cfg servers_on; /* hosts; empty = all */
-    size_t threads;             /* of a worker; 0 = auto */
-    size_t server_threads;      /* 0 = auto */
+    size_t servers;             /* the number of parameter servers; 0 = auto */
+    struct list_cfg servers_on; /* the hosts that may run servers; empty = all */
+    size_t threads;             /* threads of a worker; 0 = auto */
+    size_t server_threads;      /* threads of a server; 0 = auto */
     double deadline_s;
     double storage_deadline_s;
     enum wire_format wire;

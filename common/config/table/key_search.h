@@ -6,7 +6,7 @@
 
 enum { KEYS_NAMED = 3, KEY_PATH = 256 };
 struct key_search {
-    char path[KEYS_NAMED][KEY_PATH]; /* in --set syntax; keys under `train` come first */
+    char path[KEYS_NAMED][KEY_PATH]; /* the keys found, in --set syntax; those under `train` come first */
     size_t n;
 };
 

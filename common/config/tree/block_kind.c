@@ -13,7 +13,7 @@ bool merge_expand_kind(struct arena *a, const struct option_group *group, struct
     size_t i = merge_find_kind(group, block);
     if (i == block->n || block->items[i]->kind == NODE_MAP) return true;
     struct node *inputs = block->items[i];
-    if (!node_is_null(inputs) && node_given(block, "of")) return true; /* binding reports it */
+    if (!node_is_null(inputs) && node_given(block, "of")) return true; /* inputs given twice are reported later */
     block->items[i] = node_map(a, inputs->at);
     return block->items[i] && (node_is_null(inputs) || node_put(a, block, "of", inputs->at, inputs));
 }

@@ -54,7 +54,7 @@ static double adam_rise(double lr, double k, uint64_t t)
  * remains that mean times 1 - beta2^t, so a resume or a hot start may change k. */
 static void rescale_beta2(struct optim *o, double beta2, double k, uint64_t t)
 {
-    static const double LOWEST = 0.95; /* the mean of fewer squares is too noisy */
+    static const double LOWEST = 0.95; /* the lowest rescaled beta2: a mean of fewer squares is too noisy */
     const double decay = fmax(optimizer_compound(beta2, k), fmin(beta2, LOWEST));
     const double newest = (1 - decay) / (1 - optimizer_power(decay, t));
     const double now = 1 - optimizer_power(beta2, t), before = 1 - optimizer_power(beta2, t - 1);

@@ -65,7 +65,7 @@ static void run_strip(const struct bf16_product *product, struct bf16_part part,
     struct bf16_strip last = bf16_strip_of(product, part);
     last.next_a = bf16_next_a(product, part);
     size_t p = 0;
-    do { /* once if k is 0 */
+    do { /* runs once even if k is 0 */
         size_t k = bf16_smaller(g->k - p, DEPTH);
         struct bf16_strip t = last;
         if (p + k < g->k) {

@@ -39,7 +39,7 @@ void bf16_pack_part(struct gemm_operand b, size_t k, size_t n, size_t part, size
 /* Operands that are stored as bf16. Each replaces the matrix of the same name in a struct
  * gemm and uses its stride; NULL means the f32 matrix is used. mask has the type of c. */
 struct bf16_operands {
-    const uint32_t *b; /* packed; never NULL */
+    const uint32_t *b; /* the right matrix, packed; never NULL */
     const uint16_t *a;
     uint16_t *c;
     const uint16_t *mask;

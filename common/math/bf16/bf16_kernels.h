@@ -43,9 +43,9 @@ struct bf16_strip {
     size_t ld_start;
     const float *bias;
     bool relu;
-    struct bf16_source mask; /* both pointers are NULL if there is none */
+    struct bf16_source mask; /* the ReLU mask; both pointers are NULL if there is none */
     float *c;
-    uint16_t *narrow_c; /* replaces c unless it is NULL */
+    uint16_t *narrow_c; /* gets the result as bf16 in place of c, unless it is NULL */
     size_t ldc;
     struct prefetch_rows next_a;
 };

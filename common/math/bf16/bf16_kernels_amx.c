@@ -15,7 +15,7 @@ static bool has_tiles(void)
 {
     const unsigned amx_bf16 = 1u << 22, amx_tile = 1u << 24;
     unsigned a, b, c, d;
-    if (!__builtin_cpu_supports("avx512f")) return false; /* or users have turned it off */
+    if (!__builtin_cpu_supports("avx512f")) return false; /* AVX-512 is absent, or the user has turned it off */
     if (!__get_cpuid_count(7, 0, &a, &b, &c, &d)) return false;
     return (d & amx_bf16) && (d & amx_tile);
 }

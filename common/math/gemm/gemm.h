@@ -33,7 +33,7 @@ struct gemm {
     float *c;
     size_t ldc;
     const float *start; /* [m, n] */
-    size_t ld_start;    /* 0 broadcasts one row */
+    size_t ld_start;    /* the row stride of `start`; 0 broadcasts one row */
     const float *bias;  /* [n] added to every row */
     bool relu;
     const float *mask; /* [m, n] with stride ldc: c is 0 where mask is not above 0 */

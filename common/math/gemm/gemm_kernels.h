@@ -7,7 +7,7 @@
 struct gemm_kernels {
     const char *name;
     bool (*runs_here)(void);
-    void (*run)(const struct gemm *g); /* m, n and k are not 0 */
+    void (*run)(const struct gemm *g); /* computes a product whose m, n and k are not 0 */
     void (*pack)(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts, float *packed);
     void (*pack_rows)(struct gemm_operand b, const size_t *rows, size_t k, size_t n, size_t part, size_t n_parts,
                       float *packed);

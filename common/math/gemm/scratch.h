@@ -7,7 +7,7 @@
 
 #include "common/base/red_zone.h"
 
-enum { GEMM_SCRATCH = 176 * 1024 }; /* floats */
+enum { GEMM_SCRATCH = 176 * 1024 }; /* floats in a thread's scratch memory */
 
 /* Lends scratch[GEMM_SCRATCH], aligned to 64 bytes, to all products of the calling thread.
  * NULL takes it back. */

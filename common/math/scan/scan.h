@@ -57,7 +57,7 @@ struct scan_hit {
 };
 
 struct scan_query {
-    const float *vector; /* [dim]; nothing is found unless it is moderate */
+    const float *vector; /* [dim] the query; nothing is found unless its values are moderate */
     size_t k;
     /* Says whether an item may be found. It is only asked about items that might be among
      * the best. NULL accepts all. */
@@ -77,11 +77,11 @@ struct scan_work {
     struct scan_hit *hits;
     size_t n_hits;
     size_t n_rescored; /* items that were scored in f32 */
-    /* Private. */
+    /* This member and those after it are private. */
     size_t max_hits;
-    struct scan_hit *spare; /* for sorting */
+    struct scan_hit *spare; /* scratch for sorting the hits */
     size_t max_spare;
-    uint32_t *keys; /* for selecting */
+    uint32_t *keys; /* scratch for selecting the best hits */
     size_t max_keys;
     float *bounds;
     size_t max_bounds;

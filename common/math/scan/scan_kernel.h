@@ -21,13 +21,13 @@ enum {
     SCAN_BLOCK = 16,
     SCAN_GROUP = 4,
     SCAN_LINE = SCAN_BLOCK * SCAN_GROUP, /* bytes of a group's codes, and of the floats */
-    SCAN_AHEAD = 4096                    /* bytes that are prefetched; so many follow the last block */
+    SCAN_AHEAD = 4096                    /* the prefetch distance in bytes; as many follow the last block */
 };
 
 /* A query's test of items. An item's bound is scale * (step * <codes, its codes> + slack) + bias. It passes if that
  * is above the floor. */
 struct scan_test {
-    const int8_t *codes; /* [n_groups, SCAN_GROUP] of the query */
+    const int8_t *codes; /* [n_groups, SCAN_GROUP] the query's int8 codes */
     size_t n_groups;
     int32_t sum; /* the sum of the query's codes */
     float step, slack, floor;

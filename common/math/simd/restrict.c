@@ -12,7 +12,7 @@
 #if __has_include(<sys/platform/x86.h>)
 #include <sys/platform/x86.h>
 #endif
-#ifdef CPU_FEATURE_ACTIVE /* glibc 2.34 */
+#ifdef CPU_FEATURE_ACTIVE /* defined from glibc 2.34 on */
 #define IS_ACTIVE(feature) CPU_FEATURE_ACTIVE(feature)
 #else
 #define IS_ACTIVE(feature) true

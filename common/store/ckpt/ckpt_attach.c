@@ -242,7 +242,7 @@ static enum status attach(void *attaching, UNUSED size_t thread, size_t i, struc
     snprintf(info->name, sizeof info->name, "%s", name_of(a, name));
     memcpy(info->sha256, a->sha256, sizeof info->sha256);
     TRY(manifest_path(s->temp, name, path, sizeof path, err));
-    if (all->are_large && has_size(path, a->bytes)) return ST_OK; /* it was a spare */
+    if (all->are_large && has_size(path, a->bytes)) return ST_OK; /* a spare file is already in place */
     TRY(find_earlier(s->dir, CKPT_NO_STEP, name, earlier, err));
     if (!all->are_large || !try_link(a, earlier, path)) TRY(copy(&(struct copying){a, path, NULL}, earlier, err));
     return file_fsync(path, err);

@@ -13,8 +13,8 @@
 uint64_t ckpt_stamp(const char *path, bool with_bases);
 
 enum recheck_depth {
-    RECHECK_BETWEEN_ROWS, /* the bytes that loading a checkpoint does not read */
-    RECHECK_UNVERIFIED,   /* every file, unless this process has verified it as it is now */
+    RECHECK_BETWEEN_ROWS, /* checks the bytes that loading a checkpoint does not read */
+    RECHECK_UNVERIFIED,   /* checks every file, unless this process has verified it as it is now */
     RECHECK_ALL
 };
 

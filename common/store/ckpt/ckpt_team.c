@@ -15,7 +15,7 @@ enum { LEAST_SHARED_BYTES = 8 << 20 }; /* fewer bytes take the leader a few mill
 /* The leader's message. An empty one ends the work. */
 struct order {
     char folder[CKPT_PATH];
-    char sha256[SHA256_HEX]; /* of the manifest */
+    char sha256[SHA256_HEX]; /* the hash of the checkpoint's manifest */
     uint32_t readers[];      /* [n_files] the member that reads each file, or NOBODY */
 };
 
@@ -40,14 +40,14 @@ static enum status read_if_own(void *reading, UNUSED size_t thread, size_t i, UN
     const struct reading *r = reading;
     if (r->order->readers[i] != r->member) return ST_OK;
     const enum status st = manifest_check_file(r->order->folder, &r->manifest->files[i], true, NULL);
-    (void)st; /* a sound file is now `hashed` */
+    (void)st; /* ignored: a sound file is now marked `hashed` */
     return ST_OK;
 }
 
 static void read_own(const struct order *order, struct manifest *m, size_t member)
 {
     const enum status st = parallel_for(0, m->n_files, read_if_own, &(struct reading){order, m, member}, NULL);
-    (void)st; /* the leader reads what is left */
+    (void)st; /* ignored: the leader reads the files that are left */
 }
 
 /* ---- the other members ---- */

@@ -27,7 +27,7 @@ struct ckpt_walk {
     const struct ckpt *since; /* this base and older ones are skipped; NULL: none */
     const uint64_t *wanted;   /* [n_wanted] the only keys to yield; NULL: all */
     size_t n_wanted;
-    struct key_stream *streams; /* the newest first */
+    struct key_stream *streams; /* the streams of keys to merge, the newest first */
     size_t n;
     /* The merged rows that ckpt_walk_next() returns. */
     uint64_t *keys, *last_step, *count;

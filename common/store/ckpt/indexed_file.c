@@ -13,7 +13,7 @@
 #include "common/base/smaller.h"
 
 enum {
-    BUFFER_BYTES = 256 << 10,  /* for bytes that are only checked */
+    BUFFER_BYTES = 256 << 10,  /* the buffer for bytes that are read only to be checked */
     PREFETCH_BYTES = 512 << 10 /* Linux ignores the end of a much longer request */
 };
 
@@ -21,7 +21,7 @@ struct indexed_file {
     int fd; /* -1 while the file is suspended */
     uint64_t *words;
     struct sparse_index index;
-    _Atomic uint8_t *verified; /* [index.n_pieces] a bit for each column */
+    _Atomic uint8_t *verified; /* [index.n_pieces] a bit for each column whose checksum has matched */
     char path[];
 };
 

@@ -17,7 +17,7 @@ enum {
     BUFFER_BYTES = 1 << 20, /* the buffer of the widest column */
     MOST_BUFFER_ROWS = 8192,
     MOST_CHUNK_BYTES = 16 << 20,
-    DIRECT_ROWS = 1024,        /* shorter runs are buffered, to save system calls */
+    DIRECT_ROWS = 1024,        /* shorter runs of rows are buffered, to save system calls */
     WRITEBACK_BYTES = 8 << 20, /* written between two requests to the disk */
     CACHED_BYTES = 32 << 20    /* so much of a file stays in the page cache */
 };
@@ -32,18 +32,18 @@ struct open_list {
     size_t n_columns;
     uint64_t widths[CKPT_COLUMNS];
     size_t rows, chunk_rows;            /* rows written; chunk_rows is 0 until the layout is chosen */
-    struct h5_data *data[CKPT_COLUMNS]; /* of a list with chunks */
-    struct words offsets, pieces;       /* as in struct row_list */
+    struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
+    struct words offsets, pieces;       /* the index entries so far, laid out as in struct row_list */
     char *buffers[CKPT_COLUMNS];
-    size_t n_buffered, capacity; /* rows */
+    size_t n_buffered, capacity; /* the rows in the buffers, and the room for them */
 };
 
 struct list_writer {
     const char *path;
     struct h5 *h5;
     int fd;
-    uint64_t dirty_bytes;  /* since the last request to the disk */
-    uint64_t cached_bytes; /* since the page cache was last released */
+    uint64_t dirty_bytes;  /* bytes written since writeback was last requested */
+    uint64_t cached_bytes; /* bytes written since the page cache was last released */
     struct words index;
     size_t n_lists;
     struct open_list list;

@@ -6,7 +6,7 @@
 #include "common/base/smaller.h"
 
 enum {
-    MOST_GAP = 2,          /* pieces that are read along, since a second request would cost more */
+    MOST_GAP = 2,          /* so many unwanted pieces are read along, since a second request would cost more */
     PREFETCH_PIECES = 64,  /* the most pieces in one request */
     WINDOW_BYTES = 8 << 20 /* so much of the list is prefetched */
 };

@@ -25,8 +25,8 @@ struct row_list {
     size_t rows, n_columns, chunk_rows, n_pieces;
     size_t first_piece;      /* the number of pieces in the lists before this one */
     const uint64_t *widths;  /* [n_columns] bytes of a row */
-    const uint64_t *offsets; /* [chunks, n_columns] in the file */
-    const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] the first key, and the checks */
+    const uint64_t *offsets; /* [chunks, n_columns] where each chunk's columns are in the file */
+    const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] each piece's first key, and its columns' checksums */
 };
 
 struct sparse_index {

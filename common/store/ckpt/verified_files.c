@@ -9,7 +9,7 @@
 #include "common/base/clock.h"
 
 enum {
-    CAPACITY = 1024, /* the oldest entry is overwritten */
+    CAPACITY = 1024, /* files remembered; then the oldest entry is overwritten */
     MIN_AGE_S = 2    /* a more recent file could change again within one timestamp */
 };
 

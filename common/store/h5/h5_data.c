@@ -233,7 +233,7 @@ enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset, struc
  * is none of ours. Chunks are stored whole, each with its checksum. */
 static uint64_t expected_storage(hid_t creation, const hsize_t *size, int rank, size_t element)
 {
-    assert(rank == 1 || rank == 2); /* read_shape() has refused any other */
+    assert(rank == 1 || rank == 2); /* read_shape() has refused any other rank */
     hsize_t chunk[2] = {1, 1};
     uint64_t n = 1, per_chunk = element;
     H5D_layout_t layout = H5Pget_layout(creation);

@@ -52,7 +52,7 @@ struct h5_data {
     hid_t id;
     enum dtype type;
     size_t rows, cols; /* cols 0 = one-dimensional */
-    size_t chunk_rows; /* 0 unless chunks hold whole rows and a checksum */
+    size_t chunk_rows; /* rows in a chunk; 0 unless chunks hold whole rows and a checksum */
     uint64_t offset;   /* where contiguous values lie in a file that was opened, or 0 */
     bool fixed;        /* has its final size from the start */
     char name[];

@@ -18,7 +18,7 @@ struct h5_walk {
 };
 
 struct h5_link {
-    char *name; /* from the root */
+    char *name; /* the link's path from the file's root */
     H5L_info_t info;
 };
 

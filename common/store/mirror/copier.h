@@ -33,7 +33,7 @@ struct copier {
         uint64_t number, checkpoints; /* next_index and index.checkpoints when the sweep began */
     } swept, sweeping;
     struct haul haul;
-    enum status haul_status; /* of the last haul */
+    enum status haul_status; /* the outcome of the last background upload (haul.h) */
     struct error haul_err;
 };
 

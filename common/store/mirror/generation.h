@@ -16,7 +16,7 @@
 enum { GENERATION_LENGTH = 12 + 1 + 8 };
 
 struct generation {
-    char name[GENERATION_LENGTH + 1]; /* "" is none, and older than all */
+    char name[GENERATION_LENGTH + 1]; /* "" means no generation, and sorts before all others */
 };
 
 /* The generation with which the text begins, or none. */

@@ -13,12 +13,12 @@
  * in, starts it, and reads it again once it is over. */
 struct haul {
     struct transfer transfer;
-    struct mirror_files upload; /* as for transfer_upload() */
+    struct mirror_files upload; /* the files to upload, as transfer_upload() takes them */
     struct sweep {
         /* The index that decides what is deleted; a check of the generation has followed it. "": nothing is deleted. */
         struct index_name index;
         struct text_set needed; /* the objects to keep, including all that the index lists */
-        uint64_t next_object;   /* this generation's objects from here on stay too */
+        uint64_t next_object;   /* this generation's objects from this number on are not deleted either */
     } sweep;
     void (*ended)(void *arg); /* called by the haul's thread, once it is over */
     void *arg;

@@ -21,7 +21,7 @@ struct mirror_index {
     const char *checksum;      /* the checksum of the index's text; NULL in the indexes of older releases */
     const char *run;           /* a random id, which all generations of a run share */
     const char *config;        /* the configuration of the start that wrote the index */
-    struct mirror_files files; /* sorted, and all stored */
+    struct mirror_files files; /* the run's files, sorted; all are in the store */
     bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
 };
 

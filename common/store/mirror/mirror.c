@@ -26,13 +26,13 @@ struct outcome {
 struct mirror {
     struct mirror_tenure tenure;
     struct mirror_pulse pulse;
-    struct copier copier; /* belongs to the thread */
+    struct copier copier; /* only the background thread uses the copier */
     struct background thread;
     atomic_bool stop;
     _Atomic enum mirror_training training;
     atomic_bool is_lost; /* the mirror is lost for good, and `journal` says why */
 
-    pthread_mutex_t mutex; /* guards the rest */
+    pthread_mutex_t mutex; /* guards the members below */
     pthread_cond_t changed;
     uint64_t drawn;                       /* the newest ticket; 0 until the job has something to copy */
     uint64_t urgent;                      /* the newest ticket of mirror_secure_all() */
@@ -63,7 +63,7 @@ static void set_pins(void *mirror, struct mirror_pins pins)
 
 struct round {
     uint64_t ticket;
-    bool tidies; /* mirror_secure_all() waits */
+    bool tidies; /* mirror_secure_all() is waiting for this round */
     bool is_new_attempt;
     enum copier_reach reach;
     struct outcome outcome;

@@ -16,7 +16,7 @@
 /* What mirror_open() needs. The texts are copied. */
 struct mirror_spec {
     const char *address, *run_dir;
-    const struct lock *lock; /* of the run directory */
+    const struct lock *lock; /* the lock on the run directory */
     const char *config;      /* the configuration of this start; NULL: the copy keeps its own */
     const char *job;         /* the id of the Slurm job that this start belongs to, or NULL */
     /* Refuses a copy that was made with this configuration, before the job that made it is
@@ -25,7 +25,7 @@ struct mirror_spec {
     void *arg;
     /* The job is restarted automatically, and must yield if it has been started elsewhere. */
     bool yields;
-    struct mirror_pulse pulse; /* beats while files are fetched, and in mirror_secure_all() */
+    struct mirror_pulse pulse; /* called while files are fetched, and in mirror_secure_all() */
 };
 
 /* Claims a generation, and makes the run directory equal to the copy if it is empty or older.

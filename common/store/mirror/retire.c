@@ -100,7 +100,7 @@ static enum status retire(struct retiring *r, struct error *err)
     const struct generation indexed = generation_of(r->name.text);
     const struct generation own = generation_after(generation_is_older(last, indexed) ? indexed : last);
     TRY(generation_claim(spec->address, own, spec->job, err));
-    mem_free(r->index); /* its job may have written another one before the claim */
+    mem_free(r->index); /* the index is read again: its job may have written a newer one before the claim */
     TRY(index_read(spec->address, &r->name, &r->index, err));
     if (r->index) TRY(copy_run(r, err));
     snprintf(run, sizeof run, "%08" PRIx32 "%08" PRIx32, unique_number(), unique_number());

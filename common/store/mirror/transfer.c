@@ -76,7 +76,7 @@ static enum status for_each(const struct transfer *t, struct mirror_files *files
 {
     struct pool p = {.transfer = t, .files = files, .work = work};
     struct background helpers[PARALLEL_FILES - 1] = {0};
-    /* A helper that cannot start only costs time. */
+    /* A helper thread that cannot start only makes the transfer slower. */
     for (size_t i = 0; i + 1 < PARALLEL_FILES && i + 1 < files->n; i++)
         if (background_start(&helpers[i], "mirror files", "a thread that copies files", help, &p, NULL) != ST_OK) break;
     take_items(&p, t->pulse);

@@ -8,14 +8,15 @@
 
 /* Lets the caller of a long wait show that it works, and end the wait by an error. */
 struct mirror_pulse {
-    enum status (*beat)(void *arg, struct error *err); /* may be NULL */
+    enum status (*beat)(void *arg,
+                        struct error *err); /* shows progress during a wait, which an error ends; may be NULL */
     void *arg;
 };
 
 struct transfer {
     const char *run_dir, *address;
     const atomic_bool *stop;   /* ends the transfer soon with an error; may be NULL */
-    struct mirror_pulse pulse; /* beats in the calling thread, after each of its files */
+    struct mirror_pulse pulse; /* called in the calling thread, after each of its files */
 };
 
 /* Stores each file as its object. Those that are not stored lose their object. ST_NOINPUT if a
