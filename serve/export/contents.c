@@ -55,7 +55,7 @@ static enum status plan_side(struct bundle_plan *p, const struct side_contents *
         const char *name;
         enum section_type type;
         size_t n;
-        const void *data; /* NULL: it is streamed */
+        const void *data; /* the section's bytes; NULL if they are streamed */
     } arrays[] = {{"directory", SECTION_U32, lookup_directory_size(t->keys.n), t->keys.directory},
                   {"hashes", SECTION_U64, t->keys.n, t->keys.keys},
                   {"offsets", SECTION_U64, t->n_rows * t->n_cells + 1, NULL},

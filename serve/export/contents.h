@@ -29,7 +29,7 @@ struct catalogue_contents {
     uint32_t *counts;    /* [n] the number of each item's rows */
     float *lately;       /* [n] the weight of its latest rows; NULL if the checkpoint has none */
     uint64_t *offsets;   /* [n * n_columns + 1] where each cell begins in `bytes` */
-    uint32_t *places;    /* [n] if these are only the changed rows, and else NULL */
+    uint32_t *places;    /* [n] each row's place if only changed rows are stored; else NULL */
     uint64_t *erased;    /* [n_erased] */
     size_t n_erased;
     struct buffer bytes;

@@ -69,7 +69,7 @@ static void choose_counters(struct export *e)
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
-        } else if (!e->spec->recounts_early_rows) { /* the user has asked for its states */
+        } else if (!e->spec->recounts_early_rows) { /* no warning if the user has asked for the counter's states */
             warn(e, "the training files had a column ", name,
                  ", so the counter of that name has no states, and requests must send it");
         }

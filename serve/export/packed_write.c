@@ -28,7 +28,7 @@ struct packed_source {
     size_t n_blocks;
     struct state_files files;
     const struct packed_family *base; /* the base version's family, or NULL */
-    size_t threads;                   /* as parallel_for() takes them */
+    size_t threads;                   /* the number of threads, as parallel_for() takes it */
     /* The sizes of what is written. The number of groups only sizes the directory, and may be too low. */
     uint64_t n_groups, n_states, bytes;
     struct packed_source *next;
@@ -206,7 +206,7 @@ enum status packed_source_subtract(struct packed_source *list, const struct mtps
 
 struct comparison {
     const struct packed_source *family;
-    const struct counter_states **theirs; /* [family->n] each may be NULL */
+    const struct counter_states **theirs; /* [family->n] the states to compare with; each may be NULL */
     struct state_finder finder;
     struct group_decoder decoder;
     uint64_t *words;
@@ -297,7 +297,7 @@ struct family_output {
     const struct packed_source *family;
     struct bundle_writer *file;
     unsigned bits;
-    uint64_t n_entries, bytes; /* of this family so far */
+    uint64_t n_entries, bytes; /* entries and bytes written for this family of counters so far */
     struct buffer directory, groups;
     struct phase phase;
     uint64_t n_written; /* bytes of all families */

@@ -6,8 +6,8 @@
 #include "data/counters/finished/finished_counts.h"
 
 struct packing_team {
-    const struct team *team;     /* NULL: one process */
-    size_t threads;              /* of this member, as in struct raw_assignment */
+    const struct team *team;     /* the processes that share the packing; NULL: one process */
+    size_t threads;              /* this member's threads, as in struct raw_assignment */
     const struct data_cfg *data; /* it names the same files at all members */
     const char *run_dir;         /* the run directory, which all members share */
 };

@@ -11,7 +11,7 @@
 
 /* A key of a table, with the places of its rows. */
 struct table_key {
-    const struct side_table *table; /* NULL: there is no such key */
+    const struct side_table *table; /* the key's table; NULL: there is no such key */
     uint64_t hash;
     size_t first, end;
 };

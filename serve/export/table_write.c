@@ -17,7 +17,7 @@
 
 enum {
     DIRECTORY_PIECE = 1 << 12,
-    LARGE_BYTES = 4 << 20, /* of keys and rows; a smaller table is read whole in no time */
+    LARGE_BYTES = 4 << 20, /* a table with fewer bytes of keys and rows is read whole in no time */
     INDEX_SHIFT = 6        /* an entry of an index stands for 64 of a directory */
 };
 
@@ -32,7 +32,7 @@ struct table_output {
     struct bundle_writer *file;
     const char *kind, *name;
     size_t dim;
-    uint64_t count;               /* of the table's rows */
+    uint64_t count;               /* the number of the table's rows */
     uint64_t n_rows, state_bytes; /* written so far */
     /* The directory is written in pieces. The open piece begins at first_entry, has rows_before
      * rows before it, and counts the rows of each of its entries. */

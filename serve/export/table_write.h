@@ -22,7 +22,7 @@ struct row_shape {
 struct row_piece {
     size_t n;
     const uint64_t *keys;
-    const uint8_t *removed; /* if the source has_removed */
+    const uint8_t *removed; /* marks the removed keys, if the source has_removed */
     const void *rows;       /* [n, dim] of the shape's type */
     const float *scales;    /* the scale of each row, with SECTION_I8 */
 };
@@ -64,7 +64,7 @@ struct table_source {
     bool has_removed;       /* rows can hide those of older parts */
     row_feed *feed;
     void *arg;
-    struct state_source states; /* if the shape has counters */
+    struct state_source states; /* gives the counters' states, if the shape has counters */
     const uint64_t *frequent;   /* [n_tables] rows that are written twice; NULL: none */
 };
 enum status table_write_plan(const struct table_source *s, struct bundle_plan *plan, struct error *err) MUST_USE;

@@ -32,9 +32,9 @@ struct bucket_watch {
     struct models *models;
     struct models_item *item; /* the served model; NULL until the watch has started */
     struct key_set refused;   /* the numbers of the versions that were refused */
-    enum status failure;      /* of the last update */
-    int requests;             /* an eventfd, or -1 */
-    atomic_bool look, stop;   /* what is requested */
+    enum status failure;      /* the outcome of the last update */
+    int requests;             /* an eventfd that wakes the thread, or -1 */
+    atomic_bool look, stop;   /* ask the thread to check for versions now, or to end */
     struct background thread;
 };
 
@@ -63,7 +63,7 @@ static void open_versions(const struct bucket_watch *w, bool again)
 {
     struct error why;
     enum status ignored = models_look_at(w->models, w->item, again, &why);
-    (void)ignored; /* it has reported each version that it cannot open */
+    (void)ignored; /* the call has reported each version that it cannot open */
 }
 
 static bool try_to_open(void *watch, uint64_t version)

@@ -9,7 +9,7 @@
 
 struct bucket_watch_spec {
     const char *address; /* borrowed */
-    const char *cache;   /* NULL: mtps/bundles in the user's cache folder */
+    const char *cache;   /* the local folder for downloads; NULL: mtps/bundles in the user's cache folder */
     size_t n_versions;
     uint64_t poll_s; /* seconds between polls; 0: only on request */
     void (*say)(void *arg, bool failed, const char *text);

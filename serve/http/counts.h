@@ -11,7 +11,7 @@ enum { COUNTS_CODES = 18, COUNTS_BUCKETS = 16 };
 
 struct answer_counts {
     _Atomic uint64_t answers[COUNTS_CODES];
-    _Atomic uint64_t within[COUNTS_BUCKETS + 1]; /* the last bucket is +Inf */
+    _Atomic uint64_t within[COUNTS_BUCKETS + 1]; /* a histogram of the answers' times; the last bucket is +Inf */
     _Atomic uint64_t nanoseconds;
 };
 

@@ -15,9 +15,9 @@
 struct folder_watch {
     struct models *models;
     int timeout_ms;         /* between two polls; -1: none */
-    int requests, renames;  /* an eventfd; an inotify instance, or -1 */
-    int *watches;           /* [n_items] of inotify; -1: none */
-    atomic_bool look, stop; /* what is requested */
+    int requests, renames;  /* an eventfd that wakes the thread; an inotify instance, or -1 */
+    int *watches;           /* [n_items] each folder's inotify watch; -1: none */
+    atomic_bool look, stop; /* ask the thread to check for versions now, or to end */
     struct background thread;
 };
 

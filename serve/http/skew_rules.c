@@ -8,10 +8,10 @@ enum {
     MANY_REQUESTS = 50
 };
 
-#define MISSING_MARGIN 0.25 /* by which a share may exceed that of training */
+#define MISSING_MARGIN 0.25 /* how far a share of missing values may exceed that of training */
 #define OTHER_MARGIN 0.5
 #define ALMOST_ALL 0.995
-#define SURPRISE 8.0 /* chance must be below e^-8 */
+#define SURPRISE 8.0 /* a difference counts only if its chance is below e^-8 */
 #define MAGNITUDE_FACTOR 8.0
 #define SCORE_FACTOR 4.0
 

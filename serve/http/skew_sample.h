@@ -27,7 +27,7 @@ struct skew_sampler {
     size_t n_rows, n_values;     /* the rows and values that were read of that request */
     struct mtps_value *row;
     float *durations;
-    double weight; /* of the row that is being read */
+    double weight; /* the weight of the row that is being read */
     bool is_list;  /* the last request was one to recommend */
     struct arena arena;
 };

@@ -27,7 +27,7 @@ enum {
 /* One measure of one feature or task in the sampled requests. */
 struct recent {
     struct skew_sums sums;
-    double squared_weights; /* of the requests */
+    double squared_weights; /* the sum of the requests' squared weights */
     uint64_t rows;
     bool was_logged;
 };

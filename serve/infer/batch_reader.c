@@ -22,7 +22,7 @@ struct batch_reader {
     struct arena *memory; /* holds the values */
     size_t *slots;        /* [n_wide] where each input is in a packed row; NULL unless rows are packed */
     size_t last_input;
-    size_t row; /* after a failure, the one at fault */
+    size_t row; /* the current row; after a failure, the one at fault */
 };
 
 /* ---- values ---- */
@@ -184,7 +184,7 @@ static enum status read_nested(struct batch_reader *r, size_t input, struct arro
     if (!arrow_is_list(v.column)) return refuse(v, err);
     const bool is_vector = !r->names->is_of_events && r->is_vector[input];
     const struct arrow_value only = is_vector && count_parts(v) == 1 ? part_of(v, 0) : (struct arrow_value){0};
-    const bool is_matrix = only.column && arrow_is_list(only.column); /* with one row */
+    const bool is_matrix = only.column && arrow_is_list(only.column); /* a vector may come as a matrix with one row */
     return read_flat(r, is_matrix ? only : v, is_vector, out, err);
 }
 

@@ -12,7 +12,7 @@ struct captured_feature {
     uint64_t *keys;    /* [n_keys] */
     float *weights;    /* [n_keys]; NULL unless the feature is weighted */
     uint32_t *offsets; /* [rows + 1] index of each row's first key */
-    float *numbers;    /* [rows, width] of a numeric feature */
+    float *numbers;    /* [rows, width] the values of a numeric feature */
     size_t n_keys, max_keys, max_weights, max_offsets, max_numbers;
 };
 

@@ -9,7 +9,7 @@
 struct capture {
     struct captured_feature *features; /* [n_features]; NULL before the first call */
     size_t n_features;
-    float *durations; /* [n_tasks] of the current row */
+    float *durations; /* [n_tasks] each task's duration in the current row */
 };
 
 /* Parses the rows, and points `columns` at their keys and numbers. After a failure, *row is the one at fault.

@@ -33,7 +33,7 @@ enum {
 struct age_tally {
     double max_age;
     bool ignores_clock;
-    double usual_end; /* find_usual_end(), or NaN until it is needed */
+    double usual_end; /* when the counted log ends (find_usual_end()), or NaN until needed */
     uint64_t n_rows, n_stale;
     double ages[KEPT_AGES]; /* a ring of the ages of the latest stale rows */
     bool is_by_clock;       /* the latest stale row had no time */

@@ -51,7 +51,7 @@ const char *counter_ages_merged_warning(const struct stale_counter *s);
 
 /* Which of a server's latest requests have met stale counters. A zeroed struct is ready. */
 struct age_votes {
-    unsigned stale_bits; /* the latest request has the lowest bit */
+    unsigned stale_bits; /* a bit for each request that met stale counters; the latest is lowest */
     unsigned n, n_stale;
 };
 /* Adds the request that `a` has noted, unless it has read no counter that can be stale. */

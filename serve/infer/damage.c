@@ -20,7 +20,7 @@ enum { SETTLING_NS = 20 * 1000 * 1000 };
 struct damage_watch {
     struct mapped_file *file;
     pthread_mutex_t checking;
-    _Atomic uint64_t stamp;              /* of the file when its checked bytes were last known to be right */
+    _Atomic uint64_t stamp;              /* the file's stamp when its checked bytes were last known to be right */
     _Atomic uint64_t changed, bad_piece; /* offsets of a change and of a bad piece, or NOWHERE */
 };
 

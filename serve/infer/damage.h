@@ -38,7 +38,7 @@ enum status damage_confirm(const struct mtps_model *m, enum status st, struct er
 enum { DAMAGE_MOST_PLACES = 64 };
 struct damage_places {
     struct damage_place {
-        char id[BUNDLE_ID]; /* of the file */
+        char id[BUNDLE_ID]; /* the id of the damaged file */
         uint64_t offset;
     } v[DAMAGE_MOST_PLACES];
     size_t n_added;

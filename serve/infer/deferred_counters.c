@@ -30,7 +30,7 @@ struct noted_clock {
 
 struct deferred_counters {
     const struct mtps_model *model;
-    struct deferred_counter *v; /* the counters of a family are neighbours */
+    struct deferred_counter *v; /* the deferred counters; those of a family are neighbours */
     size_t n;
     struct noted_part *parts;
     size_t n_parts;

@@ -127,7 +127,7 @@ static void point_at_rows(struct embeddings *e, const struct lookup_request *r, 
 
 /* ---- projected rows ---- */
 
-enum { NEAR_ROWS = 512 }; /* tables up to this size stay in caches */
+enum { NEAR_ROWS = 512 }; /* tables of up to so many rows stay in the CPU's caches */
 
 /* Whether the key's embedding row must be made now, because the table lacks it. The row of a missing
  * value was made when the model was opened. */

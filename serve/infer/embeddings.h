@@ -26,15 +26,15 @@ struct embeddings {
     size_t n_requests;
     size_t *places; /* [max_places] the rows found for the keys of all requests */
     size_t max_places;
-    /* Rows of tables. */
-    float **rows;       /* [kinds->n][max_slots, dim] rows that cannot be read where they are */
-    const float ***at;  /* [kinds->n][max_slots] where the rows are */
+    /* The embedding rows of the tables begin here. */
+    float **rows;       /* [kinds->n][max_slots, dim] copies of rows that cannot be read in place */
+    const float ***at;  /* [kinds->n][max_slots] a pointer to each embedding row */
     size_t *n_slots;    /* [n_tables of the schema] occurrences: the same places in all its tables */
     size_t *max_slots;  /* [kinds->n] */
-    uint32_t *identity; /* [max_identity] 0, 1, 2 ... */
+    uint32_t *identity; /* [max_identity] the indices 0, 1, 2 ..., which map each slot to itself */
     size_t max_identity;
     struct batch_id *batch_ids;
-    /* Projected rows. */
+    /* The members for projected embedding rows begin here. */
     bool is_for_side;                  /* the current look-up takes no projected rows */
     struct infer_projected *projected; /* [kinds->n_inputs] */
     float *initial;                    /* room for the initial row of an unknown id */

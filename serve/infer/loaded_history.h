@@ -37,7 +37,7 @@ struct loaded_counter {
 struct loaded_event_log {
     size_t join;
     size_t *columns, n_columns; /* the log's columns, apart from `flag` and `time` */
-    size_t flag, time;          /* columns; SIZE_MAX if the log has no flag */
+    size_t flag, time;          /* the columns of the flag and the time; SIZE_MAX if the log has no flag */
 };
 
 /* The events of a request are rows with inputs of their own. */
@@ -51,10 +51,10 @@ struct loaded_events {
 };
 
 struct loaded_history {
-    struct loaded_clock *clocks; /* dated side tables use the first */
+    struct loaded_clock *clocks; /* the clocks that give a row's times; dated side tables use the first */
     size_t n_clocks;
     bool has_dated_table;
-    struct counter_reader *reader;            /* of `counters`, in their order; NULL if there is none */
+    struct counter_reader *reader;            /* reads `counters`, in their order; NULL if there is none */
     size_t *reader_columns, n_reader_columns; /* the reader's columns, as places among the schema's */
     struct loaded_counter *counters;
     size_t n_counters;

@@ -18,8 +18,8 @@
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
     size_t input;                         /* the input that fills it; SIZE_MAX if the bundle does */
-    size_t sent;                          /* its place in a row; SIZE_MAX: it is not read */
-    struct mtps_input form;               /* the values that its readers take */
+    size_t sent;                          /* the column's place in a request's row; SIZE_MAX: it is not read */
+    struct mtps_input form;               /* the form of values that the column's readers take */
     const struct loaded_counter *counter; /* the counter that fills it, or NULL */
     struct loaded_join *join;             /* the side table that fills it, or NULL */
     const char *side;                     /* the name of the side table's column */
@@ -37,13 +37,13 @@ struct loaded_column {
 
 /* A side table. One without cells is not inside the bundle, so requests carry its columns. */
 struct loaded_join {
-    size_t index;              /* among data.joins */
+    size_t index;              /* the side table's index in data.joins */
     size_t n_keys;             /* the number of its key's columns */
     int owners[JOIN_MAX_KEYS]; /* of the key's columns: -1 the main rows, or an earlier join */
     bool used;
     struct side_table table;
-    const char **names;         /* [table.n_cells] columns */
-    struct loaded_column *keys; /* [n_keys] once it is used; until then they have no names */
+    const char **names;         /* [table.n_cells] the names of the table's columns */
+    struct loaded_column *keys; /* [n_keys] the key's columns; they have no names until the table is used */
     /* If the table is used: itself, and each table through which its key is found. */
     const struct loaded_join **chain;
     size_t n_chain;
@@ -52,14 +52,14 @@ struct loaded_join {
 struct loaded_inputs {
     /* The cache of loaded_unwraps(): 1 or -1 for each place, once it is known. Any thread may fill it. */
     _Atomic signed char *unwraps;
-    struct mtps_input *v; /* [n_places] in the order of a request's values */
+    struct mtps_input *v; /* [n_places] the inputs, in the order of a request's values */
     size_t n, n_wide;     /* the number of inputs, without and with the optional ones */
     size_t n_places;
     size_t first_time;             /* the inputs from here on are only read for the row's time */
-    bool *is_left_out;             /* [n] the export has left out its side table or its states */
+    bool *is_left_out;             /* [n] the export has left out the input's side table or states */
     struct loaded_column *columns; /* [columns of the schema] */
-    size_t *vector_of;             /* [n_features] the column that may replace its row, or SIZE_MAX */
-    struct loaded_join *joins;     /* [data.n_joins]; NULL: requests carry their columns */
+    size_t *vector_of;         /* [n_features] the column that may replace the feature's embedding row, or SIZE_MAX */
+    struct loaded_join *joins; /* [data.n_joins] the side tables; NULL: requests carry their columns */
 };
 
 /* Add to a choice among the schema's columns: those that the chosen counters read in `of`, or those of the clocks. */

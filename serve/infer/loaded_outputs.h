@@ -17,7 +17,7 @@ struct loaded_outputs {
 /* The named scores of an open model. named_load() and named_list() fill the struct (named.h). */
 struct loaded_named {
     struct ranking *ranking;         /* all scores, compiled */
-    struct mtps_named_score *scores; /* [n] those that are not withheld */
+    struct mtps_named_score *scores; /* [n] the named scores that are not withheld */
     size_t *index;                   /* [n] each score's index among all scores */
     size_t n;
     struct mtps_param *params; /* [ranking.n_params] */

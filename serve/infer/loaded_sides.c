@@ -43,7 +43,7 @@ static enum status open_dates(const struct sections *s, struct side_table *t, st
 static enum status open_cells(const struct sections *s, struct side_table *t, struct error *err)
 {
     const struct bundle_section *offsets, *bytes;
-    size_t cells = t->n_rows * t->n_cells; /* below 2^32 times 2^16 */
+    size_t cells = t->n_rows * t->n_cells; /* cannot overflow: it is below 2^32 times 2^16 */
     TRY(lookup_section(s->file, s->prefix, "offsets", SECTION_U64, cells + 1, 0, &offsets, err));
     TRY(lookup_section(s->file, s->prefix, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes, err));
     const uint64_t *begins = offsets->data;

@@ -29,7 +29,7 @@ struct layers {
     struct mtps_model *model;
     bool check;
     size_t n;             /* layers of each table */
-    struct lookup *older; /* [n_tables, n - 1] all but the newest */
+    struct lookup *older; /* [n_tables, n - 1] each table's layers, apart from the newest */
 };
 
 static struct lookup *layer_of(const struct layers *all, size_t t, size_t i)

@@ -7,9 +7,9 @@
 #include "serve/infer/lookup.h"
 
 struct loaded_tables {
-    struct lookup *v; /* [kinds->n] the newest layer of each, which leads to the older ones */
+    struct lookup *v; /* [kinds->n] each table's newest layer, which leads to the older ones */
     /* `export --project` stores rows times the first layer. A delta never has such rows. */
-    size_t projected_width;  /* 0: nothing is projected */
+    size_t projected_width;  /* floats of a projected row; 0: nothing is projected */
     const float **projected; /* [n_features]; NULL for a feature that is not projected */
     /* [n_features] the table of a projected feature, whose lookups read and check the projected rows instead of its
      * own. */

@@ -12,9 +12,9 @@ enum {
     PRODUCTS_PER_STEP = 24, /* products of two floats, in a product of matrices */
     ROW_STEPS = 300,
     FEATURE_STEPS = 30,
-    ITEM_FEATURE_STEPS = 300, /* with its cell of a side table and its embedding row */
+    ITEM_FEATURE_STEPS = 300, /* the work of an item's feature, with its side table cell and embedding row */
     TEXT_STEPS = 30,
-    BYTE_STEPS = 2, /* trimming and hashing */
+    BYTE_STEPS = 2, /* the work of trimming and hashing a byte */
     EXPRESSION_BYTE_STEPS = 8,
     KEY_STEPS = 30,
     DRAWN_FLOAT_STEPS = 16,

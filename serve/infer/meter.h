@@ -16,20 +16,20 @@ enum meter_part { METER_VALUES, METER_MODEL, METER_SEARCH, METER_FILTER, METER_P
 
 /* The steps of one key of an id feature. */
 struct key_steps {
-    uint64_t in_row;        /* hashing and pooling it */
-    uint64_t per_candidate; /* attention to it */
-    uint64_t if_unknown;    /* making the embedding row that the bundle lacks */
+    uint64_t in_row;        /* the work of hashing and pooling a key */
+    uint64_t per_candidate; /* the work of one candidate's attention to a key */
+    uint64_t if_unknown;    /* the work of making an embedding row that the bundle lacks */
 };
 
 /* What the readers of a column do with its texts. */
 struct column_steps {
     uint32_t per_byte;
-    uint32_t n_splits; /* readers that split it */
+    uint32_t n_splits; /* the number of readers that split the column */
     char separator;    /* the first byte of the readers' separator */
 };
 
 struct meter {
-    uint64_t limit; /* 0: nothing is counted */
+    uint64_t limit; /* the most steps of work for a request; 0: nothing is counted */
     uint64_t total, parts[METER_PARTS];
     /* The following members are the model's costs, in steps. */
     uint64_t per_row;             /* the steps of the forward pass for one row */

@@ -18,14 +18,14 @@ const char *named_withheld_task(const struct mtps_model *m, size_t score);
 /* The part of a scorer that named scores use. */
 struct named_work {
     struct ranking_work *work;
-    struct text *texts; /* [ranking.n_columns] of the current row */
+    struct text *texts; /* [ranking.n_columns] the current row's cells that the scores read */
     char *digits;       /* [ranking.n_columns, COUNTER_DIGITS] for the texts of counters */
     double *terms;      /* [CHUNK_ROWS, n_terms] */
-    float *tasks;       /* [CHUNK_ROWS, n_tasks] with the withheld ones */
-    double *exact;      /* [CHUNK_ROWS, n_named] of named_compute_exact() */
+    float *tasks;       /* [CHUNK_ROWS, n_tasks] the tasks' scores, including withheld ones */
+    double *exact;      /* [CHUNK_ROWS, n_named] the results of named_compute_exact() */
     /* The work for named.of_counters, if the model has that. */
     struct ranking_work *counted_work;
-    double *counts; /* room for [ranking.n_columns, CHUNK_ROWS] */
+    double *counts; /* [ranking.n_columns, CHUNK_ROWS] room for the counters' values */
 };
 enum status named_work_open(struct mtps_scorer *s, struct error *err) MUST_USE;
 void named_work_close(struct named_work *w);

@@ -19,7 +19,7 @@ struct names {
     struct text_set inputs;         /* the inputs' names, numbered like `forms` */
     struct text_set outer;          /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
-    enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] for each kind of request */
+    enum mtps_need *needs[MTPS_FOR_USER_VECTOR + 1]; /* [n_inputs] how much each kind of request needs each input */
     /* The inputs of the model's events, in the same form; NULL if it takes none. The other columns
      * of the log are ignored there. */
     struct names *events;
@@ -38,7 +38,7 @@ static inline size_t names_n_outputs(const struct names *n)
     return n->n_tasks + n->n_named;
 }
 const char *names_output(const struct names *n, size_t output);
-size_t names_find_output(const struct names *n, struct text name); /* SIZE_MAX: none */
+size_t names_find_output(const struct names *n, struct text name); /* returns the output's index, or SIZE_MAX */
 /* Whether the name is that of a nested object with inputs. As in JSON Lines, the member "b" of an object "a" is the
  * input "a.b". */
 bool names_is_object(const struct names *n, struct text name);

@@ -19,11 +19,11 @@
 /* One layer of a family. Read-only; any thread. */
 struct packed_family {
     struct counter_family family;
-    size_t index; /* among the model's families */
+    size_t index; /* the index among the model's families of counters */
     struct text groups;
     const uint64_t *directory; /* [2^bits + 1] offsets into `groups` */
     unsigned bits;
-    const struct bundle_pieces *unchecked_groups, *unchecked_directory; /* both, or neither */
+    const struct bundle_pieces *unchecked_groups, *unchecked_directory; /* still to verify; both are set, or neither */
     const char *path;
     const struct packed_family *base; /* the next older layer, or NULL */
 };

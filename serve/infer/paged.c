@@ -81,7 +81,7 @@ struct probe {
     size_t *place;
     const struct lookup *layer;
     const struct paged_rows *rows; /* of the layer that is being searched */
-    size_t rows_above;             /* in the newer layers */
+    size_t rows_above;             /* the number of rows in the newer layers */
     uint32_t first, end;           /* the rows of the key's entry in the index */
     uint32_t at;                   /* where the key should be, and then where it is */
     enum probe_state state;

@@ -12,10 +12,10 @@
 #include "serve/infer/bundle.h"
 
 struct bundle_pieces {
-    const unsigned char *data; /* of the section */
+    const unsigned char *data; /* the bytes of the bundle's section */
     size_t row_bytes;
     size_t lead;               /* bytes of the first block that come before the section */
-    _Atomic uint64_t *checked; /* a bit for each piece */
+    _Atomic uint64_t *checked; /* a bit for each piece whose checksum has been verified */
     const uint32_t *sums;      /* the checksum of each piece */
     const struct bundle *file;
     const struct bundle_section *section;

@@ -16,7 +16,7 @@
 
 /* The latest value of a counter. The rows of a request often have one user and one time. */
 struct remembered_value {
-    uint64_t key; /* 0: there is none */
+    uint64_t key; /* the key of the counter's group; 0: no value is remembered */
     double time;
     struct valid_times span;
     struct raw_field field;
@@ -191,7 +191,7 @@ enum status row_history_note_keys(struct row_history *h, struct counter_choice c
 
 void row_history_find_states(struct row_history *h, struct counter_choice counters, size_t n_rows)
 {
-    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* enough for the steps of a window */
+    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* the prefetch covers the steps of a counter's window */
     const struct packed_family *asked = NULL;
     for (const size_t *i = counters.v; i < counters.v + counters.n; i++) {
         struct text *states = h->batch_states + *i * HISTORY_BATCH;
@@ -289,7 +289,7 @@ static void choose_groups(const struct row_history *h, const struct loaded_count
             g->of_row[i] = g->of_row[i - 1];
         } else {
             if (may_have_events) request_events_of(&h->events, index_of(h, c), keys[i], &n_events);
-            /* A branch on this would often be mispredicted. */
+            /* Computed without a branch, which would often be mispredicted. */
             size_t is_walked = states[i].n + n_events > 0;
             g->keys[next] = keys[i];
             g->states[next] = states[i];

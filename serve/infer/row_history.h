@@ -24,7 +24,7 @@ enum { HISTORY_BATCH = FINDER_MOST_KEYS };
 
 struct row_history {
     const struct mtps_model *model;
-    double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
+    double *times; /* [n_clocks] the current row's times, in seconds; INFINITY: it has none */
     /* The times at which the row would get the same from dated tables and steady counters. */
     struct valid_times span;
     bool has_early_row; /* some row so far was earlier than the bundle's latest */
@@ -36,7 +36,7 @@ struct row_history {
     size_t n_incomplete_events;
     char events_warning[512]; /* about the first incomplete event */
     size_t batch_row;         /* the batch's row whose states the next row takes; SIZE_MAX: none */
-    /* Private. */
+    /* This member and those after it are private. */
     struct meter *meter;
     uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
     struct text *batch_states; /* [n_counters, HISTORY_BATCH] the states of batch_keys */

@@ -24,13 +24,13 @@ struct row_parser {
     size_t width;                    /* values of a row: inputs.n, or inputs.n_wide */
     struct raw_field *fields;        /* [n_columns] */
     size_t *side;                    /* [data.n_joins] row of each side table; SIZE_MAX: none */
-    bool *needs_side;                /* [data.n_joins] the last row was looked up there */
+    bool *needs_side;                /* [data.n_joins] the last row was looked up in this side table */
     struct feature_scratch *scratch; /* names the column at fault, and collects warnings */
     struct row_history history;
-    struct meter meter; /* of the scorer's current request */
+    struct meter meter; /* counts the work of the scorer's current request */
     size_t *chosen;     /* [n_columns] room for a choice of columns as a list */
     size_t *unsent;     /* [n_columns] room for the columns that the bundle must fill */
-    /* What the fields point to. */
+    /* The cells that the parsed fields point to. */
     struct row_cell *cells;      /* [n_columns] */
     struct counter_cell *counts; /* [n_columns] the numbers that are sent for counters */
     struct arena row_arena;      /* texts that were composed or escaped */
@@ -53,9 +53,9 @@ enum status row_parser_read(struct row_parser *s, const struct mtps_value *value
 
 /* Some of the work on a row. A NULL array chooses all. The fields of other columns are stale. */
 struct row_part {
-    const size_t *columns; /* [n_columns] all that the chosen work reads */
+    const size_t *columns; /* [n_columns] the columns that this part of the parsing reads */
     size_t n_columns;
-    const bool *features; /* [n_features] the others get no keys */
+    const bool *features; /* [n_features] the features to parse; the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
     bool keeps_times;     /* the row has the times of the one before, and needs no clock */
     bool is_timeless;     /* the row is not a request's own, and tells nothing about the age of counters */

@@ -18,7 +18,7 @@
 struct mtps_scorer {
     struct mtps_model *model; /* held until the scorer is destroyed */
     struct row_parser parser;
-    struct deferred_features *deferred; /* of whole rows; or NULL */
+    struct deferred_features *deferred; /* the deferred features of whole rows, or NULL */
     struct totals_cache totals;
     struct chunk chunk;
     struct embeddings embeddings;

@@ -9,7 +9,7 @@
 
 struct showing {
     const struct mtps_model *model;
-    struct row_parser *parser; /* has read the row */
+    struct row_parser *parser; /* the parser that has read the row to show */
     struct arena *arena;
     struct error *err;
 };

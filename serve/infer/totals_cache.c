@@ -13,14 +13,14 @@ enum {
     /* The entries of a family of pairs, such as a user and a category, which seldom come back after their request. */
     PAIR_ENTRIES = 4 * BATCH,
     MOST_ENTRIES = 1 << 28,
-    SLOTS_PER_ENTRY = 4 /* at most; two keys with one slot displace each other */
+    SLOTS_PER_ENTRY = 4 /* the most hash slots for each entry; two keys with one slot displace each other */
 };
 
 struct totals_family {
-    size_t *counters, n; /* places among the model's */
-    char *entries;       /* [capacity] a ring */
+    size_t *counters, n; /* the family's counters, as indices among the model's */
+    char *entries;       /* [capacity] a ring of cached totals */
     size_t entry_bytes, capacity, hand;
-    uint32_t *slots; /* [mask + 1] the latest entry with such a key, plus 1 */
+    uint32_t *slots; /* [mask + 1] hash table: the latest entry whose key has this slot, plus 1 */
     size_t mask;
 };
 

@@ -16,8 +16,8 @@ struct group_totals {
 
 /* A scorer's cache of totals. It begins with only `bytes` set. */
 struct totals_cache {
-    size_t bytes;                   /* of the scorer's whole cache, of which this takes a share */
-    struct totals_family *families; /* [n_counters] by their first counter */
+    size_t bytes;                   /* the size of the scorer's whole cache, of which the totals take a share */
+    struct totals_family *families; /* [n_counters] each family of counters, at the index of its first one */
     size_t n;
     struct state_finder finder;
     struct counter_walk walk;

@@ -6,7 +6,7 @@
 
 struct stored_arrays {
     const struct bundle *bundle;
-    struct named_array found[SKEW_ARRAYS]; /* the latest ones */
+    struct named_array found[SKEW_ARRAYS]; /* the arrays that were looked up last */
     size_t n;
 };
 

@@ -39,7 +39,7 @@ static inline bool version_parts_is_slice(struct range buckets)
 }
 
 struct version_parts {
-    struct shared_part *v[PARTS_MAX]; /* rows, newest first; then the others, oldest first */
+    struct shared_part *v[PARTS_MAX]; /* the parts with rows, newest first; then the others, oldest first */
     bool is_new[PARTS_MAX];           /* no other model has checked the part */
     size_t n, n_of_rows;
 };

@@ -12,7 +12,7 @@
 
 enum {
     LEAST_INPUTS = 4,
-    LONGEST_CHAIN = 48, /* layers; then publishing waits for the merges */
+    LONGEST_CHAIN = 48, /* with so many layers, publishing waits for the merges */
     NICE = 5            /* the merges' nice value: training comes first */
 };
 _Static_assert(LONGEST_CHAIN < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");

@@ -15,7 +15,7 @@
 #include "common/base/background.h"
 #include "serve/publish/row_merge.h"
 
-enum { COMPACTOR_THREADS = 3 }; /* so that a long merge does not hold up short ones */
+enum { COMPACTOR_THREADS = 3 }; /* merges that run at once, so that a long one does not hold up short ones */
 
 struct compaction {
     struct background thread;

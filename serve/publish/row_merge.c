@@ -21,7 +21,7 @@ _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
 struct keyed_input {
     struct lookup_keys keys;
     const uint8_t *removed;              /* which keys of a table are removed, or NULL */
-    const struct counter_states *states; /* of a counter, or NULL */
+    const struct counter_states *states; /* the states if the input is a counter, or NULL */
 };
 
 /* The fate of each input row, in merged order. */
@@ -167,7 +167,7 @@ struct row_origin {
 /* Reads decisions in their order. */
 struct decision_reader {
     const uint8_t *at, *end;
-    uint32_t next[PARTS_MAX_OF_ROWS]; /* row of each input */
+    uint32_t next[PARTS_MAX_OF_ROWS]; /* the next row of each input */
 };
 
 static struct decision_reader read_decisions(const struct decisions *d)

@@ -17,7 +17,7 @@ struct chain_part {
 struct row_merge {
     const struct version_folder *folder;
     const struct row_shape *shape;
-    const struct chain_part *inputs; /* [n_inputs] newest first */
+    const struct chain_part *inputs; /* [n_inputs] the parts to merge, newest first */
     size_t n_inputs;                 /* at most PARTS_MAX_OF_ROWS */
     bool is_oldest;                  /* no part lies below: removed keys are dropped */
     const atomic_bool *cancel;

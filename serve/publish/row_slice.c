@@ -82,13 +82,13 @@ enum status row_slice_write(const struct listed_rows *rows, enum section_type ty
 struct layer_cursor {
     struct lookup table;
     size_t at, end;
-    uint64_t mixed; /* of the key at `at` */
+    uint64_t mixed; /* the mixed hash of the key at `at` */
 };
 
 struct published_rows {
     struct layer_cursor v[PARTS_MAX_OF_ROWS]; /* the layers that have rows left, newest first */
     size_t n;
-    struct layer_cursor *next; /* has the next key that is not removed; NULL at the end */
+    struct layer_cursor *next; /* the layer with the next key that is not removed; NULL at the end */
 };
 
 static uint64_t cursor_key(const struct layer_cursor *c)
@@ -139,7 +139,7 @@ struct table_subtraction {
     struct copied_rows own;
     unsigned char *packed; /* one row as a file stores it */
     struct listed_keys *out;
-    size_t capacity; /* of out->keys */
+    size_t capacity; /* the room in out->keys */
 };
 
 static enum status open_published(const struct subtraction *s, size_t table, struct published_rows *out,

@@ -175,17 +175,17 @@ enum { MOST_RETRIEVALS = 4096 };
 struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
-    struct mtps_scorer *scorer; /* of the served model, like the next four */
+    struct mtps_scorer *scorer; /* scores with the served model, to which the next members belong too */
     const char **names;         /* [n_inputs] the columns that are kept for the served model */
     size_t n_kept;              /* `names`, and the item's column of a retrieval task */
     ptrdiff_t *shared;          /* [n_wide] the served inputs' places in the candidate, or -1 */
     struct mtps_value *request; /* [n_wide] */
     float *scores;              /* [n_outputs] */
     size_t *output;             /* [n_tasks of the candidate] the served output of each, if any */
-    /* With a retrieval task: */
-    struct mtps_scorer *recommender; /* of the candidate */
+    /* This member and the next are used only with a retrieval task. */
+    struct mtps_scorer *recommender; /* recommends with the candidate model */
     struct mtps_value *user;         /* [n_wide of the candidate] */
-    /* With `catalogue: table`: */
+    /* The served model's items, with `catalogue: table`. */
     const struct item_index *served_items;
     struct mtps_value *new_items; /* [n_new_items] the ids that only the candidate has */
     size_t n_new_items;
@@ -316,7 +316,7 @@ static enum status match_names(struct comparing *c, struct error *err)
         c->shared[i] = is_counter ? find_value(own, name) : -1;
         if (!is_counter && c->spec->has_same_tables) c->shared[i] = find_place(own, name);
         const struct counter_cfg *counter = counter_named(&served->settings->data, name);
-        if (counter && counter_is_untimed(counter)) c->shared[i] = -1; /* no file has it */
+        if (counter && counter_is_untimed(counter)) c->shared[i] = -1; /* no file has a counter without times */
     }
     mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {

@@ -12,12 +12,12 @@
 enum { SERVED_JOB = 40, SERVED_MOST_ROWS = 8192 };
 
 struct served_version {
-    uint64_t number;      /* 0: the folder has none, or the newest is damaged */
-    uint64_t step;        /* of training */
-    char id[BUNDLE_ID];   /* names its contents */
+    uint64_t number;      /* the version's number; 0: the folder has none, or the newest is damaged */
+    uint64_t step;        /* the training step of its model */
+    char id[BUNDLE_ID];   /* identifies the version's contents */
     char job[SERVED_JOB]; /* the followed job that has published it, or "" */
     bool is_exported;     /* `mtps export` wrote it, or it cannot be read at the moment */
-    double written;       /* in Unix seconds */
+    double written;       /* when the version was written, in Unix seconds */
 };
 /* Describes the served version of a folder. `number` is the highest there, or 0. */
 void served_read(const char *dir, uint64_t number, struct served_version *out);
@@ -41,10 +41,10 @@ struct paired_scores {
 /* The raw rows on which two models are compared; the first SERVED_MOST_ROWS are scored. Each model uses its own side
  * tables. Labels, counters and other columns are those that `settings` gives the rows. */
 struct served_comparison {
-    const struct settings *settings; /* of the candidate */
+    const struct settings *settings; /* the candidate model's settings */
     const struct source_cfg *source;
     uint64_t first_row;
-    const struct followed_counts *counts; /* as in score_rows_spec; NULL: counters start from zero */
+    const struct followed_counts *counts; /* the counters' states, as in score_rows_spec; NULL: they start from zero */
     struct paired_scores *tasks;          /* [n_tasks], zeroed; receives the result */
     /* Both models get the side tables of `settings`, and rows of items that only the candidate has are left out. */
     bool has_same_tables;

@@ -68,10 +68,10 @@ struct side_job {
     const struct side_source *source;
     const struct version_folder *folder;
     size_t join;
-    struct join_cfg cfg; /* with its statistics of lists */
+    struct join_cfg cfg; /* the join's settings, with its statistics of lists */
     struct arena arena;
     struct part_stack *stack;
-    struct key_set files;  /* as in side_parts */
+    struct key_set files;  /* hashes of the files' contents, as in side_parts */
     struct list_cfg added; /* the copies that were not there before */
     /* The parts of the stack that have been read. */
     struct bundle *open[PART_STACK_MAX];

@@ -40,7 +40,7 @@ void side_parts_drop_layers(struct side_parts *p);
 void side_parts_drop_tables(struct side_parts *p);
 
 struct side_source {
-    const struct data_cfg *data;     /* its joins name the files */
+    const struct data_cfg *data;     /* the data settings, whose joins name the side tables' files */
     const struct named_array *lists; /* statistics of lists; those missing are counted */
     size_t n_lists;
     bool is_followed;    /* the files are copies that have passed their trial */

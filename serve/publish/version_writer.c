@@ -24,34 +24,34 @@
 #include "serve/versions/admission.h"
 
 enum {
-    SLICED_BYTES = 4 << 20, /* fewer rows are not worth a file for each server */
-    MOST_SLICED_PARTS = 100 /* in a chain; the rest is room for the leader's parts */
+    SLICED_BYTES = 4 << 20, /* fewer bytes of rows are not worth a file for each server */
+    MOST_SLICED_PARTS = 100 /* the most slices in a chain; the remaining room is for the leader's parts */
 };
 _Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
 struct version_writer {
     struct erasures erased; /* owns model.erased */
-    uint64_t erased_hash;   /* of the ids that the side tables lack */
-    double learnt_until;    /* of the staged version */
+    uint64_t erased_hash;   /* a hash of the erased ids that the side tables lack */
+    double learnt_until;    /* the time up to which the staged version has learnt */
     const char *build;
     struct destination destination;
-    const struct version_folder *folder; /* of the destination */
+    const struct version_folder *folder; /* the destination's folder of versions */
     struct served_version served;
-    struct staged_version staged; /* its folder is empty if there is none */
+    struct staged_version staged; /* the version that awaits its commit; its folder is empty if there is none */
     struct compactor rows;
     struct part_watch watch;
     bool has_adopted; /* the chain is the served version's, and may lack any change */
     /* Whether the model has been described. The following members are from the last time. */
     bool described;
-    uint64_t description; /* a hash of its configuration and columns */
+    uint64_t description; /* a hash of the model's configuration and columns */
     struct export_spec spec;
     bool packs_states;
     struct export model;
-    const char *own_name; /* from the configuration; the model has that of the served version, if there is one */
+    const char *own_name; /* the configured name; the model has that of the served version, if there is one */
     struct side_parts sides;
     /* The last version, if this writer has published it and has begun no other since. */
     struct last_version {
-        char extended[BUNDLE_ID]; /* what it extends, or else its own id; "": there is none */
+        char extended[BUNDLE_ID]; /* the id that the version extends, or else its own; "": there is no such version */
         double counted_until;
     } last, same_model; /* same_model is `last` for a version that has the same model */
     /* The hash of the withheld tasks for which `interface` holds. */
@@ -619,7 +619,7 @@ const struct served_version *version_writer_served(struct version_writer *w)
     const uint64_t newest = version_writer_newest(w);
     if (!*w->served.id || w->served.number != newest) {
         served_read(w->folder->dir, newest, &w->served);
-        buffer_close(&w->interface); /* it may have other clients */
+        buffer_close(&w->interface); /* another served version may have other clients */
     }
     return &w->served;
 }

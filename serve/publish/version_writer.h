@@ -63,7 +63,7 @@ enum status version_writer_take_catalogue(struct version_writer *w, const struct
 struct counter_source {
     struct followed_counts *counts;     /* the states of a followed job, or NULL */
     const struct data_cfg *data;        /* without `counts`, they are computed from its files */
-    struct histories *histories;        /* of the lists without times */
+    struct histories *histories;        /* the histories of the lists without times */
     const struct packing_team *packers; /* the workers that help to pack the states, or NULL */
 };
 /* With publish.with_counters, copies the states of counters that `rows` asks for. The changed ones are those since
@@ -80,7 +80,7 @@ struct version_contents {
     char job[SERVED_JOB];
     char run[SERVED_JOB]; /* the id of the run, for the model card */
     bool is_tried_again;  /* a failure is retried, so it need not wait long for a store */
-    bool is_staged;       /* it is written whole, but waits for version_writer_commit() */
+    bool is_staged;       /* the version is written whole, but waits for version_writer_commit() */
     const bool *withheld; /* [n_tasks] the tasks that are not served; or NULL */
     /* If this is set, the model is only compared with the served one, and gets no number. */
     const struct served_comparison *comparison;
@@ -94,7 +94,7 @@ struct version_contents {
     const struct chain_part *slices; /* [n_slices] */
     size_t n_slices;
     size_t n_servers;             /* the servers that could write slices */
-    struct state_lists *counters; /* has_all holds for them too */
+    struct state_lists *counters; /* the counters' states; has_all holds for them too */
 };
 /* Writes a version. *bytes counts its own files, and the parts that the version before it lacks. After a failure,
  * the folder has no new version, and the next one makes up for it. */

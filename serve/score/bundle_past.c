@@ -20,7 +20,7 @@
 struct group_list {
     const struct counter_states *states;
     struct state_finder finder;
-    struct key_set keys; /* several layers may have a group */
+    struct key_set keys; /* the groups met so far, since several layers may have one */
     struct buffer groups;
 };
 

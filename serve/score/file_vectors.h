@@ -13,7 +13,7 @@ struct file_vectors {
     const struct mtps_model *model;
     size_t feature, dim;
     struct key_set keys;
-    float *numbers; /* [keys.n, dim] as the files have them */
+    float *numbers; /* [keys.n, dim] the vectors as the files have them */
     size_t max_numbers;
 };
 

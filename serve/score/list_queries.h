@@ -14,14 +14,14 @@ struct list_query {
     uint64_t user;                    /* a hash of the user */
     const struct mtps_value *request; /* [n_wide] the `user` of a struct mtps_query */
     size_t n_targets;
-    size_t first, end;             /* its rows, in the order of their items */
+    size_t first, end;             /* the range of the query's rows, in the order of their items */
     size_t first_event, end_event; /* the rows that are its events */
 };
 
 struct list_queries {
     const struct list_recall_spec *spec;
     struct list_requests rows;
-    struct list_query *v; /* [n] by user and time */
+    struct list_query *v; /* [n] the queries, sorted by user and time */
     size_t n, capacity;
     size_t n_thinned; /* users who have lost queries */
     const struct item_index *items;
@@ -53,7 +53,7 @@ double list_queries_early_share(const struct list_queries *q);
 /* One query, ready to be asked. */
 struct list_turn {
     const struct list_query *query;
-    size_t index, thread;       /* below n and n_threads */
+    size_t index, thread;       /* the query's index (below n), and the asking thread (below n_threads) */
     struct mtps_scorer *scorer; /* takes wide rows, and has the query's events */
 };
 typedef enum status list_asker(void *arg, const struct list_turn *turn, struct error *err);

@@ -18,11 +18,11 @@ struct measuring {
     struct list_queries queries;
     struct sizes_cfg top_k;
     size_t n_tasks, n_slots;
-    struct user_pasts *pasts; /* NULL: repeats are not measured */
+    struct user_pasts *pasts; /* the users' earlier items; NULL: repeats are not measured */
     bool knows_all_seen;      /* the bundle has every item of a user */
     enum slot served_as;      /* BUY_AGAIN or DISCOVER if the served lists are those too */
     struct list_hits *hits;   /* [queries.n, n_slots] */
-    bool *is_target;          /* [n_threads, items] for the items of a list */
+    bool *is_target;          /* [n_threads, items] whether each item of a list is a target */
     struct arena arena;
 };
 

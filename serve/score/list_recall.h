@@ -52,7 +52,7 @@ struct list_recall {
     double early; /* list_queries_early_share() */
 };
 
-/* Measures the bundle's lists. The result does not depend on the threads. */
+/* the share of rows from before the end of the bundle's counters */
 enum status list_recall_measure(const struct list_recall_spec *spec, struct list_recall *out,
                                 struct error *err) MUST_USE;
 

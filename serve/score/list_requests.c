@@ -23,8 +23,8 @@ struct reading {
     /* The columns that are kept: the item's, those of the time, those of `where`, and then any others. */
     const char **kept;
     size_t n_kept, user;   /* user: its index in `kept`, or SIZE_MAX if there is none */
-    size_t *event_columns; /* [mtps_n_event_inputs] among the kept ones, or SIZE_MAX */
-    struct expr *time;     /* NULL: the rows give no events */
+    size_t *event_columns; /* [mtps_n_event_inputs] each event input's place among the kept columns, or SIZE_MAX */
+    struct expr *time;     /* computes a row's time; NULL: the rows give no events */
     /* The source's `where`, or NULL. Counters also count the rows that it leaves out. Only if the bundle lacks those
      * is it set: all rows are then read as events, and it chooses the requests. */
     struct expr *where;

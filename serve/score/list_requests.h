@@ -9,20 +9,20 @@
 struct logged_row {
     /* A hash of the user. Rows without one are one user if their requests differ only in the time. */
     uint64_t user;
-    double time;                    /* INFINITY: it has none, and is no event */
+    double time;                    /* the row's time; INFINITY: it has none, and is no event */
     uint64_t number;                /* the row's number in the files */
-    const struct mtps_value *event; /* [mtps_n_event_inputs], or NULL if it is no event */
-    uint64_t item;                  /* list_item_key() of its id, or 0 */
-    bool is_positive;               /* for spec.task, whether it is measured or not */
+    const struct mtps_value *event; /* [mtps_n_event_inputs] the row as an event, or NULL if it is none */
+    uint64_t item;                  /* list_item_key() of the item's id, or 0 */
+    bool is_positive;               /* the row is positive for spec.task, whether it is measured or not */
     /* A bit for each task that has the row as a target, from spec.task on. Of a query's rows with one item, the last
      * has the bits of all, and the others have none. */
     uint64_t tasks;
-    const struct mtps_value *request; /* [n_wide], or NULL if it is in no query */
+    const struct mtps_value *request; /* [n_wide] the row as a request, or NULL if it is in no query */
     uint64_t request_hash;
 };
 
 struct list_requests {
-    struct logged_row *v; /* [n] by user and time, and then equal requests together */
+    struct logged_row *v; /* [n] the rows, sorted by user and time, with equal requests together */
     size_t n, capacity;
     struct arena arena; /* owns the values */
 };

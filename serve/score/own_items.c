@@ -36,9 +36,9 @@ struct weighed_item {
 
 struct own_items {
     const struct user_pasts *pasts;
-    struct weighed_item *v; /* [n] the past ones, the heaviest first, and then those of events */
+    struct weighed_item *v; /* [n] the user's past items, the heaviest first, and then those of events */
     size_t n;
-    uint32_t *places; /* [items.n] in v, plus 1; 0 if the user has not had the item */
+    uint32_t *places; /* [items.n] each item's place in v, plus 1; 0 if the user has not had it */
     struct weighed_item *best;
     struct mtps_value *ids;
 };
@@ -53,7 +53,7 @@ struct user_pasts {
     struct entry *entries;
     size_t n_entries, max_entries;
     size_t *first_entry; /* [users.n + 1] */
-    double growth;       /* of a weight's logarithm in a second */
+    double growth;       /* how much a weight's logarithm grows in a second */
     struct own_items *of_thread;
     struct arena arena;
 };

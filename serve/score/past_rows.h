@@ -7,15 +7,15 @@
 #include "serve/score/list_recall.h"
 
 struct past_row {
-    uint32_t user; /* its index in `users` */
+    uint32_t user; /* the user's index in `users` */
     struct text item;
     double time;      /* NaN if the row has no time */
-    bool is_positive; /* for the first retrieval task */
+    bool is_positive; /* the row is positive for the first retrieval task */
 };
 
 struct past_rows_spec {
-    const struct list_recall_spec *lists; /* with `trained`, and a model that has a user */
-    const struct key_set *users;          /* by list_item_key() */
+    const struct list_recall_spec *lists; /* must have `trained`, and a model that has a user */
+    const struct key_set *users;          /* the users whose rows are wanted, by list_item_key() */
     enum status (*take)(void *arg, const struct past_row *row, struct error *err);
     void *arg;
 };

@@ -12,7 +12,7 @@
 
 /* Consecutive rows of the block, which one thread scores. */
 struct chunk_share {
-    struct mtps_scorer *scorer; /* its chunk has the rows */
+    struct mtps_scorer *scorer; /* the scorer whose chunk holds these rows */
     size_t first;               /* its first row in the block */
     enum status status;
     struct error err;
@@ -37,9 +37,9 @@ struct row_scoring {
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep, *inputs;      /* places in `names`; SIZE_MAX for an optional input that is not read */
-    size_t *keep_states;        /* [n_keep] from column_of_states(); such a column has no place in `keep` */
-    size_t n_values;            /* values in a row of the model */
+    size_t *keep, *inputs; /* places in `names`; SIZE_MAX for an optional input that is not read */
+    size_t *keep_states;   /* [n_keep] a kept counter's column, from column_of_states(); it has no place in `keep` */
+    size_t n_values;       /* values in a row of the model */
     struct file_vectors *newer; /* [n_values]; where one has a model, `inputs` has the place of the id */
     struct error bad_vector;    /* why a column of vectors is joined as text instead */
     struct raw_followed followed;
@@ -57,13 +57,13 @@ struct row_scoring {
     float *scores, *logits, *labels, *weights, *durations, *vectors;
     double *named;
     size_t n_named; /* the named scores of a row */
-    size_t width;   /* of a row's vectors */
+    size_t width;   /* floats of a row's vectors */
     uint64_t *group;
     struct text *kept;
     struct mtps_value *values;
-    struct arena *texts; /* of the block */
+    struct arena *texts; /* owns the texts of the current block */
     uint64_t rows;
-    const struct row_slice *slice; /* NULL: all rows of the files */
+    const struct row_slice *slice; /* the rows to score; NULL: all rows of the files */
     uint64_t n_dealt;              /* the rows of all the slice's parts so far */
     uint64_t n_own, n_own_bad;     /* the rows of this part, and its bad ones */
     uint64_t n_read, *n_matched;   /* the rows that were read, and [n_joins] those with a match */

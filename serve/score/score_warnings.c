@@ -88,7 +88,7 @@ void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer
     for (size_t k = 0; k < scorer->embeddings.n_requests; k++) {
         const struct lookup_request *r = &scorer->embeddings.requests[k];
         size_t id = scorer->embeddings.wanted[k].id;
-        bool repeated = k && scorer->embeddings.wanted[k - 1].id == id; /* for the wide part */
+        bool repeated = k && scorer->embeddings.wanted[k - 1].id == id; /* the wide part looks the same ids up again */
         const bool *is_sent = scorer->embeddings.wanted[k].is_sent;
         const struct schema *schema = w->model->schema;
         const bool counts_all = vector_table_is_read_by(schema, &schema->features[schema->plan->ids[id]]);

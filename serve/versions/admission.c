@@ -65,12 +65,13 @@ static const struct check {
     {ADMIT_WRITER, EXPORT | REISSUE | JOB, holds_versions},
     {ADMIT_WRITER, JOB, address_is_ours},
     {ADMIT_WRITER, JOB, folder_is_ours},
-    {ADMIT_PLAN, JOB, folder_is_ours}, /* somebody may have removed it since */
+    {ADMIT_PLAN, JOB, folder_is_ours}, /* checked again: somebody may have removed the folder */
     {ADMIT_PLAN, EXPORT | REISSUE | JOB, keeps_served_name},
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_highest},
     {ADMIT_PLAN, EXPORT | REISSUE, number_is_free},
     {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_check_erasures},
-    {ADMIT_FILES, EXPORT | REISSUE | JOB, destination_record_erasures}, /* before a kill could lose them */
+    {ADMIT_FILES, EXPORT | REISSUE | JOB,
+     destination_record_erasures}, /* records the erased ids before a kill could lose them */
 };
 
 enum status admission_check(struct destination *d, enum admission_stage stage, struct new_version *v, struct error *err)

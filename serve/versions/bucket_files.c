@@ -137,8 +137,8 @@ static enum status commit(const struct bucket_files *f, const struct bucket_vers
 
 /* Where a version stands in a chain of deltas. */
 struct chain {
-    size_t above;   /* the deltas that lead to it */
-    uint64_t limit; /* its base must have a lower number than this */
+    size_t above;   /* the number of deltas that build on this version */
+    uint64_t limit; /* this version's base must have a lower number than this */
 };
 
 static enum status fetch_version(struct bucket_files *f, const struct bucket_version *v, struct chain chain,

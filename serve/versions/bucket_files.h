@@ -18,8 +18,8 @@
 
 struct bucket_files {
     struct version_folder folder;
-    unsigned mode;          /* its permissions */
-    int lock;               /* a descriptor, or -1 */
+    unsigned mode;          /* the permissions of the local folder */
+    int lock;               /* the descriptor of the folder's lock, or -1 */
     struct key_set damaged; /* hashes of objects that are not worth another download */
 };
 

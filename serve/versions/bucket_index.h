@@ -18,14 +18,14 @@
 #include "common/remote/remote.h"
 
 #define BUCKET_ONNX_FILE "model.onnx"
-#define BUCKET_LEASE_FILE "STARTED" /* in a generation (bucket_lease.h) */
+#define BUCKET_LEASE_FILE "STARTED" /* the lease's file in a generation's folder (bucket_lease.h) */
 
 /* What the name of an object says. A generation is G << 32 | R, or 0 outside of any. */
 struct bucket_name {
     uint64_t generation;
-    uint64_t version; /* if it is a file in a version's folder; otherwise 0 */
-    bool is_model;    /* it is the file with which that version exists */
-    const char *part; /* its name within the folder of parts, or NULL */
+    uint64_t version; /* the version whose folder has the object; otherwise 0 */
+    bool is_model;    /* the object is the model file, with which that version exists */
+    const char *part; /* the object's name within the folder of parts, or NULL */
 };
 /* Parses the name of an object, which is relative to the folder of versions. */
 struct bucket_name bucket_name_parse(const char *name);
@@ -40,9 +40,9 @@ enum status bucket_join(char out[PATH_MAX], const char *folder, const char *name
 
 struct bucket_version {
     uint64_t number, generation;
-    const char *file;        /* the address of its model file */
+    const char *file;        /* the address of the version's model file */
     const char *folder;      /* the address of the folder with its parts and its bases */
-    struct remote_info info; /* of the file */
+    struct remote_info info; /* the size and time of the model file */
     bool is_onnx;
 };
 /* A hash that changes when the version is replaced. */
@@ -52,7 +52,7 @@ struct bucket_index {
     struct remote_listing objects;
     struct bucket_version *versions; /* the versions that are not hidden, newest first */
     size_t n_versions, capacity;
-    uint64_t generation; /* the latest that has any object, or 0 */
+    uint64_t generation; /* the latest generation that has any object, or 0 */
     uint64_t state;      /* a hash of the listing, apart from renewals of leases; never 0 */
     bool is_one_version; /* the address names a version, not a folder of them */
     struct arena arena;

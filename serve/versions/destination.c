@@ -42,7 +42,7 @@ static void *await_store(void *destination)
 static void begin_outage(struct destination *d, const struct error *why)
 {
     d->outage.why = *why;
-    *d->outage.why.hint = '\0'; /* it is about the patience of commands */
+    *d->outage.why.hint = '\0'; /* the hint is about the patience of commands, not of a job */
     atomic_store(&d->outage.is_over, false);
     atomic_store(&d->outage.stop, false);
     /* Without the thread, the next upload asks the store itself. */

@@ -30,17 +30,17 @@ struct store_outage {
 struct destination {
     struct version_folder folder;
     char address[PATH_MAX];   /* without a final slash; empty for a folder */
-    struct erasures erasures; /* as of destination_read_erasures() */
+    struct erasures erasures; /* the erased ids, as destination_read_erasures() last read them */
 
     enum writer_kind writer;
     const char *mirror;          /* a job's checkpoint.mirror, only while it claims the address */
-    struct bucket_lease lease;   /* of a job on its address */
-    struct lock *lock;           /* of a job's folder */
+    struct bucket_lease lease;   /* a job's lease on its address */
+    struct lock *lock;           /* a job's lock on its folder */
     struct known_versions known; /* the versions in a job's folder */
     bool is_temporary;           /* the folder is an export's copy of the address */
-    struct bucket_cache cache;   /* fetches into the folder */
+    struct bucket_cache cache;   /* fetches versions from the address into the folder */
     struct bucket_index index;   /* the listing from the start, or from just before the last upload */
-    uint64_t generation;         /* of a job; 0 for an export */
+    uint64_t generation;         /* a job's generation at the address; 0 for an export */
     char target[PATH_MAX];       /* the address, or the folder of the generation there */
     uint64_t uploaded;           /* the number of the last upload */
     struct named_version served; /* the newest bundle, when it was last looked for */
@@ -93,12 +93,12 @@ struct new_version {
     uint64_t number;
     bool has_given_number;        /* the number stays, even if servers prefer another version */
     const char *run;              /* the run directory or checkpoint that an export was given */
-    const char *name;             /* of the model in a bundle; NULL for an ONNX graph */
-    const char *temp;             /* from version_folder_temp(); it has the version's files */
+    const char *name;             /* the model's name in a bundle; NULL for an ONNX graph */
+    const char *temp;             /* the temporary folder with the version's files, from version_folder_temp() */
     const struct part_ids *parts; /* the parts that it names, or NULL */
-    const char *beside;           /* a file beside the versions that it needs, or NULL */
+    const char *beside;           /* a file beside the versions that this version needs, or NULL */
     bool is_tried_again;          /* the caller retries a failure, so it is given up early */
-    const char *bundle;           /* its file; for an ONNX graph, the one that it was made from */
+    const char *bundle;           /* the bundle's file; for an ONNX graph, the one that it was made from */
     struct added_erasures erased; /* the erased ids of its model */
     bool is_followed;
 };

@@ -10,7 +10,7 @@
 
 /* The erased ids of a folder. A zeroed struct has none. */
 struct erasures {
-    struct erased_ids ids;     /* `until` is never NULL if there are any */
+    struct erased_ids ids;     /* all erased ids; `until` is never NULL if there are any */
     struct erased_ids unswept; /* the ids that earlier versions may still have */
     struct arena arena;
 };
@@ -26,7 +26,7 @@ enum status erasures_write(const char *folder, const struct erasures *e, struct 
 struct added_erasures {
     struct erased_ids ids;
     double learnt_until; /* replaces an infinite `until`, unless it is NaN */
-    bool are_fresh;      /* they have just been erased, perhaps for a second time */
+    bool are_fresh;      /* the ids have just been erased, perhaps for a second time */
 };
 /* Adds erased ids. One that is there already keeps the later of its finite times. A list of old rows replaces the
  * earlier one. *has_changed may be NULL. */

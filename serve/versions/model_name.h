@@ -12,10 +12,10 @@
 enum { MODEL_NAME_SIZE = 256 };
 
 struct named_version {
-    uint64_t number; /* 0: there is none */
+    uint64_t number; /* the version's number; 0: there is no version */
     char name[MODEL_NAME_SIZE];
     char manifest[72];      /* the SHA-256 that names the checkpoint of an export, or "" */
-    char run_dir[PATH_MAX]; /* of the run that has trained it, as that has spelt it; or "" */
+    char run_dir[PATH_MAX]; /* the directory of the run that trained the model, as that run spelt it; or "" */
 };
 
 /* Whether the name can be part of a URL: [A-Za-z0-9._-]{1,255}, but not "." or "..". */

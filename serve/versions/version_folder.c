@@ -219,9 +219,9 @@ struct known_version {
     uint64_t number, base;
     char (*parts)[BUNDLE_ID];
     size_t n_parts;
-    bool is_published; /* false: it was exported, cannot be read, or is gone */
+    bool is_published; /* false: the version was exported, cannot be read, or is gone */
     bool is_damaged;   /* it is damaged, so its parts are unknown */
-    bool is_hidden;    /* it cannot be read now, and may need any part or base */
+    bool is_hidden;    /* the version cannot be read now, and may need any part or base */
     bool stays;
 };
 

@@ -14,7 +14,7 @@
 #include "serve/infer/version_parts.h"
 
 struct version_folder {
-    char dir[PATH_MAX - 128]; /* there is room for the paths inside it */
+    char dir[PATH_MAX - 128]; /* the folder's path, short enough for the paths inside it to fit */
     const char *writer;       /* a word in the names of temporary files */
 };
 /* Names a folder of versions, and does not touch the disk. */
@@ -33,7 +33,7 @@ const char *version_folder_temp(const struct version_folder *f, char out[PATH_MA
 /* ---- reading ---- */
 
 struct version_numbers {
-    uint64_t *v; /* [n] the highest first; mem_free */
+    uint64_t *v; /* [n] the versions' numbers, the highest first; mem_free */
     size_t n;
 };
 /* Lists the numbers of the versions. ST_NOINPUT if the folder cannot be opened. *out is empty after a failure. */
@@ -74,9 +74,9 @@ enum status version_folder_keep(const struct version_folder *f, version_filter *
                                 struct error *err) MUST_USE;
 /* What the headers of a folder's versions say, so that each is read only once. Zeroed, it is empty. */
 struct known_versions {
-    struct known_version *v; /* [n] the highest first */
+    struct known_version *v; /* [n] the versions, the highest first */
     size_t n;
-    uint64_t newest; /* at the last listing */
+    uint64_t newest; /* the highest version number at the last listing */
 };
 void known_versions_close(struct known_versions *known);
 /* Keeps the newest `keep` published versions, all exported ones, and the parts in in_use, which may

@@ -10,7 +10,7 @@
 struct arithmetic {
     struct onnx *o;
     const struct ranking *r;
-    const char **tasks, **params, **columns; /* their values, as doubles */
+    const char **tasks, **params, **columns; /* the graph's values of the score's inputs, as doubles */
     const char *zero, *one, *missing;
     const char *batch; /* the shape of an output */
 };

@@ -12,9 +12,9 @@ static const int64_t WORD = INT64_C(1) << 32;
 struct drawn {
     size_t n, widest;
     size_t *input;
-    const char **keys, **places, **table; /* the place of an unknown key is -1 */
+    const char **keys, **places, **table; /* graph values for each input; the place of an unknown key is -1 */
     int64_t *key_a, *key_c, *stream;      /* the words of the table's generator */
-    double *normal, *uniform;             /* the scale of its distribution, and 0 for the other */
+    double *normal, *uniform;             /* the scale of the table's distribution, and 0 for the other kind */
 };
 
 static const char *real(struct onnx_graph *g, double v)
@@ -25,7 +25,7 @@ static const char *real(struct onnx_graph *g, double v)
 /* ---- uniform numbers: rng_uniform() of common/base/rng.c, with each word in an int64 ---- */
 
 struct words {
-    const char *high, *low; /* high has the sign */
+    const char *high, *low; /* graph values with the halves of a number; `high` has the sign */
 };
 
 static const char *low_word(struct onnx_graph *g, const char *x)

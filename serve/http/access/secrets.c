@@ -21,9 +21,9 @@ enum {
 
 /* Files that change together, as they were last read. */
 struct watched {
-    const char *paths[2]; /* NULL if unused */
+    const char *paths[2]; /* the watched files; NULL if unused */
     struct text texts[2]; /* owned */
-    uint64_t hash;        /* of the texts; 0 if a file could not be read */
+    uint64_t hash;        /* a hash of the files' texts; 0 if one could not be read */
     uint64_t n_reads;     /* the reads in a row that had this hash */
     bool is_in_use;       /* these texts are what the server goes by */
 };

@@ -17,8 +17,8 @@
 
 /* The files of the server's secrets. The paths are borrowed. */
 struct secrets_paths {
-    const char *tokens;            /* NULL: requests need no token */
-    const char *certificate, *key; /* both NULL: there is no TLS */
+    const char *tokens;            /* the file of tokens; NULL: requests need no token */
+    const char *certificate, *key; /* the files for TLS; both NULL: there is no TLS */
 };
 
 struct secrets;

@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "serve/http/access/tls_trial.h"
 
-enum { CLOCK_SKEW_S = 300 }; /* by which the issuer's clock may be ahead */
+enum { CLOCK_SKEW_S = 300 }; /* seconds by which the issuer's clock may be ahead */
 enum { TICKET_KEY_S = 3600 };
 
 struct tls_certificate {
@@ -21,7 +21,7 @@ struct tls_certificate {
     int64_t begins, ends;
     bool ends_with_issuer, is_for_servers;
     pthread_mutex_t ticket_lock;
-    gnutls_datum_t ticket_key; /* empty until the first session */
+    gnutls_datum_t ticket_key; /* encrypts session tickets; empty until the first session */
     double ticket_key_ends;
 };
 

@@ -16,7 +16,7 @@ enum { TOKENS_MOST = 256, TOKENS_SHORTEST = 16, TOKENS_LONGEST = 2048 };
 struct bearer_tokens {
     size_t n;
     size_t lengths[TOKENS_MOST];
-    char texts[TOKENS_MOST][TOKENS_LONGEST]; /* padded with zeros */
+    char texts[TOKENS_MOST][TOKENS_LONGEST]; /* the accepted tokens, padded with zeros */
 };
 
 /* Parses the text of a token file. ST_USAGE if a line is bad, or if there is no token. Even then, *out has the

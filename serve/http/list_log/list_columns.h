@@ -26,11 +26,11 @@ struct list_columns {
     /* The logged columns. The model's inputs come first, in the order of a wide row. The catalogue's columns and the
      * times follow, unless they are inputs too. */
     struct list_column *v;
-    struct text_set names;          /* numbered like v */
+    struct text_set names;          /* the columns' names, numbered like v */
     struct text own[N_OWN_COLUMNS]; /* keys of the server's columns; served_at's is empty if v has it */
-    size_t *cells;                  /* [catalogue.cells.n_cells] places in v */
-    struct logged_form text;        /* of the values that have no column in v */
-    struct text *scores;            /* [names_n_outputs()] keys */
+    size_t *cells;                  /* [catalogue.cells.n_cells] the place in v of each catalogue column */
+    struct logged_form text;        /* the form of the values that have no column in v */
+    struct text *scores;            /* [names_n_outputs()] the JSON key of each score */
     /* Two findings for warnings, each NULL if there is none. */
     const char *clash;         /* a name that the server has given up */
     const char *unfilled_time; /* a time's expression that the server's clock cannot fill */

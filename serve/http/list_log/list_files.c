@@ -15,7 +15,8 @@
 enum {
     FOLDER_MINUTES = 10,
     SWEEP_SECONDS = 600,
-    LONGEST_PLACE = PATH_MAX - 2 * NAME_MAX - 2 /* leaves room for the model and a file */
+    LONGEST_PLACE =
+        PATH_MAX - 2 * NAME_MAX - 2 /* the longest folder or address that leaves room for a model's and a file's name */
 };
 
 static enum status check_folder(const char *folder, struct error *err)

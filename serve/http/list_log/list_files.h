@@ -20,7 +20,7 @@ struct list_files {
     char model[NAME_MAX + 1];
     uint64_t writer;
     uint64_t n_named;
-    char path[PATH_MAX]; /* of the current file */
+    char path[PATH_MAX]; /* the path of the current file */
     double swept;        /* the clock_seconds() of the last sweep; 0: there was none */
 };
 

@@ -17,8 +17,8 @@
 enum {
     RETRY_SECONDS = 1,
     PATIENCE_SECONDS = 5, /* for retries with the store, before a failure is reported */
-    QUIET_SECONDS = 60,   /* between two warnings of one kind */
-    GIVE_UP_SECONDS = 2   /* in which a writer that is told to give up should end */
+    QUIET_SECONDS = 60,   /* the least time between two warnings of one kind */
+    GIVE_UP_SECONDS = 2   /* the time in which a writer that is told to give up should end */
 };
 
 /* Lists in the order of their arrival. */
@@ -51,19 +51,19 @@ struct list_log {
     const struct models *models;
     void (*say)(void *arg, bool failed, const char *text);
     void *say_arg;
-    struct model_log *logs; /* [n_logs] like models->items */
+    struct model_log *logs; /* [n_logs] a log for each model, in the order of models->items */
     size_t n_logs;
-    uint64_t server, id_key; /* both are random */
+    uint64_t server, id_key; /* this server's id, and the key for request ids; both are random */
     _Atomic uint64_t n_ids;
 
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    size_t memory; /* of all lists that are not written yet */
+    size_t memory; /* bytes of all lists that are not written yet */
     bool is_due, is_stopping, has_ended;
 
     struct background writer;
     atomic_bool gives_up;
-    struct buffer text; /* of the file that is being written */
+    struct buffer text; /* the text of the file that is being written */
 };
 
 static void say(const struct list_log *log, bool failed, const char *fmt, ...) PRINTF_LIKE(3, 4);

@@ -13,15 +13,15 @@
 #include "serve/http/protocol/ask.h"
 
 enum {
-    LIST_LOG_ID_BYTES = 34,        /* with the final zero */
+    LIST_LOG_ID_BYTES = 34,        /* the size of a request's id, with the final zero */
     LIST_LOG_FILE_BYTES = 32 << 20 /* the most bytes of a file; a larger list is lost */
 };
 
 struct list_log_spec {
     const char *place;   /* a folder or an address; it lives as long as the process */
     double interval;     /* seconds between two files */
-    double last_seconds; /* for the files that are left when the server stops */
-    size_t max_memory;   /* bytes of the lists that wait */
+    double last_seconds; /* the time to write the files that are left when the server stops */
+    size_t max_memory;   /* the most bytes of lists that may wait to be written */
 };
 
 struct list_log;

@@ -57,7 +57,7 @@ static void put_request(const struct answered_list *l, struct buffer *out)
 {
     const struct text *own = l->columns->own;
     buffer_puts(out, "{");
-    buffer_puts(out, own[OWN_REQUEST_ID].s + 1); /* without its comma */
+    buffer_puts(out, own[OWN_REQUEST_ID].s + 1); /* the first key, without its leading comma */
     list_values_put_text(out, raw_text_of(l->ask->request_id));
     if (own[OWN_SERVED_AT].n) {
         put_key(out, own[OWN_SERVED_AT]);
@@ -88,7 +88,7 @@ static void put_user(const struct answered_list *l, struct buffer *out)
     const struct ask *a = l->ask;
     const struct mtps_request *rank = a->rank ? &a->rank->request : NULL;
     const struct mtps_value *user = rank ? rank->user : a->recommend->query.user;
-    size_t n_passed = 0; /* of the candidates' inputs, which are in ascending order */
+    size_t n_passed = 0; /* counts the candidates' inputs passed so far; they are in ascending order */
     for (size_t i = 0; i < l->columns->names.n; i++) {
         if (rank && n_passed < rank->n_inputs && rank->inputs[n_passed] == i)
             n_passed++;
@@ -122,7 +122,7 @@ static void end_row(const struct answered_list *l, struct place place, struct bu
     put_key(out, l->columns->own[OWN_POSITION]);
     list_values_put_whole(out, place.position);
     put_key(out, l->columns->own[OWN_PROBABILITY]);
-    list_values_put_float(out, (float)place.probability); /* as in the answer */
+    list_values_put_float(out, (float)place.probability); /* rounded to a float, as in the answer */
     for (size_t k = 0; k < names_n_outputs(l->ask->names); k++) {
         put_key(out, l->columns->scores[k]);
         list_values_put_float(out, place.scores[k]);
@@ -220,7 +220,7 @@ void list_rows_write(const struct logged_list *list, struct buffer *file)
     const char *end = list->text.text + list->text.n;
     for (const char *rest = list->text.text + list->common_bytes; rest < end;) {
         const char *line_end = memchr(rest, '\n', (size_t)(end - rest));
-        assert(line_end); /* and a line break in a value is escaped */
+        assert(line_end); /* every line ends with a line break; those in values are escaped */
         buffer_add(file, list->text.text, list->common_bytes);
         buffer_add(file, rest, (size_t)(line_end + 1 - rest));
         rest = line_end + 1;

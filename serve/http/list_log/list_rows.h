@@ -9,14 +9,14 @@
 #include "serve/http/list_log/list_columns.h"
 
 struct logged_list {
-    struct logged_list *next; /* for whoever queues it */
+    struct logged_list *next; /* links the lists in a caller's queue */
     size_t n_rows;
     struct buffer text; /* the common beginning, and then the rest of each line */
     size_t common_bytes;
 };
 
 struct answered_list {
-    const struct ask *ask; /* to rank or to recommend, with its request_id */
+    const struct ask *ask; /* the request to rank or to recommend, with its request_id */
     const struct list_columns *columns;
     uint64_t version;
     double time; /* Unix seconds */

@@ -73,7 +73,7 @@ static enum ask_status decode_json(struct ask *a, size_t input, struct mtps_valu
     if (kind == JSONIN_OBJECT && !form->is_weighted) return ASK_OK;
     if (kind == JSONIN_ARRAY && !form->is_list && (a->names->is_of_events || !loaded_unwraps(a->names->model, input)))
         return ASK_OK;
-    a->n_values--; /* its text was counted, and now its values are */
+    a->n_values--; /* the cell's text was counted as a value; now its decoded values are */
     ASK_TRY(rows_json_value(a, input, &r, v, err));
     return jsonin_end(&r) ? ASK_OK : ask_bad(err, "%s: byte %zu: %s", form->name, r.at, r.why);
 }

@@ -7,7 +7,7 @@
 #include "serve/http/protocol/rank_json.h"
 #include "serve/infer/scorer.h"
 
-enum { BYTE_STEPS = 20 }; /* for the meter: making and writing a byte of the features */
+enum { BYTE_STEPS = 20 }; /* metered work of making and writing a byte of the features */
 
 static void write_value(struct jsonout *out, const struct mtps_value *v)
 {

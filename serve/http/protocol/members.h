@@ -8,8 +8,8 @@
 enum { MEMBERS_MAX = 16 };
 
 struct member_spelling {
-    const char *name; /* NULL ends a list of them */
-    int member;       /* below MEMBERS_MAX; several names may have one */
+    const char *name; /* a member's name in a request; NULL ends a list of spellings */
+    int member;       /* the member's index, below MEMBERS_MAX; several names may share one */
 };
 
 struct request_form {
@@ -18,7 +18,7 @@ struct request_form {
 };
 
 struct members {
-    const char *name[MEMBERS_MAX]; /* as the request spells it; NULL: absent or null */
+    const char *name[MEMBERS_MAX]; /* each member's name as the request spells it; NULL: absent or null */
     struct jsonin at[MEMBERS_MAX];
 };
 

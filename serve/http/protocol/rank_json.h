@@ -18,7 +18,7 @@
 struct ask_rank {
     struct mtps_request request;
     size_t by;
-    size_t top_k;  /* no more than there are candidates */
+    size_t top_k;  /* the candidates to return; at most as many as there are */
     size_t *order; /* [top_k] the indices of the best candidates, in order */
 };
 

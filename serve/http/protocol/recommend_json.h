@@ -28,7 +28,7 @@ enum { RECOMMEND_DEFAULT_TOP_K = 20 };
 struct ask_recommend {
     struct mtps_query query;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
-    struct mtps_related related; /* of `:similar`, with wide rows; else its n is 0 */
+    struct mtps_related related; /* the given items of `:similar`, as wide rows; else its n is 0 */
     struct mtps_page_options options;
     struct mtps_exploration exploration;
     /* The answer. The arrays of `list` and `page` are in the request's memory. */

@@ -8,18 +8,18 @@
 
 #include "serve/infer/row_history.h"
 
-enum { ITEM_CACHE_ID_BYTES = 96 }; /* longer ids are not kept */
+enum { ITEM_CACHE_ID_BYTES = 96 }; /* an item with a longer id is not cached */
 enum { ITEM_CACHE_BATCH = 128 };
 
 /* A cache of items' partials. A zeroed struct keeps nothing. */
 struct item_cache {
-    size_t width;              /* floats of a partial */
-    size_t n, capacity, hand;  /* in items */
+    size_t width;              /* floats of an item's partial result */
+    size_t n, capacity, hand;  /* items held, the room for items, and the next one to consider evicting */
     struct cached_item *items; /* [capacity] */
     float *partials;           /* [capacity, width] */
     uint32_t *buckets;         /* [mask + 1] the first item of each chain, plus 1 */
     size_t mask;
-    bool is_frozen; /* it never changes again, so any number of threads may search it */
+    bool is_frozen; /* the cache never changes again, so any number of threads may search it */
 };
 
 /* Opens a cache of at most `bytes`, which become resident as items are added. It keeps nothing if memory is short,

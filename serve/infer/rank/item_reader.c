@@ -22,7 +22,7 @@ struct item_reader {
     const struct row_part *part;
     /* The number of the current items. */
     size_t n;
-    struct text **texts; /* [n_columns][CHUNK_ROWS] of the part's columns */
+    struct text **texts; /* [n_columns][CHUNK_ROWS] the items' cells in the part's columns */
     struct text ids[CHUNK_ROWS];
     char digits[CHUNK_ROWS][VALUES_ID];
 };
@@ -32,7 +32,7 @@ struct item_reader {
 /* Whether a column is the item's id, or a cell of a side table to which that leads. */
 static bool follows_from(const struct loaded_column *c, size_t input)
 {
-    if (c->is_only_sent) return true; /* an item that has a value is not read here */
+    if (c->is_only_sent) return true; /* an item that is sent with this column does not go through this reader */
     if (!c->join) return !c->counter && c->sent == input;
     for (size_t t = 0; t < c->join->n_chain; t++) {
         const struct loaded_join *table = c->join->chain[t];
@@ -229,9 +229,9 @@ static void find_repeats(const struct side_table *table, const struct text *cell
     /* Only these bytes of the oldest layer have room behind them for pack_text(). */
     const uintptr_t first = (uintptr_t)table->bytes;
     const size_t n_safe = table->n_bytes > SHORT_TEXT ? table->n_bytes - SHORT_TEXT : 0;
-    uint8_t slots[1 << SLOT_BITS] = {0}; /* an item, plus 1 */
+    uint8_t slots[1 << SLOT_BITS] = {0}; /* a hash table of item indices plus 1 */
     struct packed_text packed[CHUNK_ROWS + 1];
-    packed[0] = (struct packed_text){0, UINT64_MAX}; /* equals no text */
+    packed[0] = (struct packed_text){0, UINT64_MAX}; /* a sentinel that equals no text */
     for (size_t i = 0; i < n; i++) {
         const struct text cell = cells[i];
         same[i] = (uint8_t)i;

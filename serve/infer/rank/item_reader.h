@@ -18,7 +18,7 @@ enum status item_reader_create(struct roles *roles, const struct mtps_model *m, 
 struct item_ids {
     const struct mtps_value *v[CHUNK_ROWS];
     size_t n;
-    double time; /* for dated side tables */
+    double time; /* the time at which dated side tables are read */
 };
 
 /* Fills the empty chunk with the items' features, and spans[n] with the times at which they hold.

@@ -16,12 +16,12 @@
 
 struct fresh_item {
     size_t candidate;
-    bool is_usual; /* its id alone has decided its partial, so the cache may keep it */
+    bool is_usual; /* the item's id alone has decided its partial result, so the cache may keep it */
 };
 
 struct ranker {
     struct arena arena;
-    struct roles roles;         /* of the last request; without a split if there are none */
+    struct roles roles;         /* the features' roles in the last request; without a split if there are none */
     struct item_reader *reader; /* for the current roles; or NULL */
     struct item_groups groups;  /* the cached counter groups, for the current roles */
     /* The items' partials. They do not depend on which other inputs vary, so the cache outlives the roles as long as
@@ -29,7 +29,7 @@ struct ranker {
     struct item_cache cache;
     size_t cached_input, cache_bytes, groups_bytes;
     bool *varies;             /* [n_wide] the inputs that this request's candidates have */
-    struct mtps_value *row;   /* [n_wide] what is parsed next */
+    struct mtps_value *row;   /* [n_wide] the row that is parsed next */
     struct chunk_list *lists; /* [n_lists] by the place of the id feature */
     size_t n_lists;
     float *user, *fresh; /* the user's partial, and those of a chunk's items that were not cached */
@@ -47,7 +47,7 @@ struct job {
     const struct mtps_request *request;
     const struct ranker_keys *keys;
     size_t item_column; /* the candidates' column with the item's id */
-    double time;        /* of the user's row, by the first clock */
+    double time;        /* the time of the user's row, by the first clock */
     size_t first, n;    /* the candidates of the current chunk */
     size_t at;          /* the candidate that is being parsed, or SIZE_MAX */
     struct error *err;
@@ -289,7 +289,7 @@ static enum status compute_items(const struct job *j)
 {
     struct meter *meter = &j->s->parser.meter;
     uint64_t limit = meter->limit;
-    meter->limit = 0; /* their keys have been counted */
+    meter->limit = 0; /* no metering: the items' keys have been counted */
     enum status st = compute_partials(j, ROLE_ITEM, j->r->fresh);
     meter->limit = limit;
     return st;
@@ -359,7 +359,7 @@ static enum status add_pair(struct job *j, size_t i)
     enum status st = deferred ? deferred_features_add(deferred, &s->parser, j->r->row, parts, &s->chunk, j->err)
                               : add_row(j, ROLE_PAIR);
     if (st == ST_OK) st = add_terms(j);
-    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* it lacks the deferred counters */
+    if (deferred) s->parser.history.batch_row = SIZE_MAX; /* the batch's row lacks the deferred counters */
     st = blame(j, deferred ? deferred_features_whole_part(deferred) : &j->r->roles.parts[ROLE_PAIR], st);
     s->parser.history.batch_row = SIZE_MAX;
     return st;

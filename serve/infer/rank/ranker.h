@@ -9,7 +9,7 @@
 struct rank_work {
     struct ranker *ranker; /* NULL before the first request */
     size_t cache_bytes;    /* the most memory for cached items */
-    float *unranked;       /* the scores of all candidates */
+    float *unranked;       /* the scores of all candidates, before they are ordered */
     double *sort_keys;     /* each candidate's score to rank by, unrounded */
     size_t max_unranked, max_sort_keys;
 };
@@ -17,7 +17,7 @@ void rank_work_close(struct rank_work *w);
 
 /* One score of all candidates before it is rounded, to sort them by. */
 struct ranker_keys {
-    size_t by; /* its place among the scores */
+    size_t by; /* the index of the score to rank by */
     double *v; /* [n_candidates] */
 };
 

@@ -5,8 +5,8 @@
 #include "serve/infer/loaded_impl.h"
 #include "serve/infer/rank/item_cache.h"
 
-enum { LOG_BYTES = 256 << 10 }; /* 26,000 integers, or 7,000 UUIDs */
-enum { TRAILER = 2 };           /* bytes behind an id */
+enum { LOG_BYTES = 256 << 10 }; /* room for 26,000 integer ids, or 7,000 UUIDs */
+enum { TRAILER = 2 };           /* bytes after each id in the log: its length and its kind */
 
 enum status recent_items_open(struct mtps_model *m, struct error *err)
 {

@@ -294,7 +294,7 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m, const
     loaded_choose_groups(m, choices[ROLE_USER].columns);
     loaded_choose_groups(m, choices[ROLE_ITEM].columns);
     r->is_cacheable = !r->time_varies || !sources_of_columns(r, m, choices[ROLE_ITEM].columns).reads_time;
-    /* This comes before make_part(), which adds the clocks to those columns. */
+    /* The overrides are found before make_part() adds the clocks to the item's columns. */
     find_overrides(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
         TRY(make_part(r, m, role, choices[role], &r->parts[role], err));

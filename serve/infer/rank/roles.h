@@ -21,11 +21,11 @@
 
 struct roles {
     struct arena arena;
-    bool *varies;      /* [n_wide] each candidate has its own value */
-    size_t item_input; /* SIZE_MAX: no feature has the item's role */
+    bool *varies;      /* [n_wide] each candidate has its own value of this input */
+    size_t item_input; /* the input with the item's id; SIZE_MAX: no feature has the item's role */
     bool time_varies;  /* each candidate has its own time */
     bool is_cacheable; /* false if a candidate's own time decides the item's partial */
-    bool *is_small;    /* [n_features] it comes as the projected rows of a small table */
+    bool *is_small;    /* [n_features] the feature comes as the projected rows of a small table */
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
@@ -38,7 +38,7 @@ struct roles {
     /* The counters of the named scores, if these are computed by columns. The pairs' part then
      * leaves out their terms, and `groups` gives these keys too. */
     struct counter_choice score_counters;
-    bool has_sent_counter; /* as given to roles_open() */
+    bool has_sent_counter; /* the user's row has a value for a counter of the named scores */
     /* The inputs beside its id that the item's part reads. A partial that is made with a value of
      * one of them is not the item's usual one. */
     size_t *overrides, n_overrides;

@@ -14,12 +14,12 @@
 /* The small table of one feature. */
 struct small_table {
     struct key_set keys; /* the keys that have a row, and that of a missing value */
-    float *projected;    /* [keys.n, width]; NULL: the feature is multiplied as usual */
+    float *projected;    /* [keys.n, width] the projected rows; NULL: the feature is multiplied as usual */
 };
 
 /* The small tables of a model, read-only once it is open. A zeroed struct has no table. */
 struct small_tables {
-    struct small_table *v; /* [n] by feature */
+    struct small_table *v; /* [n] a table for each feature */
     size_t n, width;
 };
 

@@ -19,7 +19,7 @@ void warm_items_destroy(struct warm_items *w);
 
 /* The limits of warming up, which takes the newest ids first until one limit is reached. */
 struct warm_up_limits {
-    size_t bytes; /* of the partials */
+    size_t bytes; /* the most bytes of the items' partial results */
     double seconds;
 };
 /* The default time for warming up. A version is ready a little later, and has the items of the last few hundred

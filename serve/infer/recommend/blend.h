@@ -16,7 +16,7 @@
 /* A scorer's memory for blended feeds. A zeroed struct is ready. The members are private. */
 struct blend {
     bool is_planned;
-    struct item_counts *counts; /* NULL: the model needs the ranker */
+    struct item_counts *counts; /* gives the items' counters; NULL: the model needs the ranker */
     struct arena arena;
 };
 void blend_close(struct blend *b);

@@ -18,7 +18,7 @@ enum { QUEUED_ITEM_STEPS = 20 }; /* the meter's steps for an item of a queue */
 
 struct valued_item {
     double value;
-    uint32_t rank; /* among the popular items, which decides between equal values */
+    uint32_t rank; /* the place among the popular items, which decides between equal values */
 };
 
 static int largest_first(const void *a, const void *b)
@@ -35,8 +35,8 @@ struct ordering {
     struct counter_reading *reading;
     struct counter_walk walk;
     struct state_finder finder;
-    struct raw_field *fields;   /* [n_reader_columns] each has `id`, which is all that is read */
-    struct text id;             /* of the current item */
+    struct raw_field *fields; /* [n_reader_columns] the counter's inputs; each holds `id`, which is all that is read */
+    struct text id;           /* the id of the current item */
     struct valued_item *valued; /* [items->n] */
     bool *was_queued;           /* [n_trained]; other trained items have no chance. NULL: all have */
     size_t n_valued;

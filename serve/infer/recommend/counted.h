@@ -11,7 +11,7 @@
 enum {
     COUNTED_OWN = 200,      /* candidates from each list of the user */
     COUNTED_IN_DEMAND = 50, /* candidates from each counter of the item */
-    COUNTED_BY_MODEL = 100, /* further ones that the model finds by default */
+    COUNTED_BY_MODEL = 100, /* further candidates that the model finds by default */
     /* The longest queue. It bounds the work of a request whose rules refuse most items. */
     COUNTED_DEPTH = 2000
 };
@@ -23,8 +23,8 @@ enum status counted_order_items(struct item_index *items, const struct item_inde
 
 /* The candidates that counters give to a request. It is a part of a scorer. A zeroed struct is ready. */
 struct counted_items {
-    struct item_numbers chosen; /* an item that several queues give is there several times */
-    /* Private. */
+    struct item_numbers chosen; /* the candidates; an item that several queues give is there several times */
+    /* This member and those after it are private. */
     uint64_t *taken; /* a bit for each item that the current queue has given; else all 0 */
 };
 void counted_close(struct counted_items *c);

@@ -25,8 +25,8 @@ struct counted_column {
     const struct loaded_counter *counter;
     uint64_t seed;
     struct key_part **parts;                /* [of.n] */
-    size_t total;                           /* its place in a slot's totals; SIZE_MAX: it is not cached */
-    struct fading_total totals[CHUNK_ROWS]; /* of the current items */
+    size_t total;                           /* the column's place in a slot's totals; SIZE_MAX: it is not cached */
+    struct fading_total totals[CHUNK_ROWS]; /* the counter's totals for the current items */
 };
 
 struct item_counts {

@@ -8,15 +8,15 @@
 #include "common/config/unquoted_date.h"
 
 enum {
-    COUNTER_STEPS = 300, /* for the meter: finding a state, and computing its value */
+    COUNTER_STEPS = 300, /* metered work of finding a counter's state and computing its value */
     LOOKED_AT = 4096     /* items whose cells tell whether a column has lists */
 };
 
 /* A column or a counter that the expression reads. */
 struct filter_input {
-    const struct loaded_counter *counter; /* NULL for a column */
-    size_t *columns;                      /* among the item's: the column itself, or those of `of` */
-    struct text *cells;                   /* the current item's values of `columns` */
+    const struct loaded_counter *counter; /* the counter that gives the input; NULL for a column */
+    size_t *columns;    /* indices among the item's columns: the input itself, or those of the counter's `of` */
+    struct text *cells; /* the current item's values of `columns` */
     size_t n_columns;
     struct buffer list; /* the text of a counter's list */
 };

@@ -20,14 +20,14 @@ enum { ITEM_CELL_STEPS = 220 };
 struct item_filter {
     char *text;         /* the expression; NULL unless the filter is open */
     const char *member; /* the request's member, for messages; it outlives the filter */
-    /* Private. */
+    /* This member and those after it are private. */
     const struct item_index *items;
     struct expr *expr;
     struct expr_scratch *scratch;
     struct filter_input *inputs; /* [expr_n_columns] */
     struct value *values;        /* [expr_n_columns] the current item's inputs */
-    struct raw_field *fields;    /* [columns of the schema] that counters read */
-    uint8_t *results;            /* [items->n]; NULL if they are not remembered */
+    struct raw_field *fields;    /* [columns of the schema] the fields that counters read */
+    uint8_t *results;            /* [items->n] the filter's result for each item; NULL if none are remembered */
     struct arena arena;
 };
 

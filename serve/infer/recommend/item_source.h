@@ -9,7 +9,7 @@
 /* A source of item vectors. The caller zeroes it, and sets the first two members. */
 struct item_source {
     const struct item_index *items;
-    struct mtps_scorer *asking; /* its meter counts the work */
+    struct mtps_scorer *asking; /* the scorer whose meter counts the work */
     /* Private: a second scorer computes the vectors, because the asking one holds the time and the events of its
      * request. */
     struct mtps_scorer *scorer;

@@ -32,7 +32,7 @@ struct pass {
 /* The memory of one thread. */
 struct embedder {
     struct item_index *items;
-    const struct item_index *earlier; /* with the same network, or NULL */
+    const struct item_index *earlier; /* an earlier version's items, if it has the same network; or NULL */
     struct pass pass;
     const struct row_part *part;
     struct mtps_scorer *scorer;

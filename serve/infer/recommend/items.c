@@ -232,7 +232,8 @@ static enum status list_items(struct item_index *items, const struct item_index 
     TRY(arena_status(&items->arena, "items", err));
     TRY(earlier ? copy_trained(items, earlier, err) : add_trained(items, err));
     items->n_trained = items->n;
-    /* The ids are in the table of items, and the key of any other is a column of an earlier one. */
+    /* Renews the table that lists the items first, since it has their ids. The key of any other table is a column of
+     * an earlier one. */
     if (earlier && listing) renew_rows(items, earlier, listing);
     for (size_t t = 1; earlier && t < c->n_tables; t++)
         if (t != listing) renew_rows(items, earlier, t);

@@ -36,12 +36,12 @@ struct item_index {
     size_t n;
     size_t n_trained;    /* the first items, which the catalogue has */
     struct key_set keys; /* the hashes of the ids, numbered like the items */
-    uint32_t **rows;     /* [catalogue.n_tables][n] in each table; UINT32_MAX: none */
+    uint32_t **rows;     /* [catalogue.n_tables][n] each item's row in each table; UINT32_MAX: none */
     /* The number of *unfit* items, which have a value that does not fit its feature, and are never recommended. */
     size_t n_unfit;
     struct error unfit;          /* tells of the unfit items, and what is wrong with the first */
-    uint32_t *popular;           /* [n - n_unfit] the most popular lately first */
-    struct scan_items vectors;   /* of model_retrieval_width() numbers; see item_source.h */
+    uint32_t *popular;           /* [n - n_unfit] the items, with the most popular lately first */
+    struct scan_items vectors;   /* the items' vectors, of model_retrieval_width() numbers; see item_source.h */
     float *biases;               /* [retrieval tasks, n]; the first is NaN for an unfit item */
     struct item_numbers *demand; /* [n_demand] the queues of counted.h */
     size_t n_demand;
@@ -62,8 +62,8 @@ static inline bool items_keep_vectors(const struct item_index *items)
 
 /* How the items of a version follow from those of a version that it extends. */
 struct item_extension {
-    const struct item_index *earlier; /* NULL: it extends none */
-    struct item_numbers due;          /* rising: the items that may differ */
+    const struct item_index *earlier; /* the items of the extended version; NULL if there is none */
+    struct item_numbers due;          /* the items that may differ from the earlier version's, in ascending order */
 };
 
 /* Gives the model's items. The first caller makes them with its scorer, and others wait for
@@ -72,9 +72,9 @@ enum status items_get(struct mtps_scorer *s, const struct item_index **out, stru
 /* The work of items_make(), which makes a model's items for a server that has several scorers and loads one version
  * after another. */
 struct items_work {
-    struct mtps_scorer *const *scorers; /* idle ones: one for each thread, and at least one */
+    struct mtps_scorer *const *scorers; /* idle scorers: one for each thread, and at least one */
     struct lent_threads threads;
-    const struct item_index *earlier; /* of another version, or NULL */
+    const struct item_index *earlier; /* the items of another version, or NULL */
     bool has_successors;              /* the result may be passed as `earlier` */
 };
 enum status items_make(const struct items_work *work, const struct item_index **out, struct error *err) MUST_USE;

@@ -27,19 +27,19 @@
 struct item_table {
     const struct side_table *table;
     size_t join;                /* its index in data.joins; SIZE_MAX: it is the catalogue */
-    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] among the item's columns */
+    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] the places of the table's key among the item's columns */
     size_t n_keys;
 };
 
 /* A column that filters and limits can read. */
 struct item_cell {
-    size_t table, cell; /* among the item's tables, and in a row of that one */
+    size_t table, cell; /* the table's index among the item's tables, and the cell's in its row */
     const struct source_cfg *source;
 };
 
 /* A list of the user's items, which a request sends or gets from the bundle. */
 struct user_list {
-    size_t column; /* among the schema's */
+    size_t column; /* the list's index among the schema's columns */
     /* Whether it is the list of retrieve.seen, or the longest list beside the seen items, which a request may send
      * with newer items than the bundle has. */
     bool is_seen;
@@ -49,20 +49,20 @@ struct user_list {
 
 struct loaded_catalogue {
     bool is_there;
-    struct side_table cells; /* without keys */
+    struct side_table cells; /* the items' cells, as a side table without keys */
     const uint32_t *counts;
     const uint64_t *erased; /* [n_erased] */
     size_t n_erased;
     const float *lately; /* NULL if absent; the bundle then keeps its release's rules for unknown users */
-    size_t *places;      /* [cells.n_cells] in a wide row; SIZE_MAX: the model does not read it */
-    size_t id_column;    /* among the schema's */
+    size_t *places;      /* [cells.n_cells] each cell's place in a wide row; SIZE_MAX: the model does not read it */
+    size_t id_column;    /* the item id's index among the schema's columns */
 
-    struct item_table *tables; /* [n_tables] the catalogue first */
+    struct item_table *tables; /* [n_tables] the tables that describe an item, the catalogue first */
     size_t n_tables;
     /* With `catalogue: table` or `both`, the table whose keys are items; otherwise 0. Its last
      * cell is the text of its key. */
     size_t listing_table;
-    struct item_cell *columns; /* [n_columns] the catalogue's first */
+    struct item_cell *columns; /* [n_columns] the item's columns, those of the catalogue first */
     const char **names;
     size_t n_columns;
     bool *is_item_input; /* [n_wide] the input has the name of one of the item's columns */

@@ -16,7 +16,7 @@
 struct pages {
     size_t n_earlier;    /* the items of the earlier pages */
     struct buffer token; /* the next page's token, complete after pages_finish() */
-    /* Private. */
+    /* This member and those after it are private. */
     struct key_set marks; /* the marks of the earlier pages' items */
     struct buffer spare;
 };

@@ -22,13 +22,13 @@
 
 enum {
     DEEPER = 8,         /* a further search finds so many times as many items */
-    SORTED_SHARE = 16,  /* to find more than this part of the items, all are sorted */
-    RELATED_SHARE = 50, /* about this part of the items goes with a given one */
+    SORTED_SHARE = 16,  /* to find more than one item in so many, all items are sorted */
+    RELATED_SHARE = 50, /* about one item in so many is related to a given one */
     FEW_PLACES = 64,    /* up to so many, insertion is faster than sorting all candidates */
     /* The following constants are costs for the meter. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors that one step scans */
     HIT_STEPS = 100,
-    NEW_TEST_STEPS = 15, /* asking whether an item is new */
+    NEW_TEST_STEPS = 15, /* metered work of testing whether an item is new */
     LIST_BYTE_STEPS = 60,
     SORTED_ITEM_STEPS = 50
 };
@@ -45,7 +45,7 @@ struct recommender {
     /* The items of the list so far, and behind them the candidates of this round. */
     struct candidate *candidates;
     size_t max_candidates;
-    float *scores; /* [candidates of all rounds, mtps_n_scores] by their places */
+    float *scores; /* [candidates of all rounds, mtps_n_scores] each candidate's scores, by its place */
     size_t max_scores;
     /* The inputs of a round, when it is put as a request to rank. */
     size_t *inputs, max_inputs;
@@ -101,7 +101,7 @@ struct job {
     bool adds_counted;     /* the first round also has the items of retrieve.candidates */
     bool reorders_related; /* related items get an order that ignores the given ones */
     bool keeps_order;      /* the list has the order in which the candidates come */
-    size_t n_listed;       /* items so far */
+    size_t n_listed;       /* the items in the list so far */
     size_t n_earlier;      /* candidates of the earlier rounds */
     size_t n;              /* candidates of this round */
     size_t depth;          /* the items that the last search has asked for */

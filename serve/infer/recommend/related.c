@@ -16,10 +16,10 @@ static const float OWN_SCORE = 20;
 
 /* An input of the user's side that the given items fill. */
 struct history_list {
-    size_t place;              /* in a wide row */
+    size_t place;              /* the list's place in a wide row */
     size_t column;             /* the item's column that it lists; SIZE_MAX: it has only fillers */
-    const char *filler;        /* for a missing value, or NULL */
-    const char *where;         /* the rows of the log that it has; empty for all */
+    const char *filler;        /* the text that stands for a missing value, or NULL */
+    const char *where;         /* the condition on the log's rows that the list holds; empty for all */
     struct mtps_value *values; /* [MTPS_MAX_RELATED] */
 };
 

@@ -13,12 +13,12 @@
 struct related_items {
     /* The imagined user of the last request, who is not known if the model can say nothing of any of the items. */
     struct asking_user imagined;
-    /* Private. */
+    /* This member and those after it are private. */
     struct row_part item_side;
     struct mtps_value *row;     /* [n_wide] */
     float *vector, *sum;        /* [mtps_vector_width()] */
     uint32_t *trained;          /* [MTPS_MAX_RELATED] the items that training has had */
-    struct history_list *lists; /* [n_lists]; none unless one of them has ids */
+    struct history_list *lists; /* [n_lists] the history lists; none unless one of them has ids */
     size_t n_lists;
     struct arena arena;
 };

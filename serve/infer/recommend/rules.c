@@ -6,7 +6,7 @@
 #include "common/base/hash.h"
 
 enum { SHOWN = 40 };       /* characters of a name or an id in a message */
-enum { GROUP_STEPS = 40 }; /* for the meter: finding the group of a value */
+enum { GROUP_STEPS = 40 }; /* metered work of finding the group of a value */
 
 static size_t words_for(const struct item_index *items)
 {

@@ -27,12 +27,12 @@ struct item_rules {
     uint64_t *dropped, *passed;
     struct item_filter kept[RULES_KEPT_FILTERS];
     size_t next_kept;           /* the kept filter that is replaced next */
-    struct item_filter *filter; /* of this request, or NULL */
-    struct item_filter new_if;  /* of the last request that had one */
+    struct item_filter *filter; /* the current request's filter, or NULL */
+    struct item_filter new_if;  /* the test for new items of the last request that had one */
     bool has_new_if;            /* the current request has set `new_if` */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
-    struct pages pages;    /* the caller begins it, after rules_begin() */
+    struct pages pages;    /* the earlier pages; the caller begins them after rules_begin() */
     uint32_t last_scanned; /* the item that a scan has asked about last */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;

@@ -8,7 +8,7 @@
 #include "common/base/hash.h"
 #include "common/math/fmath.h"
 
-enum { DRAWN_AMONG_STEPS = 8, WEIGHT_STEPS = 30 }; /* for the meter, for each item */
+enum { DRAWN_AMONG_STEPS = 8, WEIGHT_STEPS = 30 }; /* metered work for each item of a draw */
 
 /* If the best remaining weight falls below this, the weights are made anew, before they lose their precision. */
 static const double LEAST_BEST_WEIGHT = 1e-100;
@@ -17,7 +17,7 @@ static const double LEAST_EXPONENT = -700;
 struct pooled_item {
     struct candidate candidate;
     double weight;
-    uint64_t groups; /* rules_group_bits() */
+    uint64_t groups; /* the item's groups, from rules_group_bits() */
 };
 
 void sampler_close(struct sampler *s)

@@ -18,7 +18,7 @@ enum { CANDIDATE_UNSCORED = UINT32_MAX };
 struct candidate {
     double key; /* the score to order by */
     uint32_t item;
-    uint32_t place; /* in the order of retrieval, over all rounds */
+    uint32_t place; /* the candidate's place in the order of retrieval, over all rounds */
 };
 
 struct sampler_pool {
@@ -30,7 +30,7 @@ struct sampler_pool {
 /* The pools of an explored list. A zeroed struct is ready. */
 struct sampler {
     struct sampler_pool scored; /* once it is empty, it must be filled before the next draw */
-    /* Private. */
+    /* This member and those after it are private. */
     struct sampler_pool new_items;
     struct item_rules *rules;
     struct mtps_exploration how;

@@ -18,10 +18,10 @@ struct asking_user {
      * unless it adds candidates to this request. */
     struct item_numbers *own;
     size_t n_lists;
-    /* Private. */
+    /* This member and those after it are private. */
     struct row_part part;
-    bool is_imagined;                /* for related items; set by the owner */
-    struct mtps_value *id_row;       /* [n_wide] only an item's id is ever set */
+    bool is_imagined;                /* the user is made up, to find related items; set by the owner */
+    struct mtps_value *id_row;       /* [n_wide] a scratch row in which only an item's id is ever set */
     float *stored_row, *initial_row; /* room for an embedding row */
     char *unquoted;
     size_t max_unquoted;

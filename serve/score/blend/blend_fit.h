@@ -21,7 +21,7 @@ struct blend_fit {
      * gets weights that were fitted on the other half. `error` is the standard error of the difference. */
     double configured, fitted, error;
     double repeats; /* the share of `fitted` that is due to items with a term of the pair */
-    double early;   /* list_queries_early_share() */
+    double early;   /* the share of rows from before the end of the bundle's counters */
 };
 
 /* Fits a blend's weights. spec->model was opened with blend->ranking. ST_DATA if too few users have a target among

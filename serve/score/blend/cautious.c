@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-static const double LEAST_GAIN_OF_TERM = 0.02; /* in nats for each choice */
+static const double LEAST_GAIN_OF_TERM = 0.02; /* what a term must gain to be kept, in nats for each choice */
 /* The factor by which the item's terms must beat the model. The model wins a close contest, because only its lists
  * are personal. */
 static const double MARGIN = 1.03;

@@ -11,8 +11,8 @@
 
 enum term_kind {
     TERM_OF_ITEM,  /* any other term, such as the item's demand */
-    TERM_OF_MODEL, /* it reads a task */
-    TERM_OF_PAIR   /* it reads a counter of several columns, and is 0 for an item that is new to the user */
+    TERM_OF_MODEL, /* the term reads a task's prediction */
+    TERM_OF_PAIR   /* the term reads a counter of several columns, and is 0 for an item that is new to the user */
 };
 
 struct blend_problem {
@@ -26,8 +26,8 @@ void cautious_fit(const struct blend_problem *p, double *weights);
 
 /* The weight of the chosen candidates that are listed. An unchosen one wins a tie. */
 struct blend_recall {
-    double all, repeats; /* in a list of any candidates: all, and the repeats among them */
-    double discovered;   /* in a list of new items alone */
+    double all, repeats; /* the recall of a list of any candidates, and the part due to repeats */
+    double discovered;   /* the recall of a list of new items alone */
 };
 struct blend_recall blend_recall_of(const struct blend_problem *p, const struct choice *c, const double *weights);
 

@@ -9,8 +9,8 @@
 
 enum { MOST_STEPS = 50, MOST_HALVINGS = 20, N = CHOICE_MOST_TERMS };
 
-static const double PENALTY = 2;       /* in choices: the prior has a variance of 1/2 */
-static const double LEAST_GAIN = 0.01; /* in nats over all choices */
+static const double PENALTY = 2;       /* the L2 penalty, in choices: the prior has a variance of 1/2 */
+static const double LEAST_GAIN = 0.01; /* the fit ends below this gain, in nats over all choices */
 
 struct point {
     double weights[N], loss, gradient[N];

@@ -10,7 +10,7 @@
 enum { CHOICE_MOST_TERMS = 40 };
 
 struct choice {
-    float *terms; /* [n, n_terms] of the candidates, the chosen ones first; all are finite */
+    float *terms; /* [n, n_terms] the candidates' terms, the chosen ones first; all are finite */
     size_t n, n_chosen;
     double *weights; /* [n_chosen] */
 };

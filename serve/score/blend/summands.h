@@ -13,7 +13,7 @@ struct summands {
     struct ranking_cfg ranking;
     size_t score, first_term; /* indices in `ranking` of the blend and of its first term */
     size_t n;
-    size_t params[CHOICE_MOST_TERMS]; /* of each term; SIZE_MAX: it has none */
+    size_t params[CHOICE_MOST_TERMS]; /* the parameter that weighs each term; SIZE_MAX: it has none */
     enum term_kind kinds[CHOICE_MOST_TERMS];
     struct arena arena;
 };
