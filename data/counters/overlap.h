@@ -62,7 +62,7 @@ struct redelivery {
 /* Compares one counter's rows with its snapshots. Set the first members, and zero the rest. */
 struct overlap {
     const struct counter_cfg *cfg;
-    struct counter_snapshots snapshots; /* at least one */
+    struct counter_snapshots snapshots; /* the stored counter states; at least one */
     const struct group_table *tables;   /* [snapshots.n] with the groups of the rows, the newest first */
     size_t counter;                     /* the counter's index in `tables` */
     struct text columns;                /* the columns of the rows' fingerprints */
@@ -97,7 +97,7 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g, 
  * than its row. */
 struct overlap_eras {
     size_t of_value, of_event; /* each is an era, or OVERLAP_NO_ERA */
-    bool is_surplus;           /* the event has the time of the last folded ones, but all those have come */
+    bool is_surplus;           /* the event is as old as the last folded events, which have all been repeated */
 };
 /* Finds the eras of a row's value and event. Call it once for each row of the group. */
 struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g, const struct counter_row *row,

@@ -58,7 +58,7 @@ struct snapshot_totals {
 };
 
 struct counter_snapshot {
-    uint64_t definition; /* counter_definition() */
+    uint64_t definition; /* the counter's counter_definition() */
     struct snapshot_times times;
     struct snapshot_totals totals;
     size_t slot;                         /* which of a group's states is this counter's */

@@ -39,7 +39,7 @@ static const char *task_of(const struct schema *s, const char *column)
 static void warn_label(const struct schema *s, const struct counter_cfg *c, const char *key, const char *expression)
 {
     const struct text_cfg text = {.text = expression, .at = c->of.at, .values = c->time.values};
-    struct error ignored; /* computing the counter reports it */
+    struct error ignored; /* computing the counter reports this error */
     struct expr *e;
     if (expr_parse(&text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK) return;
     for (size_t i = 0; i < expr_n_columns(e); i++) {
@@ -70,7 +70,7 @@ void counter_warn_labels(const struct schema *schema)
 /* Whether the expression reads a column of a label. */
 static bool reads_label(const struct schema *s, const struct text_cfg *text)
 {
-    struct error ignored; /* computing the counter reports it */
+    struct error ignored; /* computing the counter reports this error */
     struct expr *e;
     bool reads = false;
     if (!text->text || expr_parse(text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK) return false;

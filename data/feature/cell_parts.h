@@ -15,7 +15,7 @@ static inline bool cell_has_any(struct text t, const char *bytes)
 
 struct cell_parts {
     struct text rest;
-    const char *split, *pair; /* NULL: the cell is one part; it has no weights */
+    const char *split, *pair; /* separators of parts and of weights; NULL: one part; no weights */
 };
 /* A list in brackets has no parts, because data.decimal has no say in it. */
 struct cell_parts cell_parts_of(const struct column_kind *kind, struct text cell);

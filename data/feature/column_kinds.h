@@ -10,8 +10,8 @@
 /* What the readers of a column take it for. A column may have several kinds, or none. */
 struct column_kind {
     bool id, number, time;          /* how the cell, or each item of its list, is read */
-    bool is_cut;                    /* an expression takes its text apart */
-    bool has_comma_items;           /* commas separate the items of its list */
+    bool is_cut;                    /* an expression takes the column's text apart */
+    bool has_comma_items;           /* commas separate the items of the column's list */
     const struct feature_cfg *list; /* a feature that reads it as a list or a vector, or NULL */
 };
 

@@ -13,7 +13,7 @@
 
 struct feature_column {
     const struct values_cfg *values;
-    const struct expr *expr; /* NULL: the feature is its only input */
+    const struct expr *expr; /* computes the feature; NULL: the feature equals its only input */
     size_t feature;
     const size_t *columns; /* [n_inputs] indices among the schema's columns */
     size_t n_inputs;

@@ -12,7 +12,7 @@
 enum {
     SHOWN = 40,
     MIN_DIGITS = 19,
-    MIN_HEX = 6, /* shorter texts, such as 1e5, are more likely numbers */
+    MIN_HEX = 6, /* the shortest hex id; shorter texts, such as 1e5, are more likely numbers */
     COLUMNS_NAMED = 2,
     SIMILAR_BYTES = 160
 };
@@ -116,7 +116,7 @@ void feature_tell(const struct schema *s, const struct feature_scratch *x, void 
         for (size_t i = 0; i < s->settings->n_features; i++)
             tell_unknown_exceptions(s, &s->settings->features[i], tell, arg);
     if (x->hex_note[0]) tell(arg, x->hex_note);
-    bool warned = false; /* about two spellings of one id */
+    bool warned = false; /* whether two spellings of one id have been reported */
     for (size_t c = 0; x->notes && c < s->plan->n_columns; c++) {
         char line[600], similar[SIMILAR_BYTES] = "";
         if (!x->notes[c].text[0] || (warned && x->notes[c].two_ids)) continue;

@@ -14,10 +14,10 @@ struct field_form {
     const struct values_cfg *values;
     enum column_use use;
     const struct list_cfg *missing;
-    bool alone, is_numeric;   /* as in values_present_as() */
+    bool alone, is_numeric;   /* the arguments of these names for values_present_as() */
     bool has_comma_items;     /* commas separate its items despite data.decimal: comma, so -1,0 is not the marker -1 */
     const char *split, *pair; /* the `split` and `weight_split` of its lists, or NULL */
-    bool keeps_gaps;          /* it is a list of numbers, whose missing elements keep their positions */
+    bool keeps_gaps;          /* the column is a list of numbers, whose missing elements keep their positions */
     bool joins;               /* the text of a list is a|b where that is unambiguous, and not JSON */
 };
 

@@ -12,7 +12,7 @@
 #include "data/feature/funnel.h"
 #include "data/feature/schema.h"
 
-struct fit; /* transforms, bucket boundaries, levels, base and presence rates */
+struct fit; /* what is fitted to the data: transforms, bucket boundaries, levels, base and presence rates */
 void fit_destroy(struct fit *f);
 /* Statistics that stand in for those of rows, so that a model's structure can be checked. Each
  * one_hot feature has this many levels, without keys. */

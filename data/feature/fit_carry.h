@@ -8,7 +8,7 @@
 struct fit_pair {
     struct fit *now; /* the statistics of the new training rows */
     const struct fit *old;
-    size_t feature, old_feature; /* indices in their schemas */
+    size_t feature, old_feature; /* the feature's index in the new and in the old schema */
 };
 
 /* Whether the new values have such a different center or spread that the old statistics
@@ -38,7 +38,7 @@ struct fit_carried {
     bool informative;   /* an input that is carried took several values in the old model */
     bool other_buckets; /* the old embedding rows belong to other ranges of values */
     size_t new_levels;  /* new one-hot levels that get an input */
-    size_t full_levels; /* frequent new values that get none, because of max_levels */
+    size_t full_levels; /* frequent new values that get no input, because of max_levels */
 };
 
 /* Settles which statistics a feature has after a hot start. With keep, the old ones replace the new ones unless they

@@ -23,7 +23,7 @@ static double take_value(const struct sorted *s, size_t *at)
 
 /* The division of values into frequent ones, which get a bucket each, and rare ones. */
 struct frequent {
-    double least; /* examples that make a value frequent */
+    double least; /* the number of examples from which a value is frequent */
     size_t n;
     double rare; /* examples with rare values */
 };
@@ -109,7 +109,7 @@ static void settle_column(struct fit_column *c, struct fit_observed *o, uint64_t
     if (fit_is_rounding_noise(low, high)) high = low;
     o->low = low;
     o->high = high;
-    /* Transforms keep the order of numbers, so the two ends tell. */
+    /* Transforms keep the order of numbers, so it is enough to transform the lowest and the highest. */
     for (size_t t = 0; t < c->cfg->n_transforms; t++) {
         double x = fit_transform_first(c, low, t);
         if (x != fit_transform_first(c, high, t)) continue;

@@ -14,7 +14,7 @@
 
 struct item_columns {
     size_t feature;     /* index in the schema of the feature that names an item */
-    const char **names; /* [n] borrowed from the schema; the first is the id's */
+    const char **names; /* [n] column names, borrowed from the schema; the item's id is first */
     int *owner;         /* [n] the source of each column, as in struct raw_columns */
     size_t n;
     size_t table;      /* with `catalogue: table` or `both`: the table's index in data.joins */

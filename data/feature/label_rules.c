@@ -190,7 +190,7 @@ double label_rules_usual_loss(const struct fit *f, size_t task)
 double label_rules_implied_weight(const struct fit *f, size_t task)
 {
     const struct task_cfg *t = &f->schema->settings->tasks[task];
-    if (loss_entries[t->loss]->unit) return t->weight; /* its factor is always stored */
+    if (loss_entries[t->loss]->unit) return t->weight; /* the factor of such a loss is always stored */
     const double factor = label_rules_unit_factor(f, task);
     if (t->loss_expression.text) return t->weight * factor;
     return factor <= 1 ? fmin(t->weight, fmax(t->weight, 1) * factor) : fmax(t->weight, fmin(t->weight, 1) * factor);

@@ -34,7 +34,8 @@ struct label_facts {
     double slope, far_slope;
     double low, high; /* the range of the labels */
     uint64_t n_placeholders;
-    /* On how many labels the mean rests: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all others. */
+    /* The effective number of labels behind the mean: (sum y)^2 / sum y^2. It is about 1 if one label dwarfs all
+     * others. */
     double n_effective;
     struct weighted_labels weighted;
 };

@@ -93,7 +93,7 @@ struct grouping {
     const struct schema *schema;
     /* The features that blocks read as sequences, in the order in which they name them. */
     size_t *order, n_lists;
-    /* For each feature, one of its group, or SIZE_MAX if it is not in `order`. */
+    /* For each feature, a feature of the same group, or SIZE_MAX if it is not in `order`. */
     size_t *group;
     /* For each block, its first list, or SIZE_MAX if it gives no sequence. */
     size_t *first;

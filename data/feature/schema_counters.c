@@ -37,7 +37,7 @@ static bool counts_events(const struct schema *s, size_t counter, size_t join)
     const struct counter_reader_spec spec = {
         .data = &s->settings->data, .which = &counter, .n = 1, .known = &known, .events_optional = true};
     struct counter_reader *reader;
-    struct error ignored; /* computing the counter reports it */
+    struct error ignored; /* computing the counter reports this error */
     if (counter_reader_create(&spec, &reader, &ignored) != ST_OK) return true;
     bool reads_log = counter_reader_reads_log(reader, 0, join);
     counter_reader_destroy(reader);
@@ -137,7 +137,8 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
     if (data->n_counters)
         for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
-        /* For a plain counter this is a warning, as in the releases that have only those. */
+        /* A plain counter is not refused here. It only gets a warning, as in the releases that have only plain
+         * counters. */
         if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name)) continue;
         for (size_t k = 0; k < c->of.n; k++) TRY(check_query(s, c, "of", c->of.v[k], err));
         if (c->time.text) TRY(check_query(s, c, "time", c->time.text, err));

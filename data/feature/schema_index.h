@@ -7,10 +7,10 @@
 #include "data/feature/schema_plan.h"
 
 struct schema_index {
-    struct name_index known;    /* into schema_plan.known */
-    struct name_index columns;  /* into schema_plan.columns */
-    struct name_index features; /* into schema.features */
-    struct name_index tables;   /* into settings.tables, without the defaults */
+    struct name_index known;    /* finds a name in schema_plan.known */
+    struct name_index columns;  /* finds a name in schema_plan.columns */
+    struct name_index features; /* finds a name in schema.features */
+    struct name_index tables;   /* finds a name in settings.tables, without the defaults */
 };
 
 #endif

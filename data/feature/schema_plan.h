@@ -16,7 +16,7 @@ struct schema_column {
     size_t next; /* the next column of this name, with another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
     int owner;         /* the join that provides it, or -1 for the main rows */
-    bool for_training; /* only training needs it, so files of other rows may lack it */
+    bool for_training; /* only training needs the column, so files of other rows may lack it */
 };
 
 /* A parsed expression, and the indices of its inputs among the schema's columns. */
@@ -37,7 +37,7 @@ struct feature_plan {
     struct schema_expr expr;
     size_t cross[2]; /* FROM_CROSS: the two crossed features */
     enum feature_store store;
-    size_t at;    /* index among S, M or O; STORE_NUMBER: first of its numbers */
+    size_t at;    /* index among the single ids, lists or one-hots; STORE_NUMBER: its first number */
     size_t width; /* STORE_NUMBER: how many numbers it has */
     int owner;    /* join that alone decides the value, or -1 */
     /* The ids that a list skips (data/feature/missing_items.h), or NULL. */
@@ -49,7 +49,7 @@ struct feature_plan {
 };
 
 struct task_plan {
-    struct schema_expr label, present, weight; /* label.expr NULL: absent (predict) */
+    struct schema_expr label, present, weight; /* label.expr is NULL if there is no label, as in predict */
     struct schema_expr duration;
 };
 
@@ -72,7 +72,7 @@ struct schema_plan {
     const int *known_owner;
     const char *found, *cause; /* texts of struct raw_columns, for messages */
     size_t n_known;
-    struct schema_index *index; /* data/feature/schema_index.h */
+    struct schema_index *index; /* finds names (data/feature/schema_index.h) */
     const char *text;           /* schema_describe(); part of the cache key */
     const char *lists_warning;  /* about lists that keep their missing items, or NULL */
     struct expr **exprs;        /* all parsed expressions, to be destroyed */

@@ -43,7 +43,7 @@ static enum status find_blank(const struct schema *s, size_t feature, const stru
     } else if (plan->store == STORE_NUMBER && plan->width == 1) {
         st = feature_numbers(s, feature, none, x, &blank.number, &why);
     }
-    /* If such a row is a bad one, no counted row is like it. */
+    /* If a row without any of the feature's columns is a bad row, no counted row is like it. */
     if (st == ST_OK) *out = blank;
     return st == ST_NOMEM ? mem_error(err, WHAT, sizeof blank) : ST_OK;
 }

@@ -11,7 +11,7 @@
 #include "common/base/mem.h"
 #include "data/feature/fit.h"
 
-#define SKEW_PREFIX "skew/" /* of the names of the stored arrays */
+#define SKEW_PREFIX "skew/" /* begins the names of the stored arrays */
 
 /* What is measured of each feature or task. The order is part of the stored form. */
 enum skew_measure {

@@ -6,7 +6,7 @@
 
 /* Names of features, in the order of the rows' columns. Those without a column come last. */
 struct trained_names {
-    const char **v; /* [n] with gaps, which are NULL; in the schema's arena */
+    const char **v; /* [n] the names, with NULL in the gaps; in the schema's arena */
     size_t n;
 };
 

@@ -14,10 +14,10 @@ enum { BLOCK_ROWS = 4096 };
 struct data_segment {
     struct source_hash name;
     struct source_hash contents;       /* the hash of its raw range; 0 unless it is in the cache */
-    struct text memory;                /* its bytes, if it is not in the cache */
+    struct text memory;                /* the segment's bytes, if it is not in the cache */
     uint64_t n_rows, n_skipped;        /* accepted rows, and bad rows */
     uint64_t first_row, first_skipped; /* accepted and bad rows of earlier segments */
-    size_t owner;                      /* the worker that selects and counts its rows */
+    size_t owner;                      /* the worker that selects and counts the segment's rows */
 };
 
 struct dataset {
@@ -28,13 +28,13 @@ struct dataset {
     size_t n_segments, max_segments;
     struct parse_report report;
     char digest[DATASET_DIGEST];
-    bool was_cached;    /* this process has parsed nothing for it */
-    bool sampled_files; /* not for training, but from files of data.negatives.sampled */
+    bool was_cached;    /* this process has parsed nothing for the data set */
+    bool sampled_files; /* the rows are not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
     uint64_t *before;                               /* [n_blocks + 1] selected rows in earlier blocks */
     struct row_overrides overrides;                 /* owned */
     struct selected_rows *selected;                 /* NULL if all rows are selected (read/selected_rows.h) */
-    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; one without rows ends them */
+    struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; a mask without rows ends the array */
     /* The bytes of a followed job's pass, unless they are borrowed. */
     struct buffer sample;
     struct text left_out; /* the rows that a followed job's pass has not selected (pass_file.h) */
@@ -62,9 +62,9 @@ enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct
 
 /* The steps of dataset_open(), all collective. The first two are alternatives, and fill in
  * the segments, the report and the digest. */
-enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* cache/ */
-enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* pass/ */
-enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* read/ */
+enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* implemented in cache/ */
+enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* implemented in pass/ */
+enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* implemented in read/ */
 
 /* Collective. Replaces the sample of a data set with data.one_pass, after its overrides have changed. */
 enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;

@@ -17,7 +17,7 @@ enum status raw_range_list_add(struct raw_range_list *list, const struct raw_ran
 
 /* What an instance of a raw_kind reads. All of it is borrowed, and outlives the instance. */
 struct raw_kind_spec {
-    const struct raw_wanted *want; /* without partition columns */
+    const struct raw_wanted *want; /* the columns to read, without partition columns */
     const struct raw_form *form;
     const char *const *files; /* [n_files] of the source */
     size_t n_files;

@@ -73,7 +73,7 @@ int raw_path_value(const char *file, const char *name, char buffer[RAW_PATH_TEXT
 struct raw_path_columns {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
-    size_t *index;      /* [n] the parser's column; SIZE_MAX: from the path */
+    size_t *index;      /* [n] each column's index in the parser; SIZE_MAX: its value is in the path */
     const char **names; /* [n] the columns that the parser reads */
     const struct list_cfg **missing;
     char **values; /* [n] bytes of the path's values */

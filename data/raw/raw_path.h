@@ -9,7 +9,7 @@
 
 #include "data/raw/raw_reader.h"
 
-enum { RAW_PATH_TEXT = 4096 }; /* fits any name or value */
+enum { RAW_PATH_TEXT = 4096 }; /* bytes that hold any name or value from a path */
 
 enum status raw_path_names(const char *file, struct raw_names *out, struct error *err) MUST_USE;
 /* Copies a column's value into the buffer and returns its length; -1 if it is missing. */

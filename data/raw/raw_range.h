@@ -14,7 +14,7 @@ struct raw_range {
     uint64_t file;       /* index into the source's files */
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
     uint64_t bytes;      /* the range's size on disk */
-    bool one_process;    /* only the listing process can read it, as with standard input */
+    bool one_process;    /* only the listing process can read the range, as with standard input */
     bool parquet;        /* begin and end count row groups */
     bool unhashed;       /* nobody needs the hash that raw_range_finish() gives */
 };
@@ -48,7 +48,7 @@ enum status raw_take_range(struct raw *r, const char *path, const struct raw_ran
 double raw_range_done(const struct raw *r);
 
 struct raw_range_end {
-    struct source_hash hash; /* of all bytes that decided its rows, the header included */
+    struct source_hash hash; /* of all bytes that decided the range's rows, the header included */
     uint64_t lines;          /* in the range; rows for Parquet */
     /* Whether a quoted cell continues after the range's end, so that the next range began inside it. The file must
      * then be read as one range. */

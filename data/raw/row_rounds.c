@@ -13,7 +13,7 @@ struct filling {
 
 struct rounds {
     struct filling filling[ROW_READERS]; /* piece i has the reader i % n_readers */
-    struct row_block ready[ROW_READERS]; /* [n_ready] for the consumers */
+    struct row_block ready[ROW_READERS]; /* [n_ready] the blocks that wait for the consumers */
     const struct row_rounds *plan;
     size_t n_ready;
     size_t first, end; /* the range of the pieces that have a reader */

@@ -7,7 +7,7 @@
 #include "data/raw/row_block.h"
 
 struct row_rounds {
-    struct threads *pool; /* NULL: the caller does all the work */
+    struct threads *pool; /* the threads that help; NULL: the caller does all the work */
     size_t n_pieces, n_readers;
     /* Gives a piece to a reader. Like finish(), it runs on the caller's thread, in the order of the pieces. */
     void (*assign)(void *arg, size_t reader, size_t piece);

@@ -48,7 +48,7 @@ struct piece_reader {
 };
 
 struct row_filter {
-    struct expr *expr; /* NULL: all rows pass */
+    struct expr *expr; /* the filter's condition; NULL: all rows pass */
     struct expr_scratch *scratch;
     size_t *places; /* where the filter's columns are in a row; SIZE_MAX for a counter */
     struct text *cells;
@@ -536,7 +536,7 @@ static enum status open_source(struct sampler *x, const struct data_cfg *data, s
             state.bytes = raw_convert_bytes(&data->train, x->files[i]);
         else
             TRY(unless_skipped(x, source_guard_take(x->files[i], &state, err)));
-        x->sizes[i] = state.bytes ? state.bytes : 1; /* sizes are divisors */
+        x->sizes[i] = state.bytes ? state.bytes : 1; /* never 0, since sizes are divisors */
         x->all_bytes += (double)x->sizes[i];
     }
     return open_readers(x, err);

@@ -46,7 +46,7 @@ struct row_sample {
     struct row_counts *new_counts;
     const struct row_counts *counts;
 
-    /* Results: */
+    /* The members from here on are results. */
     uint64_t n_rows;     /* the rows that were visited */
     uint64_t n_bad;      /* malformed rows, in proportion to n_rows */
     char first_bad[512]; /* the place and the fault of the first malformed row */

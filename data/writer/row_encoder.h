@@ -19,8 +19,8 @@
 /* An encoder of rows. To begin, set `table`, and zero the rest. */
 struct row_encoder {
     const struct row_table *table;
-    struct buffer bytes; /* the ended blocks; the caller takes them and clears it; a lack of memory shows here */
-    bool not_utf8;       /* a byte was replaced */
+    struct buffer bytes; /* the ended blocks, which the caller takes and clears; records a lack of memory */
+    bool not_utf8;       /* a byte that is not valid UTF-8 was replaced */
 
     size_t column;                 /* of the next value */
     size_t line_start;             /* where the current line begins in `lines` */

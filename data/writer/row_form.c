@@ -53,7 +53,7 @@ enum status row_form_complete(struct row_form *form, struct error *err)
     form->is_bare = ends_with(name, ".mtps-blocks");
     if (form->is_bare) form->format = ROWS_PARQUET;
     if (form->is_bare) return ST_OK;
-    /* Spark and pandas also write JSON Lines under this name, if they are asked to. */
+    /* Spark and pandas also write JSON Lines under the ending .json, if they are asked to. */
     if (form->format == ROWS_JSONL && ends_with(name, ".json")) return ST_OK;
     for (const char *const *ending = unwritable; *ending; ending++)
         if (ends_with(name, *ending)) return refuse(form, *ending, err);

@@ -13,7 +13,7 @@ enum row_format { ROWS_AS_NAMED, ROWS_CSV, ROWS_TSV, ROWS_JSONL, ROWS_PARQUET };
 enum row_compression { ROWS_PLAIN, ROWS_GZIP, ROWS_ZSTD, ROWS_XZ, ROWS_BZIP2, ROWS_LZ4 };
 
 struct row_form {
-    const char *path; /* common/store/output.h; "-" is standard output */
+    const char *path; /* as in common/store/output.h; "-" is standard output */
     enum row_format format;
     enum row_compression compression;
     enum csv_quote_mode quoting; /* of CSV and TSV */

@@ -83,7 +83,7 @@ static bool has_such_join(const struct data_cfg *data, const struct join_cfg *jo
 
 struct comparison {
     const struct data_cfg *now, *then;
-    const struct raw_columns *columns; /* of `then` */
+    const struct raw_columns *columns; /* the columns of the data that `then` describes */
 };
 
 /* Whether a column now comes from another side table. If its table is gone and none has taken its place, the column

@@ -12,7 +12,7 @@ static inline bool counter_fades(const struct counter_cfg *cfg)
 
 /* A group's value at the time of its latest folded event. */
 struct fading_total {
-    double time; /* -INFINITY: the group has no such event */
+    double time; /* of the group's latest folded event; -INFINITY if it has none */
     double value;
 };
 

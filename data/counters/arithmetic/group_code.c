@@ -6,12 +6,12 @@
 
 /* The first code of each kind. */
 enum {
-    CODE_LITERAL = 0, /* the word follows, and goes into this register */
+    CODE_LITERAL = 0, /* the word follows the code, and goes into the register that the code names */
     CODE_REGISTER = 64,
     CODE_NAME = 128,  /* a word of the group's name */
-    CODE_WHOLE = 136, /* a double from 0 on */
-    CODE_HIGH = 224,  /* an integer from 1 on, times 2^32 */
-    CODE_NEVER = 255  /* -INFINITY */
+    CODE_WHOLE = 136, /* stands for a double that is a whole number from 0 on */
+    CODE_HIGH = 224,  /* stands for an integer from 1 on, times 2^32 */
+    CODE_NEVER = 255  /* stands for -INFINITY */
 };
 enum { WORD = sizeof(uint64_t), MOST_NUMBER_BYTES = 10, REGISTER_BITS = 6, MOST_NAMES = CODE_WHOLE - CODE_NAME };
 static const uint64_t NEVER = 0xfff0000000000000;

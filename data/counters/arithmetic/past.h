@@ -32,7 +32,7 @@ struct counter_past {
     struct counter_stand_in stand_in;
     /* Whether the snapshots that a hot start began with are missing, as they are in a bundle. */
     bool lacks_earlier_runs;
-    struct counter_keeper *keeper; /* wants the states of the files that are counted next; or NULL */
+    struct counter_keeper *keeper; /* asks for the counter states of the files that are counted next; or NULL */
 };
 
 #endif

@@ -31,7 +31,7 @@ double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 /* Gathers the first events of a log. A zeroed struct has none. Like a buffer, it remembers that an
  * allocation has failed. The members are private. */
 struct counter_first_events {
-    struct counter_moment *moments; /* each with its own rows alone */
+    struct counter_moment *moments; /* each moment counts its own rows, without earlier ones */
     size_t n, capacity;
     bool is_full; /* there are enough events, so rows after `until` are not needed */
     double until;

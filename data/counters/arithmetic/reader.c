@@ -32,10 +32,10 @@ struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
-    size_t *beside;    /* [cfg->beside.n] NO_TERM where the rows lack a column */
+    size_t *beside;    /* [cfg->beside.n] term indices; NO_TERM where the rows lack a column */
     size_t first_part; /* the index of its first key part among those of all counters */
     bool lacks_events;
-    size_t *logs, n_logs; /* the joins whose events it reads */
+    size_t *logs, n_logs; /* the joins whose events the counter reads */
 };
 
 struct counter_reader {
@@ -332,13 +332,13 @@ struct counter_reading {
     const struct counter_reader *reader;
     struct arena arena;
     struct expr_scratch *scratch;
-    struct text *inputs;         /* of one term */
+    struct text *inputs;         /* the input texts of one term */
     struct term_result *results; /* [n_terms] */
     uint64_t *parts;             /* [n_parts] */
-    uint64_t row;                /* counts from 1 */
+    uint64_t row;                /* the current row's number, from 1 */
     const struct raw_field *fields;
     const double *happened;
-    uint64_t fingerprint; /* 0 until it is needed */
+    uint64_t fingerprint; /* of the current row; 0 until it is needed */
 };
 
 void counter_reading_destroy(struct counter_reading *x)
@@ -397,7 +397,7 @@ static enum status to_number(const struct values_cfg *values, struct value v, st
     out->is_present = parsed == VALUES_OK && value_number(&v, &out->number) && !isnan(out->number);
     if (out->is_present && fabs(out->number) > (double)FLT_MAX)
         return error_set(err, ST_DATA, "the number %g is out of range", out->number);
-    if (out->number == 0) out->number = 0; /* not -0 */
+    if (out->number == 0) out->number = 0; /* turns -0 into 0 */
     return ST_OK;
 }
 

@@ -17,7 +17,7 @@ struct counter_reader_spec {
     size_t n;
     /* The columns of the rows. Without `owner`, none counts as a column of an event log. */
     const struct raw_columns *known;
-    /* Rows may lack the columns that only events read. Such a counter then has no events. */
+    /* Whether rows may lack the columns that only events read. A counter that lacks one then has no events. */
     bool events_optional;
     /* Gives all rows the time COUNTER_UNTIMED, as they have for a list without times. */
     bool ignores_time;

@@ -21,8 +21,8 @@ enum {
     KEYS_AT_ONCE = 256,
     LEAST_TIMES = 4,    /* the fewest times of a group for which vector code pays */
     ROWS_AHEAD = 12,    /* rows whose records are prefetched */
-    SHORT_RUN = 16,     /* rows that are sorted by insertion */
-    MOVES_PER_EVENT = 8 /* before sorting by insertion gives up */
+    SHORT_RUN = 16,     /* up to so many rows are sorted by insertion */
+    MOVES_PER_EVENT = 8 /* the moves after which an insertion sort gives up */
 };
 
 struct stored_event {
@@ -30,7 +30,7 @@ struct stored_event {
     union {
         double number;
         struct {
-            uint32_t id_length, rank; /* of a list */
+            uint32_t id_length, rank; /* set in the event of a list counter */
         };
     };
 };
@@ -200,7 +200,7 @@ struct rows_run {
     const struct counter_rows_spec *spec;
     struct arena arena;
     struct key_set groups;
-    struct timed_row *rows; /* [n_rows] by group */
+    struct timed_row *rows; /* [n_rows] ordered by group */
     size_t n_rows;
     size_t *ends;            /* [groups.n] where each group's rows end */
     struct timed_row *spare; /* for sorting a group */
@@ -424,7 +424,7 @@ static enum status give_values(struct rows_run *run, const struct timed_row *row
                            lane->n_events);
     }
     for (s.end = rows; s.end < rows + n;) {
-        size_t k = 0; /* times that have had their values */
+        size_t k = 0; /* the number of times whose values have been given */
         take_stretch(&s, rows + n);
         if (s.n_times >= LEAST_TIMES) find_columns(run, &s);
         for (const struct timed_row *row = s.first; row < s.end; row++) {

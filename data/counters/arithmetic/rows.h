@@ -21,7 +21,7 @@ bool counters_share_groups(const struct counter_cfg *a, const struct counter_cfg
 
 /* The beginning of a record, which is aligned to 8 bytes. */
 struct counter_record {
-    uint64_t size; /* of the whole record */
+    uint64_t size; /* bytes of the whole record */
     uint64_t key;  /* tells the family's groups apart */
     double time;
     uint64_t tag; /* the caller's name for the row */

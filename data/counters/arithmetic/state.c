@@ -139,7 +139,7 @@ enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *
                               struct counter_cut cut, struct buffer *out, struct error *err)
 {
     struct counter_unfolded pending = counter_unfolded_begin(cfg, state);
-    /* Most states are tiny, and a run cuts millions of them. */
+    /* A few events fit on the stack: most states are tiny, and a run cuts millions of them. */
     struct counter_event few[FEW_EVENTS];
     uint64_t small[FEW_WORDS];
     const size_t at = out->n, n = head_of(state)->n_pending;

@@ -90,11 +90,11 @@ struct counter_recent {
  * group to group. Only lists allocate. The members are private. */
 struct counter_walk {
     const struct counter_cfg *cfg;
-    double last, n, sum; /* as in struct counter_head */
+    double last, n, sum; /* the running copies of these members of struct counter_head */
     double decayed_seconds, decay;
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
     struct counter_recent recent[COUNTER_RECENT_VALUES]; /* the oldest first */
-    size_t n_folded;                                     /* buckets, recent values, or items */
+    size_t n_folded;                                     /* the number of folded buckets, recent values, or items */
     struct buffer ids;                                   /* a list's items are these ids from first_id on */
     size_t first_id;
     uint64_t n_dropped; /* bytes that have been dropped from the front of `ids` */
@@ -118,7 +118,7 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
 /* ---- making states ---- */
 
 struct counter_addition {
-    const struct counter_event *events; /* [n], at least one */
+    const struct counter_event *events; /* [n] the events to add, at least one */
     size_t n;
     /* [cfg->of.n] The parts of the group's key (key.h). It may be NULL if the state has them already. */
     const uint64_t *parts;

@@ -142,7 +142,7 @@ ALWAYS_INLINE void fold_with_half_life(struct counter_walk *w, const struct coun
     double kept = kept_at(w, e->known);
     double weight = decay(w, w->last - e->known);
     w->n = w->n * kept + weight;
-    w->sum = w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
+    w->sum = w->sum * kept + weight * e->number + 0.0; /* + 0.0 avoids -0, which an empty state never has */
 }
 
 static void drop_recent(struct counter_walk *w, size_t i)

@@ -15,7 +15,7 @@ enum {
     MOST_RANGE_BYTES = 8 << 20,
     MOST_RANGES = 1 << 12
 };
-enum { LATER_GROUPS, OLD_GROUPS }; /* bins */
+enum { LATER_GROUPS, OLD_GROUPS }; /* the bins for groups with only later rows, and with old rows */
 
 struct record_range {
     struct spool *spool;

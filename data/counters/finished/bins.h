@@ -30,7 +30,7 @@ struct bins_job {
     /* Where the results go: `values`, `writer` and `take`. Each may be NULL, and `writer` or `take` is. */
     struct counter_values *values;
     struct state_writer *writer;
-    counter_state_taker *take; /* is called under the lock */
+    counter_state_taker *take; /* receives the counter states; it is called under the lock */
     void *arg;
     pthread_mutex_t lock;
 };
@@ -65,7 +65,7 @@ struct bin_worker {
     size_t max_words;
     size_t group;                /* the group that was found last */
     size_t alone;                /* the counter that is being merged, or SIZE_MAX */
-    struct marked_state *states; /* [plan->n] of one group */
+    struct marked_state *states; /* [plan->n] each counter's state for one group */
     struct counter_walk walk;
     struct buffer room;
 };

@@ -14,7 +14,7 @@
 struct counter_copies {
     bool are_possible;
     double first, last;   /* the times of the evaluated rows */
-    struct buffer listed; /* this member's hashes, until they are shared */
+    struct buffer listed; /* this process's hashes of earlier rows, until they are shared */
     struct key_set hashes;
 };
 void counter_copies_close(struct counter_copies *c);

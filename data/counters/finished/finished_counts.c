@@ -21,7 +21,7 @@ enum { MOST_SOURCES = COUNTER_MOST_EARLIER + 1 };
 struct finished_counts {
     struct counter_plan plan;
     struct counter_lines *lines;   /* the row numbers of each thread */
-    struct counter_values *values; /* NULL: the rows must be counted in another way */
+    struct counter_values *values; /* the rows' counter values; NULL: they must be counted in another way */
 };
 
 void finished_counts_destroy(struct finished_counts *c)
@@ -41,7 +41,7 @@ struct earlier_rows {
     size_t n;
     bool has_stand_in;
     bool must_be_later; /* the rows must be later than the stored states, or the training files are counted */
-    struct counter_copies *copies; /* NULL: all rows count, also copies of the earlier ones */
+    struct counter_copies *copies; /* finds copies of earlier rows; NULL: all rows count, also copies */
 };
 
 /* Replaces the training files by the states stored after them, if those have the counters which[n]. Collective,

@@ -22,7 +22,7 @@ struct finished_counts_spec {
     const struct source_cfg *source;
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    const enum column_use *uses; /* [n] borrowed; NULL: texts */
+    const enum column_use *uses; /* [n] how each counter's column is read; borrowed; NULL: as texts */
 };
 /* Computes the counters of the rows in this member's ranges. Collective; `cut` is as in
  * raw_count(). A keeper in data.counter_past gets its result too, if it asks for the same counters. */
@@ -55,10 +55,10 @@ struct finished_counts_states {
     const struct data_cfg *data;
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
-    const struct source_cfg *const *sources; /* a file that several have counts once */
+    const struct source_cfg *const *sources; /* the sources to count; a file in several counts once */
     size_t n_sources;
-    const struct team *team;      /* NULL: one process */
-    size_t threads;               /* as in struct raw_assignment */
+    const struct team *team;      /* the processes that count together; NULL: one process */
+    size_t threads;               /* threads of this process; 0: all cores that it may use */
     double *usual_end;            /* gets counter_timeline_usual_end(); or NULL at all members */
     bool past_is_own;             /* the snapshots replace this run's own files, and count for usual_end */
     const double *before;         /* only rows before this time count; or NULL */

@@ -14,15 +14,15 @@
 #include "data/raw/raw_range.h"
 
 struct glancing {
-    struct data_cfg data; /* without counters, which the raw reader would compute */
+    struct data_cfg data; /* a copy without counters, which the raw reader would compute */
     struct source_cfg source;
     struct raw_columns columns;
     uint64_t own_columns; /* from hash_columns() */
     bool finds_outcomes;
     struct glance_spec spec;
-    char path[2 * PATH_MAX]; /* the reader outlives the caller's text */
+    char path[2 * PATH_MAX]; /* a copy, since the reader outlives the caller's text */
     size_t *which, n;        /* one counter of each family */
-    size_t n_all;            /* with the counters whose outcomes are looked for, which follow those */
+    size_t n_all;            /* n plus the counters whose outcomes are looked for, which follow in `which` */
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct bad_rows ignored;

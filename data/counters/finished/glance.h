@@ -21,7 +21,7 @@ static inline uint32_t glance_bit(size_t counter)
 }
 
 struct glance {
-    /* [n_head + 1] hashes of so many first rows, without their labels */
+    /* [n_head + 1] Entry i is the hash of the first i rows, without their labels. */
     uint64_t heads[GLANCE_HEAD_ROWS + 1];
     size_t n_head;
     double head_last; /* the latest time of the head, without clocks that are far ahead */

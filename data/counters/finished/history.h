@@ -30,7 +30,7 @@ struct counter_history {
     bool whole_files;              /* read whole files and no ranges, so that none can be cut */
     const double *before;          /* only rows before this time count; or NULL */
     const struct text_cfg *where;  /* selects the rows of the first source that count; or NULL */
-    struct counter_copies *copies; /* lists the rows, or is NULL */
+    struct counter_copies *copies; /* collects the rows' hashes, to find copies; or NULL */
 };
 /* Scans each file of the sources that is not counted already, under whatever name. Collective.
  * *is_cut tells all members that a file was cut (raw_range_end), so that the records are wrong. */

@@ -18,7 +18,7 @@ struct counter_lines {
     struct range_rows *ranges;
     size_t n_ranges, max_ranges;
     struct error faults[BAD_ROWS_SHOWN];
-    size_t n_faults; /* may exceed the size of `faults` */
+    size_t n_faults; /* the faults met, which may be more than `faults` holds */
 };
 void counter_lines_close(struct counter_lines *l);
 

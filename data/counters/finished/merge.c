@@ -11,8 +11,8 @@
 
 /* A group that has rows in the bin. */
 struct merged_group {
-    double withheld; /* the time of its earliest withheld row */
-    bool has_events; /* in some era */
+    double withheld; /* the time of the group's earliest withheld row */
+    bool has_events; /* the group has events in some era */
 };
 
 struct counter_merge {

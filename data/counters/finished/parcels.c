@@ -45,7 +45,7 @@ enum status parcels_send(struct record_exchange *x, size_t member, struct text p
 struct opening {
     const struct parcel_inbox *box;
     size_t n_senders, n_stretches;
-    size_t *ends;         /* [n_stretches + 1] after a 0 */
+    size_t *ends;         /* [n_stretches + 1] a 0, and then where each stretch ends */
     struct buffer *rooms; /* [n_threads] */
 };
 

@@ -22,7 +22,7 @@ typedef enum status parcel_taker(void *arg, size_t thread, struct parcel_label l
 /* Collects received parcels, and opens them on several threads. Set the first four members, and zero the rest. */
 struct parcel_inbox {
     size_t n_threads;
-    uint64_t memory; /* the parcels are opened when they take so much */
+    uint64_t memory; /* bytes; the parcels are opened when they take this much */
     parcel_taker *take;
     void *arg;
     struct buffer parcels;

@@ -19,9 +19,9 @@ enum {
 
 /* The last group of a piece. */
 struct carried_group {
-    uint64_t key; /* as in its records; 0: there is none */
+    uint64_t key; /* the group's key, as in its records; 0: no group is carried */
     uint64_t *parts;
-    uint64_t *keys;        /* [family.n] in each counter */
+    uint64_t *keys;        /* [family.n] the group's key in each counter */
     struct buffer *states; /* [family.n] */
 };
 

@@ -23,7 +23,7 @@ struct counter_plan {
     struct arena arena;
     size_t n;
     const struct counter_cfg **counters; /* [n] */
-    size_t *which;                       /* [n] the index of each in data->counters */
+    size_t *which;                       /* [n] the index of each planned counter in data->counters */
     size_t *asked;                       /* [n] the index of each among those that were asked for */
     struct counter_snapshots *snapshots; /* [n] */
     /* [n] The counters' snapshots by age, the newest first. One that a counter lacks is empty. */

@@ -22,7 +22,7 @@ enum status record_exchange_begin(struct record_exchange *x, struct error *err)
 {
     size_t members = team_size(x->team);
     uint64_t most = members > 1 ? MOST_ROUND_BYTES : MOST_ROUND_BYTES_ALONE;
-    x->most_round_bytes = x->memory / members; /* all may send to one member */
+    x->most_round_bytes = x->memory / members; /* all members may send to the same one */
     if (x->most_round_bytes > most) x->most_round_bytes = most;
     x->out = mem_zeroed(members, sizeof *x->out);
     if (!x->out) return mem_error(err, "records", members * sizeof *x->out);

@@ -22,10 +22,10 @@ struct scan {
     const struct counter_scan_spec *spec;
     const struct counter_plan *plan;
     struct counter_records *records;
-    struct data_cfg data; /* without counters, which the raw reader would compute */
+    struct data_cfg data; /* a copy without counters, which the raw reader would compute */
     struct arena arena;
     struct counter_reader *reader;
-    const char **columns; /* [n_columns] those of the reader, then those of `where` */
+    const char **columns; /* [n_columns] the reader's columns, then those of `where` */
     size_t n_columns;
     struct expr *where;      /* selects the rows that count; or NULL */
     bool *repeated, *cut;    /* [n_files] */
@@ -38,7 +38,7 @@ struct scan {
     size_t n_scanners, turn_bytes;
     size_t n_bins;          /* the bins of one family at all members */
     _Atomic size_t n_taken; /* the member's ranges that threads have taken */
-    pthread_mutex_t lock;   /* for `cut`, and for looking at the columns of a file */
+    pthread_mutex_t lock;   /* guards `cut`, and looking at the columns of a file */
 };
 
 /* One thread. */
@@ -46,7 +46,7 @@ struct scanner {
     struct scan *scan;
     struct counter_lines *lines; /* numbers the rows; or NULL */
     struct counter_reading *reading;
-    struct counter_row *rows; /* [plan->n] of the current row */
+    struct counter_row *rows; /* [plan->n] what each counter reads from the current row */
     struct text *where_inputs;
     struct expr_scratch *scratch;
     struct bad_rows ignored;
@@ -56,7 +56,7 @@ struct scanner {
     double range_done;
     struct counter_records seen; /* what the thread knows of its rows; the spool stays empty */
     struct counter_timeline timeline;
-    struct buffer listed; /* for spec->copies */
+    struct buffer listed; /* the rows' hashes, for spec->copies */
 
     /* The buffers of the current turn. */
     struct buffer *bins;    /* [n_families][n_bins] */
@@ -188,7 +188,7 @@ static enum status add_record(struct scanner *t, size_t family, uint64_t tag, bo
     if ((has_events || rows->event.time <= f->end) && rows->fingerprint)
         counter_record_add_fingerprint(out, at, rows->fingerprint);
     t->n_bytes += out->n - at;
-    /* Hundreds of bins are filled in turn, which the processor does not foresee. */
+    /* Prefetches the bin's next bytes: hundreds of bins are filled in turn, which the processor does not foresee. */
     for (size_t next = out->n; next < smaller(2 * out->n - at, out->capacity); next += 64)
         __builtin_prefetch(out->text + next, 1);
     return out->failed ? mem_error(err, "counters", out->n) : ST_OK;
@@ -355,7 +355,7 @@ static enum status pass_bins(struct scanner *t, struct error *err)
         if (!t->bins[i].n) continue;
         TRY(pass_bin(t, i, err));
         buffer_clear(&t->bins[i]);
-        /* In a log that is sorted by group, each bin in turn may take most rows. */
+        /* Frees an oversized bin. In a log that is sorted by group, each bin in turn may take most rows. */
         if (t->bins[i].capacity > 8 * s->turn_bytes / n) buffer_close(&t->bins[i]);
     }
     return ST_OK;

@@ -35,8 +35,8 @@ struct counter_records {
     /* [plan->n_families] The times of the rows that this member has read, and after counter_records_finish() of all
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_pause *pauses;      /* [plan->n_families] of this member's rows */
-    uint64_t *first_rows;              /* [plan->n_families] as in struct snapshot_times */
+    struct counter_pause *pauses;      /* [plan->n_families] the pauses in this process's rows */
+    uint64_t *first_rows;              /* [plan->n_families] each family's snapshot_times.first_row */
     struct counter_timeline *timeline; /* gets the events of this member's rows, unless it is NULL */
     /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
     struct text columns;

@@ -13,7 +13,7 @@
 #include "data/counters/finished/packing.h"
 
 enum {
-    /* With less memory, the lists of extents would take more than it saves. */
+    /* The fewest bytes that a spool uses. With less, the lists of extents would take more than it saves. */
     LEAST_MEMORY = 8192,
     BYTES_AHEAD = 64,
     LEAST_FILLED = 24 << 10,
@@ -27,7 +27,7 @@ struct extent {
 };
 
 struct spool_bin {
-    pthread_mutex_t lock; /* in a shared spool */
+    pthread_mutex_t lock; /* guards the bin if threads share the spool */
     struct buffer tail, *filled;
     size_t n_filled, max_filled;
     uint64_t filled_bytes;
@@ -208,7 +208,7 @@ enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n, 
     if (has_room) {
         char *to = b->tail.text + b->tail.n;
         b->tail.n += n;
-        /* Many bins are filled in turn, which the processor does not foresee. */
+        /* Prefetches the bin's next bytes: many bins are filled in turn, which the processor does not foresee. */
         if (b->tail.n + BYTES_AHEAD < b->tail.capacity) __builtin_prefetch(to + n + BYTES_AHEAD, 1);
         memcpy(to, bytes, n);
     }

@@ -11,7 +11,7 @@
 enum {
     PERIOD_S = SNAPSHOT_PERIOD_S,
     FAR_AHEAD_S = 86400,
-    LEAST_PENDING = 1 << 16, /* so many events cost a run no time worth saving */
+    LEAST_PENDING = 1 << 16, /* so few pending events cost a run no time worth saving */
     REPEATED_ONE_IN = 8,
     FEW_ONE_IN = 100 /* "few" is one in so many events; more are a log that goes on after a pause */
 };

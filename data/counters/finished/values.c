@@ -21,7 +21,7 @@ enum {
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
-    BYTES_AHEAD = 1024,   /* when a block's records are listed */
+    BYTES_AHEAD = 1024,   /* the prefetch distance when a block's records are listed */
     TRIMMED_BYTES = 65536 /* of ids that no stored list refers to */
 };
 
@@ -47,17 +47,17 @@ enum { LIST_CELLS = 3 };
 
 /* The ids of one list counter, from one *sender*: another member, or a thread of this one. */
 struct shared_ids {
-    struct buffer ids; /* packed, or their hashes */
+    struct buffer ids; /* the packed ids, or their hashes */
     size_t n_referred; /* bytes to which stored lists refer */
 };
 
 struct counter_values {
     struct counter_values_spec spec;
     size_t n_members, self;
-    size_t n_senders;          /* the members, and then the threads */
+    size_t n_senders;          /* the team's processes, and then this process's threads */
     struct shared_ids *shared; /* [plan->n][n_senders] */
     _Atomic uint64_t shared_bytes;
-    unsigned bin_bits; /* a bin of `store` has two to this power of blocks */
+    unsigned bin_bits; /* a bin of `store` has 2^bin_bits blocks */
     struct spool store;
     struct buffer *rooms; /* [n_threads] */
 };

@@ -165,7 +165,7 @@ struct dividing {
     struct counting x;
     const struct counter_past *past;
     struct overlap overlap;
-    struct overlap_group *group; /* of the current row */
+    struct overlap_group *group; /* the group of the current row */
     struct divided_set *out;
 };
 

@@ -18,7 +18,7 @@
 struct group_record {
     uint64_t key;
     uint32_t size;
-    uint16_t owner;       /* a number of the caller's */
+    uint16_t owner;       /* a number that the caller chooses */
     uint16_t is_replaced; /* a later record has replaced this one */
 };
 
@@ -42,7 +42,7 @@ struct group_log {
     struct key_set keys;
     size_t *newest; /* [keys.n] the offset of each key's last record */
     size_t max_keys;
-    uint64_t n_groups, live_bytes; /* of the records that are neither replaced nor removals */
+    uint64_t n_groups, live_bytes; /* count the records that are neither replaced nor removals */
     uint64_t places[GROUP_PLACES];
     bool keeps_removals;
     size_t compacted; /* the size after the last compaction */

@@ -6,9 +6,9 @@
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/parts.h"
 
-static const uint64_t HEAD_MARK = 0x3373746e756f63; /* "counts3" */
+static const uint64_t HEAD_MARK = 0x3373746e756f63; /* spells "counts3" in ASCII */
 /* Marks a head that has only the roles before ROLE_FIRST_ERA. */
-static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* "counts2" */
+static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* spells "counts2" in ASCII */
 
 struct stored_head {
     uint64_t mark, n_counters;

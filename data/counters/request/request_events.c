@@ -7,7 +7,7 @@
 #include "common/base/containers/array.h"
 
 struct added_event {
-    struct event_group group; /* without events */
+    struct event_group group; /* the event's group, with its own list of events empty */
     struct counter_event event;
 };
 

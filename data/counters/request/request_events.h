@@ -19,7 +19,7 @@ struct request_events {
     double latest;              /* the latest time of the request's rows; -INFINITY: there is none */
     struct event_group *groups; /* [n_groups] in the order of counter and key */
     size_t n_groups, max_groups;
-    /* Private. */
+    /* The members from here on are private. */
     struct added_event *added;
     size_t n_added, max_added;
     struct counter_event *sorted;

@@ -103,9 +103,9 @@ bool group_state_is_valid(const struct counter_cfg *cfg, struct marked_state s);
 
 struct group_loading {
     const struct state_files *files;
-    const struct counter_snapshot *snapshots; /* [family.n] one may be empty */
+    const struct counter_snapshot *snapshots; /* [family.n] each counter's snapshot, which may be empty */
     struct positions range;
-    bool adds_groups; /* else only the groups that the table has get their states */
+    bool adds_groups; /* loading adds groups; else only those in the table get states */
     /* Gets the bytes of the remaining groups, in the order of their hashes; or NULL. All snapshots must then
      * have the same blocks. */
     struct buffer *others;

@@ -6,7 +6,7 @@
 #include "data/counters/arithmetic/group_code.h"
 
 struct counter_mark {
-    uint64_t event; /* counter_event_fingerprint() */
+    uint64_t event; /* the event's counter_event_fingerprint() */
     uint64_t row;
 };
 

@@ -15,7 +15,7 @@
 struct state_file {
     uint64_t id, bytes;
     int fd;              /* -1: this process has not opened the file */
-    char sha256[65];     /* empty until a checkpoint needs it */
+    char sha256[65];     /* the file's hash in hex; empty until a checkpoint needs it */
     bool is_temporary;   /* the file has a name only until the other workers have opened it */
     bool is_shared;      /* the file has been verified, and all workers have opened it */
     char path[PATH_MAX]; /* where other processes find the file; empty: it has no name */

@@ -10,7 +10,7 @@ enum { CALL_ARGUMENTS = 3 };
 /* One call of a function. The texts point into the expression. */
 struct expr_call {
     struct text whole;
-    struct text arguments[CALL_ARGUMENTS]; /* the first ones; s is NULL beyond the last */
+    struct text arguments[CALL_ARGUMENTS]; /* the call's first arguments; s is NULL beyond the last */
 };
 
 /* Finds the first complete call of `function` in the expression. */

@@ -184,7 +184,7 @@ static bool test_has_item(struct search s, struct expr_cell *args)
     const struct expr_cell id = as_id(s.e, &args[2], room);
     s.sorted = &id;
     if (*split || args[0].kind == VALUE_MISSING) return find_item(&s, (struct expr_list_form){split, NULL}, args);
-    args[0] = expr_cell_int(is_wanted_id(&s, args[0])); /* nothing splits it */
+    args[0] = expr_cell_int(is_wanted_id(&s, args[0])); /* without a separator, the cell is one item */
     return true;
 }
 

@@ -52,7 +52,7 @@ static struct expr_range of_two(enum expr_op op, struct expr_range a, struct exp
 
 static struct expr_range of_one(enum expr_op op, struct expr_range a)
 {
-    const double largest_log = 1075; /* to any base from 2 on */
+    const double largest_log = 1075; /* bounds the logarithm of a double to any base from 2 on */
     switch (op) {
     case OP_NEG:
         return (struct expr_range){-a.high, -a.low};

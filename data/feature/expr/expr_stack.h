@@ -12,7 +12,7 @@
 
 struct expr_block {
     size_t n;                        /* rows */
-    size_t depth, max_depth, stride; /* levels: now, at most, and of a row's cells */
+    size_t depth, max_depth, stride; /* stack levels: in use now, at most, and allotted to each row */
     struct expr_lanes *lanes;        /* [max_depth] */
     struct expr_cell *cells;         /* [1 + n * stride]; the first is below all levels */
     bool is_in_lanes[EXPR_STACK];
@@ -20,7 +20,7 @@ struct expr_block {
     uint32_t active[EXPR_BLOCK_ROWS];
     uint32_t resumes_at[EXPR_BLOCK_ROWS]; /* per row: the instruction that it waits for, if still to come */
     uint32_t next_target;                 /* the earliest awaited instruction, or UINT32_MAX */
-    uint32_t done;                        /* an instruction that has run with the one before */
+    uint32_t done;                        /* an instruction that has already run together with its predecessor */
     bool has_jumped;                      /* some row jumped: reset `active` and `resumes_at` */
     struct expr_scratch *scratch;
 };

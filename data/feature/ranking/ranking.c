@@ -25,7 +25,7 @@ struct open_call {
 struct compiler {
     struct ranking *r;
     bool numeric;       /* compiles for ranking_create_numeric() */
-    const char **names; /* of the tasks, then of the parameters */
+    const char **names; /* the names of the tasks, then of the parameters */
     struct expr_scratch *scratch;
     struct error *err;
     /* The score that is being compiled. The arrays for it have one element for each instruction. */

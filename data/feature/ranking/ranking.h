@@ -79,9 +79,9 @@ const char *ranking_warning(const struct ranking_work *w);
 
 struct ranking_rows {
     size_t n;
-    const float *tasks; /* [n, stride] begins with the scores of settings->tasks */
+    const float *tasks; /* [n, stride] each row begins with the scores of settings->tasks */
     size_t stride;
-    const double *terms; /* [n, n_terms]; may be NULL if there are none */
+    const double *terms; /* [n, n_terms] the terms' values; may be NULL if n_terms is 0 */
 };
 
 /* Writes one score of row i to out[i * out_stride]. params[n_params] are the values of

@@ -15,7 +15,7 @@
 
 enum datum_kind {
     DATUM_MISSING,
-    /* Numbers. */
+    /* The kinds that are numbers. */
     DATUM_INT,     /* the value is i */
     DATUM_BOOL,    /* i is 1 or 0 */
     DATUM_REAL,    /* f is finite */
@@ -27,7 +27,7 @@ enum datum_kind {
     DATUM_UTC_TIME,
     DATUM_TEXT, /* the bytes are s[n] */
     DATUM_KEY,  /* key is the hash of an id, for a COLUMN_KEY */
-    /* Lists. */
+    /* The kinds that are lists. */
     DATUM_LIST,   /* items[n]; an id with its weight is a list of two */
     DATUM_MAP,    /* items[n], each a list of a key and its value */
     DATUM_FLOATS, /* floats[n], each finite or NaN */

@@ -26,7 +26,7 @@
 
 struct side_table {
     struct lookup_keys keys;
-    const uint32_t *first; /* NULL: the table is not dated, and key i has place i */
+    const uint32_t *first; /* each key's first place; NULL: the table is not dated, and key i has place i */
     const double *times;   /* in Unix seconds */
     size_t n_rows;
     const uint32_t *rows; /* [n_rows] the row at each place; NULL: place i has row i */

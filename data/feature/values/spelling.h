@@ -8,10 +8,10 @@
 /* What a text with digits says of the decimal sign. */
 enum number_form {
     FORM_OTHER,      /* no number */
-    FORM_SMALL,      /* 999 */
-    FORM_LARGE,      /* 1234 */
-    FORM_COMMA,      /* 1,5 or 1.234,5 or 1.234.567 */
-    FORM_POINT,      /* 1.5 or 1,234.5 or 1,234,567 */
+    FORM_SMALL,      /* a number such as 999 */
+    FORM_LARGE,      /* a number such as 1234 */
+    FORM_COMMA,      /* a decimal comma: 1,5 or 1.234,5 or 1.234.567 */
+    FORM_POINT,      /* a decimal point: 1.5 or 1,234.5 or 1,234,567 */
     FORM_COMMA_OPEN, /* 1,234: the comma may be decimal or separate thousands */
     FORM_POINT_OPEN, /* 1.234: the point may be decimal or separate thousands */
     N_FORMS

@@ -96,7 +96,7 @@ bool values_present_as(const struct values_cfg *cfg, const struct list_cfg *miss
     if (!values_normalized(cfg)) return !values_in_list(missing, *t);
     if (t->n && values_may_have_spaces(*t)) *t = values_trim(*t);
     if (values_in_list(missing, *t) || (!alone && values_missing(*t))) return false;
-    const bool lists_nothing = !missing->n || (missing->n == 1 && !missing->v[0][0]); /* the default */
+    const bool lists_nothing = !missing->n || (missing->n == 1 && !missing->v[0][0]); /* true of the default list */
     return lists_nothing || cfg->matches_spelling || !is_listed_by_value(cfg, missing, is_numeric, *t);
 }
 

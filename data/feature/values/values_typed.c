@@ -26,7 +26,7 @@ static struct text shortest_number(struct text t, char *buf)
     if (!memchr(t.s, '.', t.n)) return t;
     while (t.s[t.n - 1] == '0') t.n--;
     t.n -= t.s[t.n - 1] == '.';
-    bool has_digits = t.n && is_digit(t.s[t.n - 1]); /* none is left of ".0" */
+    bool has_digits = t.n && is_digit(t.s[t.n - 1]); /* no digit is left of ".0" */
     return has_digits ? t : (struct text){"0", 1};
 }
 
@@ -71,7 +71,10 @@ struct text values_ungrouped(const struct values_cfg *cfg, struct text t, char *
 
 /* ---- timestamps ---- */
 
-enum { SECONDS_END = 19, MOST_FRACTION = 10 }; /* bytes; the fraction includes its point */
+enum {
+    SECONDS_END = 19,
+    MOST_FRACTION = 10
+}; /* bytes of a time up to its seconds, and of its fraction with the point */
 
 static bool is_iso_timestamp(struct text t)
 {

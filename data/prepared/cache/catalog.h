@@ -20,7 +20,7 @@ struct catalog_set {
     const char *name;       /* of the file that lists its segments */
     const char *first_file; /* the data set's first raw file */
     uint64_t n_files, raw_bytes, rows;
-    uint64_t bytes; /* of its segments, which other data sets may share */
+    uint64_t bytes; /* of the data set's segments, which other data sets may share */
     time_t used;
     bool in_use;
 };
@@ -41,10 +41,10 @@ void catalog_close(struct catalog *c);
 /* The limits and the outcome of trimming the cache. With neither limit, everything that no job uses is deleted. */
 struct catalog_trim {
     double older_than_s; /* deletes what has not been used for so long; 0: no such limit */
-    uint64_t max_bytes;  /* deletes the least recently used down to this; 0: no limit */
+    uint64_t max_bytes;  /* trimming deletes the least recently used down to this size; 0: no limit */
     bool dry_run;
     /* The outcome, which catalog_trim() fills in. */
-    size_t n_deleted, n_in_use; /* data sets */
+    size_t n_deleted, n_in_use; /* the numbers of data sets that were deleted, and that are in use */
     uint64_t freed_bytes, left_bytes;
 };
 /* Deletes cached files as the limits ask, but never what a running job uses, or a file that mtps has not named.

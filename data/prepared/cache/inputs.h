@@ -11,7 +11,8 @@ struct input_file {
     const char *path;
     struct source_guard guard; /* its state at the leader; all 0 for standard input and the like */
     uint64_t sample;           /* a hash of some of its bytes; 0 if none was taken */
-    /* Says which source has the file, and as which of its files. It stays when files move. */
+    /* Identifies the source that has the file, and which of the source's files it is. The value stays when files
+     * move. */
     uint64_t role;
 };
 
@@ -26,7 +27,7 @@ struct inputs {
     struct source_hash form;     /* a hash of how the source's files are read */
     struct source_hash meaning;  /* a hash of `form`, the schema and the side tables' contents */
     struct source_hash contents; /* as `meaning`, but without the paths of files */
-    struct source_hash rules;    /* all that a segment depends on besides its range */
+    struct source_hash rules;    /* a hash of all that a segment depends on besides its range */
     struct buffer packed;
 };
 

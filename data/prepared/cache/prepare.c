@@ -33,7 +33,7 @@ enum range_state {
     RANGE_MISSING,
     RANGE_CACHED,
     RANGE_PARSED,
-    RANGE_ABANDONED, /* for too many bad rows; it has a report, but no segment */
+    RANGE_ABANDONED, /* given up for too many bad rows; the range has a report, but no segment */
     RANGE_CUT,       /* in messages only: counting found that the range's file is cut */
     RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
 };
@@ -59,7 +59,7 @@ struct preparation {
     struct arena arena;
     struct range_result *results; /* [n_ranges] */
     size_t *own, n_own;           /* this worker's ranges in this round */
-    bool *cut;                    /* [n_files] must be read as one range */
+    bool *cut;                    /* [n_files] whether the file must be read as one range */
     bool troubled;                /* a worker has given up */
     struct parsers *parsers;
     struct segment_files shared_files;
@@ -67,11 +67,11 @@ struct preparation {
     /* The side tables' warnings, and all workers' warnings from counting. Every new segment stores them. */
     struct read_warnings shared_warnings;
     _Atomic size_t abandoned; /* the first abandoned range; later ones need not be parsed */
-    pthread_mutex_t lock;     /* guards the rest */
+    pthread_mutex_t lock;     /* guards the members below */
     struct buffer message;
     /* The warnings of the ranges that this worker has parsed, in case a failure keeps the segments from giving them. */
     struct read_warnings parsed_warnings;
-    double done, total, told; /* bytes of this round; the time of the last progress */
+    double done, total, told; /* bytes read and to read in this round; when progress was last shown */
     uint64_t rows;
 };
 
@@ -138,7 +138,8 @@ static void name_segment(const struct preparation *p, struct range_job *j, struc
 {
     j->name = p->in->rules;
     inputs_hash_path(&j->name, j->key.path);
-    /* Text is hashed in full, but only some columns of a Parquet object are fetched. */
+    /* A Parquet object's address is hashed too, because only some of its columns are fetched. Text is hashed in
+     * full. */
     if (j->range->parquet) inputs_hash_address(&j->name, j->key.path);
     /* Two equal files of a log may get different counts. */
     if (counters_read_earlier_rows(p->data)) source_hash_add(&j->name, &j->range->file, sizeof j->range->file);
@@ -366,9 +367,9 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
     enum status st = ST_OK;
     if (!choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
     if (p->n_own) st = open_parsers(p, &why);
-    /* Segments are named after the side tables as the leader hashed them. It checks these
-     * files when all workers have read them, and before any segment is stored. */
-    TRY(team_agree(team, ST_OK, err)); /* waits for all */
+    /* Segments are named after the side tables as the leader hashed them. The leader checks these files when all
+     * workers have read them, and before any segment is stored. */
+    TRY(team_agree(team, ST_OK, err)); /* waits for all workers */
     TRY(team_agree(team, team_self(team) ? ST_OK : inputs_check(in, in->n_files, in->n_all, err), err));
     if (st == ST_OK && p->n_own && team_self(team)) st = inputs_check(in, in->n_files, in->n_all, &why);
     return run_round(p, st, &why, parse, err);
@@ -441,7 +442,7 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     TRY(team_agree(team, open_parsers(p, err), err));
     TRY(count_and_collect(p, &assignment, err));
     /* One worker's stale copy of a file would spoil the counters of all. */
-    TRY(team_agree(team, ST_OK, err)); /* waits until all have read */
+    TRY(team_agree(team, ST_OK, err)); /* waits until all workers have read */
     TRY(team_agree(team, inputs_check(in, 0, in->n_all, err), err));
     keep_missing(p);
     return ST_OK;

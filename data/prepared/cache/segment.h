@@ -20,7 +20,7 @@ enum { SEGMENT_EXPRESSIONS = 2 };
 struct segment_writer {
     struct atomic_file file;
     bool has_file;
-    struct buffer bytes; /* not written yet; without a file, the whole segment */
+    struct buffer bytes; /* the bytes not written yet; without a file, the whole segment */
     struct buffer index;
     uint64_t size, rows, skipped;
     struct shared_vectors vectors;
@@ -45,7 +45,7 @@ void segment_writer_close(struct segment_writer *w);
 /* The index has an entry for each page, and one for the end of the pages. */
 struct page_entry {
     uint64_t offset, checksum;
-    uint64_t first_row, first_skipped; /* within the segment */
+    uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, within the segment */
 };
 
 /* Reads the pages of a segment. A zeroed reader is closed. Opening one again keeps its buffers. */

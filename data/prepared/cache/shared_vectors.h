@@ -14,9 +14,9 @@
 /* The state of one writer or one reader of pages with shared vectors. A zeroed struct is ready. */
 struct shared_vectors {
     struct key_set stored; /* the hashes of a writer's vectors, or of a reader's recent ones */
-    uint64_t *offsets;     /* [stored.n] in the file, or in `recent` */
+    uint64_t *offsets;     /* [stored.n] where each vector lies in the file, or in `recent` */
     size_t max_offsets;
-    struct buffer vectors; /* the distinct ones of a page */
+    struct buffer vectors; /* the distinct vectors of a page */
     struct buffer recent;  /* vectors that were read lately, from any segment */
     struct buffer page;    /* the result of shared_vectors_take_out() or _put_back() */
 };

@@ -22,7 +22,7 @@
 #define COUNTED_ARRAY "counters_files"
 
 static const uint64_t STATES_MARK = 0x3374736170;   /* "past3", in ASCII */
-static const uint64_t RELEASED_MARK = 0x3274736170; /* "past2", which is converted */
+static const uint64_t RELEASED_MARK = 0x3274736170; /* spells "past2", an earlier format that is converted */
 
 /* ---- the past ---- */
 

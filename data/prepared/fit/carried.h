@@ -25,12 +25,12 @@ struct carried {
     struct text counted; /* the list of worker/counters/counted_files.h, or empty */
     bool is_recounted;   /* according to `counted`, the run needs no `before` */
     bool is_followed;
-    /* Later runs will have more old rows of erased ids, so this one lists none. */
+    /* Whether later runs will have more old rows of erased ids, so that this run lists none. */
     bool awaits_old_rows;
     struct counter_past past;      /* made of `before` and `erased` */
-    struct counter_keeper keeper;  /* from carried_expect() to carried_finish() */
-    struct state_watcher watcher;  /* of the file that this member writes for `after` */
-    struct sha256_stream *written; /* the hash of that file, or NULL */
+    struct counter_keeper keeper;  /* in use from carried_expect() to carried_finish() */
+    struct state_watcher watcher;  /* watches the file that this process writes for `after` */
+    struct sha256_stream *written; /* the hash of the file that is written for `after`, or NULL */
 };
 
 /* Creates a struct carried without states or erased ids. `data` must not be used for counting once the arena is

@@ -84,7 +84,7 @@ static uint32_t roundness(float value)
 
 bool histogram_add(struct histogram *h, float value, uint64_t count)
 {
-    if (value == 0) value = 0; /* not -0 */
+    if (value == 0) value = 0; /* turns -0 into 0 */
     return add_bin(h, (struct histogram_bin){value, value, value, roundness(value), count, count, count});
 }
 

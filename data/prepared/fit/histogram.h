@@ -13,7 +13,7 @@
  * one with the fewest decimal digits, such as -1 or 9.99, so these two are counted exactly. */
 struct histogram_bin {
     float low, high, round;
-    uint32_t roundness; /* of `round`; the lower value wins a tie */
+    uint32_t roundness; /* how round the member `round` is; the lower value wins a tie */
     uint64_t count, n_low, n_round;
 };
 

@@ -8,7 +8,8 @@
 
 static bool put(struct level_count *c, uint64_t key, uint64_t count)
 {
-    /* This is not the hash by which a key_set places keys: a range of that would crowd. */
+    /* The hash differs from the one by which a key_set places keys, because keys from one range of that hash would
+     * crowd the set. */
     uint64_t hash = hash_mix(~key);
     size_t n = c->keys.n;
     if (hash < c->range.from || hash > c->range.to) return true;

@@ -17,7 +17,7 @@ struct overview_labels {
 struct overview {
     struct row_times times;
     uint64_t n_tasks;
-    char time_warning[FILTER_WARNING]; /* about misread times, or "" */
+    char time_warning[FILTER_WARNING]; /* a warning about misread times, or "" */
     struct overview_labels labels[];
 };
 

@@ -18,7 +18,7 @@
 #define NO_STAGE SIZE_MAX
 
 struct summary_request {
-    const struct fit *fit; /* with the statistics of the transforms before each stage */
+    const struct fit *fit; /* has the statistics of the transforms before each stage */
     bool is_first;         /* only the first round counts what is not listed here */
     bool labels;           /* whether labels are counted, within the limits of the fit */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
@@ -33,8 +33,8 @@ struct summary_request {
 struct number_summary {
     uint64_t n;
     double low, high;
-    struct exact_sum raw;          /* for `default: mean` */
-    struct exact_sum sum, squares; /* at the requested stage */
+    struct exact_sum raw;          /* the sum before any transform, for `default: mean` */
+    struct exact_sum sum, squares; /* of the values at the requested transform stage */
 };
 
 /* The labels of the rows whose row_weight is above 0. Each counts with its weight as a sampled
@@ -47,7 +47,7 @@ struct label_summary {
     struct exact_sum weight, target; /* sums of row weights, and of weighted targets */
     struct exact_sum squares;        /* the weighted sum of squared targets */
     struct exact_sum weight_squares; /* only of a regression task with weighted rows */
-    double low, high;                /* INFINITY and -INFINITY without a label */
+    double low, high;                /* the labels' range; INFINITY and -INFINITY without a label */
     struct plain_labels plain;       /* only of a task with a row_weight */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
@@ -56,7 +56,7 @@ struct label_summary {
 
 struct summary {
     const struct summary_request *request;
-    size_t n_numbers;               /* Q, or Q + M if some list has numbers */
+    size_t n_numbers;               /* the dense columns, plus the number of lists if some list has numbers */
     struct number_summary *numbers; /* [n_numbers] */
     struct histogram *histograms;   /* [n_numbers - n_dense] of the bucketized features */
     struct level_count *levels;     /* [n_one_hot] */
@@ -64,7 +64,7 @@ struct summary {
     uint64_t *items;                /* [M] the number of items in all rows' lists */
     float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
     struct overview *overview;      /* owned; later rounds leave it empty */
-    struct row_expr time;           /* open while the first round counts a segment */
+    struct row_expr time;           /* reads the rows' times; open while the first round counts a segment */
     struct arena arena;
 };
 

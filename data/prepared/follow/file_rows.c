@@ -19,7 +19,7 @@ enum {
 
 struct slot {
     struct parser *parser;
-    struct buffer *pages; /* each followed by its report; the last one may be empty */
+    struct buffer *pages; /* each page is followed by its report; the last page may be empty */
     struct unpacker unread;
     struct buffer report;
     bool complete, cut, gave_up;
@@ -28,14 +28,14 @@ struct slot {
 struct file_rows {
     struct file_rows_spec spec;
     struct raw_ranges ranges;
-    struct source_guard guard; /* of the file when its ranges were listed */
+    struct source_guard guard; /* the file's state when its ranges were listed */
     uint64_t end;              /* the byte where wanted rows end; UINT64_MAX: the file's end */
     struct slot *slots;        /* range i has slot i % n_slots */
     size_t n_slots, current;
     struct page page;
     size_t taken; /* rows of the current page that were given */
     struct file_position at;
-    uint64_t skip_to; /* earlier rows are dropped */
+    uint64_t skip_to; /* the rows before this one are dropped */
 };
 
 static void empty_slot(struct slot *s)

@@ -19,7 +19,7 @@ void file_rows_memory_close(struct file_rows_memory *m);
 struct file_rows_spec {
     struct parsers *parsers;
     const struct layout *layout;
-    const struct source_cfg *source; /* of this one file */
+    const struct source_cfg *source; /* a source that has just the file to read */
     struct file_rows_memory *memory;
     struct file_position from;
     /* Rows that begin after so many bytes are left out. Only plain text can be cut off there;

@@ -50,7 +50,7 @@ struct intake {
     struct error why_unfit;
     bool past_postponing; /* the file that has postponed the change has been met */
 
-    pthread_mutex_t lock; /* guards the rest */
+    pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
     struct intake_item slot;
     enum status status;

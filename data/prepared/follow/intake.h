@@ -34,21 +34,21 @@ struct first_file_check {
 /* What the intake restores and follows. Everything that this points to is borrowed, and must not change meanwhile. */
 struct intake_spec {
     const struct settings *settings;
-    const struct raw_columns *columns; /* NULL: those of the first file */
+    const struct raw_columns *columns; /* the log's columns; NULL: those of the first file */
     size_t threads;
     const struct pass_record *recorded; /* the passes to restore */
     size_t n_recorded;
-    const char *replayed_run;        /* as in pass_maker_restore() */
-    struct join_state *joins;        /* whose owner judges each pass before the next is needed */
+    const char *replayed_run;        /* the run that is replayed, as in pass_maker_restore() */
+    struct join_state *joins;        /* the owner of this state judges each pass before the next is needed */
     const struct pass_record *later; /* all passes after the last that `joins` has */
     size_t n_later;
-    const struct journal_record *last_wait; /* of the journal, or NULL */
+    const struct journal_record *last_wait; /* the journal's newest record of a wait, or NULL */
     /* The members from here on are for new passes. */
     bool has_readers; /* other workers read the files of the passes */
     /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
     const struct file_entries *files;
     uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */
-    struct postponed_change *change; /* or NULL; the thread changes it before INTAKE_END */
+    struct postponed_change *change; /* may be NULL; the intake's thread updates it before INTAKE_END */
     const bool *new_tasks;           /* [n_tasks] the first pass must have their labels; or NULL */
     struct first_file_check first_file;
 };
@@ -59,16 +59,16 @@ void intake_close(struct intake *in);
 
 enum intake_kind {
     INTAKE_NOTHING,  /* no item came in time */
-    INTAKE_RESTORED, /* the file of the next recorded pass is there */
+    INTAKE_RESTORED, /* the file of the next recorded pass is ready */
     INTAKE_MISSING,  /* the next recorded pass was set aside, and its rows are gone */
     INTAKE_END,      /* the next file is for another configuration */
     INTAKE_PASS,     /* a new pass has its file */
-    INTAKE_SKIP      /* a record of something else: a file gives no pass, or rows wait */
+    INTAKE_SKIP      /* a record that is no pass: a file gives no pass, or rows wait */
 };
 struct intake_item {
     enum intake_kind kind;
     struct journal_record *record; /* with INTAKE_PASS and INTAKE_SKIP (mem_free) */
-    struct buffer bytes;           /* of a new pass's file (buffer_close) */
+    struct buffer bytes;           /* the contents of a new pass's file; free with buffer_close() */
 };
 /* Waits up to so long for the next item; less if the intake becomes idle or busy. A failure
  * is final. */

@@ -10,7 +10,7 @@
 
 /* The files that have been read. A zeroed struct knows none. Pointers into it are valid until it is changed. */
 struct known_files {
-    struct file_entry *v; /* [n] in the order of adding */
+    struct file_entry *v; /* [n] the entries, in the order in which they were added */
     size_t n, capacity, n_compacted;
     struct key_set keys; /* each key has a list of entries, the newest first */
     uint32_t *first;     /* [keys.n] the first link of each key's list */

@@ -20,7 +20,7 @@ void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX]);
 struct pass_contents {
     const struct layout *layout;
     struct text kept;               /* the kept columns, as layout_choose_kept() packs them */
-    struct segment_writer *segment; /* in memory; see pass_file_add() */
+    struct segment_writer *segment; /* the pass's rows, in memory; see pass_file_add() */
     const struct census_taker *census;
     /* The report of parsing. Its counts of values are those of the selected rows. Its other counts are those of the
      * accepted rows, and are replaced. */

@@ -55,7 +55,7 @@ struct pass_maker {
     uint64_t joins_version;       /* of the side tables that the parsers have */
     struct raw_followed unjoined; /* for the parsers of a log without a joiner */
 
-    /* The open pass. */
+    /* The members from here on describe the pass that is being made. */
     struct open_pass open;
     struct segment_writer segment;
     size_t last_bytes; /* the size of the previous pass */

@@ -13,7 +13,7 @@
 /* What a pass maker works with. Everything that this points to is borrowed. */
 struct pass_maker_spec {
     const struct settings *settings;
-    const struct raw_columns *columns; /* NULL: those of the first file */
+    const struct raw_columns *columns; /* the log's columns; NULL: those of the first file */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     struct joiner *joiner;

@@ -129,7 +129,7 @@ static bool refresh(struct log_watch *w, struct entry *e)
     e->state = *s;
     e->changed_at = w->now - fmax(age, 0);
     e->renamed = e->failed = e->warned = e->is_ranked = false;
-    w->next_retry = w->now; /* so that it overtakes no file that can be read again */
+    w->next_retry = w->now; /* so the entry overtakes no file that can be read again */
     return false;
 }
 
@@ -479,7 +479,7 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
         say_recognised(out, &known);
     else if (here->modified_ns != f->modified_ns && may_warn(w, e))
         log_line(LOG_INFO, "follow", "%s has a new time but the same contents, and is not read again", f->path);
-    /* A caller that was told of a failure must also hear that it is over. */
+    /* A caller that was told of a failure must also hear that the failure is over. */
     out->is_renamed = is_new_name || e->ever_failed;
     TRY(watch_note(w, f, err));
     if (!out->is_renamed) f->path = NULL;

@@ -54,7 +54,7 @@ enum status watch_note(struct log_watch *w, const struct log_file *f, struct err
 bool watch_fail(struct log_watch *w, bool retry);
 
 struct backlog {
-    size_t files;  /* complete, and not given yet */
+    size_t files;  /* the files that are complete, and not handed out yet */
     double oldest; /* when the first waiting file was written, in Unix seconds; 0: no files */
     bool settling; /* some other file is about to be complete */
     bool away;     /* a folder cannot be listed, or has become empty as if not mounted */

@@ -12,7 +12,7 @@ struct entry {
     struct listed_file listed; /* owns its path */
     struct source_guard state;
     uint64_t scan;                 /* the last scan that has listed the file */
-    double first_seen, changed_at; /* by clock_seconds() */
+    double first_seen, changed_at; /* when the file was first seen and last changed, by clock_seconds() */
     struct log_file *replaced;     /* the file's unread former state, if it was replaced; or NULL */
     bool pending;                  /* the file may have rows to give */
     bool renamed;                  /* the file was seen to arrive by a rename */
@@ -27,7 +27,7 @@ struct entry {
 struct queued {
     struct entry *e;
     size_t place;    /* the file's rank by name, where numbers count by their value */
-    size_t delivery; /* the place of its delivery's first file */
+    size_t delivery; /* the queue position of the first file of this file's delivery */
     double at;       /* when the file will be complete; later, the time of its delivery's rows */
 };
 
@@ -42,8 +42,8 @@ struct log_watch {
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
     struct text_set planned; /* the resumed paths that are read from their first row */
     struct text_set paths;
-    struct entry *entries; /* [paths.n], which only a scan moves */
-    struct queued *queue;  /* [head, n_queued) are still to be given */
+    struct entry *entries; /* [paths.n] only a scan moves the entries in memory */
+    struct queued *queue;  /* the files at [head, n_queued) are still to be handed out */
     size_t max_entries, head, n_queued, max_queued;
     uint64_t scan, warned_in_scan;
     bool thorough; /* this scan also checks the files that are not pending */

@@ -12,8 +12,8 @@
 #include "data/raw/io/source_input.h"
 
 enum {
-    PAUSE_S = 300,   /* between two batches of a writer */
-    MOST_MERGED = 64 /* files in deliveries that become one */
+    PAUSE_S = 300,   /* the pause that separates two batches of a writer */
+    MOST_MERGED = 64 /* the most files in deliveries that are merged into one */
 };
 
 /* The place in the queue after the last file of the delivery that has place i. */

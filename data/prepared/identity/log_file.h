@@ -30,7 +30,7 @@ struct log_file {
     uint64_t head;                  /* the last of log_file_heads(); 0 in older journals */
     uint64_t text_bytes, text_hash; /* 0 unless the file is compressed */
     uint64_t lines;                 /* from log_file_hash_lines(), or 0 */
-    struct file_position next;      /* the first row that no pass has */
+    struct file_position next;      /* the file's first row that is in no pass yet */
     bool complete;                  /* passes have all rows of the file */
 };
 

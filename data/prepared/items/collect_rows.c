@@ -51,7 +51,7 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     if (!c->into->skips_learnt) overrides.excluded = NULL;
     if (!c->into->skips_learnt) overrides.ranges = NULL;
     if (use == USE_EVAL) overrides.tested = NULL;
-    overrides.erased = NULL; /* the other ids of such a row are still collected */
+    overrides.erased = NULL; /* the other ids of a row with an erased id are still collected */
     TRY(filter_open(&c->d->inputs.layout, source, use, &g->filter, err));
     filter_override(&g->filter, overrides);
     return ST_OK;

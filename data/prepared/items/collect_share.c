@@ -117,10 +117,10 @@ static bool is_of_returner(const struct share_maker *m, const struct page *p, si
 struct item_slice {
     struct share_maker *maker;
     const struct page *page;
-    uint64_t first_row; /* of the page */
+    uint64_t first_row; /* the number of the page's first row */
     struct catalogue *to;
     size_t part;         /* which part of the share `to` is */
-    const double *times; /* [PAGE_ROWS] as the rows have them, or NaN */
+    const double *times; /* [PAGE_ROWS] each row's own time, or NaN */
     /* These arrays are indexed by the code of an item's id in the page. */
     bool is_met[MOST_CODES];
     uint32_t places[MOST_CODES];      /* in the catalogue; SET_NONE: the id is no item */

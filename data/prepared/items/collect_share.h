@@ -27,7 +27,7 @@ struct share_maker {
     const struct layout *layout;
     const struct collection *into;
     bool collects_rests;
-    double eval_time;              /* of the first row of data.eval, or INFINITY */
+    double eval_time;              /* the time of the first row of data.eval, or INFINITY */
     const char **names;            /* [n_columns] the catalogue's columns that the rows have */
     size_t *columns, n_columns;    /* the indices of `names` in a page */
     size_t user_column;            /* the index of data.user in a page, or SIZE_MAX */

@@ -25,9 +25,9 @@ enum status earlier_rows_open(struct earlier_rows *e, struct error *err) MUST_US
 void earlier_rows_close(struct earlier_rows *e);
 
 struct positive_row {
-    struct text item; /* as catalogue_id() spells it */
-    uint64_t number;  /* in its data set */
-    double time;      /* or NaN */
+    struct text item; /* the item's id, as catalogue_id() spells it */
+    uint64_t number;  /* the row's number in its data set */
+    double time;      /* the row's time, or NaN */
     uint64_t user;    /* the row's group in the seen items; read only if e->seen is set */
     size_t part;      /* the kind of rest that gets the row, or N_RESTS if it is learnt */
 };

@@ -23,14 +23,14 @@ struct conversion {
     size_t *cells;            /* [n_columns] the catalogue's column for each, or SIZE_MAX */
     struct text *texts;       /* [n_columns] */
     struct raw_field *fields; /* [n_columns] */
-    struct raw_field *none;   /* [n_columns] all missing */
+    struct raw_field *none;   /* [n_columns] a row in which every field is missing */
     struct layout layout;
     struct page_writer writer;
     struct page page;
     struct feature_scratch *scratch;
     struct feature_keys list;
     struct buffer bytes;
-    uint32_t rows[PAGE_ROWS]; /* 0, 1, 2 ... */
+    uint32_t rows[PAGE_ROWS]; /* rows[i] is i, so that a slice can list a whole page */
     struct arena arena;
 };
 

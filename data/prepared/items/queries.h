@@ -20,7 +20,7 @@ struct row_choice {
 /* What queries are made from. Everything that this points to is borrowed. */
 struct queries_spec {
     const struct dataset *data;
-    size_t task; /* whose positive rows count, among all tasks */
+    size_t task; /* the task whose positive rows count, as an index among all tasks */
     const struct fit *fit;
     const struct catalogue *catalogue;
     const struct item_rows *items;
@@ -32,13 +32,13 @@ struct queries_spec {
 };
 
 struct query {
-    uint32_t user;           /* numbered from 0 */
+    uint32_t user;           /* the query's user, numbered from 0 */
     uint32_t n_targets;      /* including the targets that the catalogue lacks */
     size_t first, n_known;   /* the targets that the catalogue has: a range of `places`, ascending */
     size_t listed, n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
-    uint64_t group;          /* of retrieve.seen */
+    uint64_t group;          /* the query's group in the counter of retrieve.seen */
     double moment;           /* which of the group's items it has seen (histories.h) */
-    uint64_t row;            /* the number of its first row */
+    uint64_t row;            /* the number of the query's first row */
 };
 
 struct queries {

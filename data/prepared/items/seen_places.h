@@ -9,15 +9,15 @@
 /* An item of an evaluated row. */
 struct sighting {
     uint64_t group;
-    double time; /* NaN: the row has none */
+    double time; /* the row's time; NaN if it has none */
     uint32_t place;
 };
 
 /* The seen items of all groups, as places in the catalogue. A zeroed struct has none. */
 struct seen_places {
     const struct counter_histories *histories;
-    uint32_t *by_code;        /* the place of each id of the histories, or SET_NONE */
-    struct sighting *earlier; /* [n_earlier] by group and time */
+    uint32_t *by_code;        /* the catalogue place of each id of the histories, or SET_NONE */
+    struct sighting *earlier; /* [n_earlier] sorted by group and time */
     size_t n_earlier, max_earlier;
     struct key_set evaluated; /* pairs of a group and a place */
 };

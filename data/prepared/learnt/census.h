@@ -12,8 +12,8 @@
 
 /* A row is identified in two ways, both with data.time and without its labels. */
 enum identity {
-    BY_FEATURES, /* tells most rows apart */
-    BY_MAIN_IDS, /* the first two id columns; survives a backfill of the others */
+    BY_FEATURES, /* identifies a row by its features, which tells most rows apart */
+    BY_MAIN_IDS, /* identifies a row by its first two id columns; survives a backfill of the others */
     N_IDENTITIES
 };
 void census_kinds(const struct schema *s, struct fingerprint_kind out[N_IDENTITIES]);
@@ -23,7 +23,7 @@ enum { CENSUS_HASHES = 1 << 14 }; /* about so many rows of a large pass are samp
 struct census {
     uint64_t rows;
     uint64_t checksum; /* of the features and labels of all rows */
-    float rate;        /* of the sample, as in fingerprint_is_sampled() */
+    float rate;        /* the sampling rate, as in fingerprint_is_sampled() */
     /* The fingerprints of the sampled rows. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
     const uint64_t *hashes[N_IDENTITIES];
     size_t n[N_IDENTITIES];

@@ -49,10 +49,10 @@ uint64_t fingerprint_finish(uint64_t hash, double time);
 
 /* The fingerprints of the rows of a slice. */
 struct fingerprints {
-    size_t file; /* of the data set; with one_pass, its segment */
+    size_t file; /* the file's index in the data set; with one_pass, the segment's */
     /* The fingerprint of each row. 0: the row lacks a column, its time, or enough rows before it. */
     uint64_t v[PAGE_ROWS];
-    double times[PAGE_ROWS]; /* or NaN */
+    double times[PAGE_ROWS]; /* each row's time, or NaN */
 };
 
 /* Computes the fingerprints of a data set's rows. It is used by one thread, and is fastest in the order of the rows. */

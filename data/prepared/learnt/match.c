@@ -11,7 +11,7 @@
 struct matching {
     const struct learnt *record;
     const struct dataset *data;
-    struct learnt_split split; /* of the data set */
+    struct learnt_split split; /* how the present data set is split */
     struct file_place *places;
     struct file_index index;
     bool *has_other_sides; /* by split: a side table that it reads has changed */
@@ -19,7 +19,7 @@ struct matching {
     /* Is called with each entry of the record that the file relates to. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
-    uint64_t best_rank; /* among the current file's entries */
+    uint64_t best_rank; /* the best rank among the current file's entries */
     bool is_uncertain, is_strict;
     bool *is_whole; /* by file: a training has had just that file */
 };

@@ -8,8 +8,8 @@
 /* Accepted rows of one file of the data set, of which a training has learnt those that its split selects. */
 struct learnt_span {
     uint64_t file_row;   /* the data set's number of the file's first row */
-    uint64_t first, end; /* within the file */
-    uint64_t number;     /* that the training gave to the file's first row */
+    uint64_t first, end; /* the span's rows, counted within the file */
+    uint64_t number;     /* the number that the training gave to the file's first row */
     uint32_t split;
     uint16_t is_guess;   /* the training may have had any rows of the file, under other numbers */
     uint16_t is_earlier; /* the training is that of an earlier run */

@@ -34,7 +34,7 @@ struct search {
     const struct learnt_span *spans;
     size_t n_spans;
     bool *applies;        /* by split: a span has the split, and it fits these files */
-    const char **columns; /* that the splits read and the data set does not keep */
+    const char **columns; /* the columns that the splits read and the data set does not keep */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
     struct buffer marks;

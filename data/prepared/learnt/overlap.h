@@ -9,10 +9,10 @@
 enum { OVERLAP_LEAST_ROWS = 100 };
 
 struct learnt_overlap {
-    uint64_t rows;     /* that the data set had selected */
+    uint64_t rows;     /* the number of rows that the data set had selected */
     uint64_t learnt;   /* selected rows that the model has learnt */
     uint64_t doubtful; /* further training rows, most of which are learnt */
-    bool is_left_out;  /* the data set no longer selects the learnt ones */
+    bool is_left_out;  /* the data set no longer selects the learnt rows */
     bool is_uncertain; /* the model may have learnt other rows too */
 };
 

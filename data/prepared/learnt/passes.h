@@ -22,7 +22,7 @@ struct pass_overlap {
 
 /* The state of the search for the pass that was looked for last. It begins zeroed. */
 struct pass_search {
-    bool continues; /* set by the owner: the pass is of the same delivery as the last */
+    bool continues; /* set by the owner: the pass belongs to the same delivery as the previous one */
     struct pass_rows {
         struct learnt_sample *learnt;
         struct key_set own; /* the pass's distinct sampled fingerprints */

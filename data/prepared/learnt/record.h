@@ -56,18 +56,18 @@ struct learnt_file {
     uint64_t is_void; /* the file's run was cut short, or the periods were forgotten since */
     uint64_t stamp;   /* learnt_stamp() when the file was read; 0 if unknown or not needed */
     uint64_t unused;
-    uint64_t first_row, end_row; /* among the file's accepted rows */
+    uint64_t first_row, end_row; /* the learnt range, among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
     uint64_t number;
     uint32_t split;
-    uint32_t is_whole; /* the file had no other rows */
+    uint32_t is_whole; /* the file had no rows outside first_row to end_row */
 };
 
 /* What a hot start does with the rows of earlier runs. A resume must do the same. */
 struct learnt_plan {
     uint64_t skips;      /* the tasks skip the rows that they have learnt */
-    uint64_t new_tasks;  /* that the checkpoint lacks; see learnt_task_bit() */
+    uint64_t new_tasks;  /* a learnt_task_bit() for each task that the checkpoint lacks */
     uint64_t continues;  /* an unchanged model gets only new rows */
     uint64_t is_idle;    /* there are no new rows, and no step is taken */
     uint64_t is_unsplit; /* no training rows go to validation */
@@ -82,7 +82,7 @@ struct learnt_passes {
     uint64_t was_repeat; /* the pass that was looked for last was a repeat */
     struct learnt_pass {
         uint64_t pass, checksum;
-    } v[LEARNT_MOST_PASSES]; /* the newest replaces the oldest */
+    } v[LEARNT_MOST_PASSES]; /* a ring of passes, in which the newest replaces the oldest */
 };
 
 struct learnt {
@@ -103,8 +103,8 @@ struct learnt {
     /* The slots that earlier runs have learnt, and those that hold once this run has had all its rows. A record of
      * slots without tasks was not taken. */
     struct learnt_slots before, after;
-    uint64_t frozen_tasks;      /* at the run's first step */
-    struct buffer label_counts; /* of earlier runs (label_counts.h) */
+    uint64_t frozen_tasks;      /* the tasks that are frozen at the run's first step */
+    struct buffer label_counts; /* the counts of labels in earlier runs (label_counts.h) */
     /* A sketch of the positive rows that a run without times has last trained on. It recognises a log that is sorted
      * anew. */
     struct min_hashes positives;
@@ -122,7 +122,7 @@ struct learnt {
 };
 
 enum status learnt_create(struct learnt **out, struct error *err) MUST_USE;
-void learnt_destroy(struct learnt *l); /* NULL is fine */
+void learnt_destroy(struct learnt *l); /* accepts NULL */
 
 void learnt_pack(const struct learnt *l, struct buffer *out);
 /* Fills an empty record from the bytes of learnt_pack(), which it copies. ST_NOINPUT if they are damaged. */
@@ -179,9 +179,9 @@ bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_spl
 
 /* Where a file's rows are in a data set. */
 struct file_place {
-    uint64_t number;       /* of its first row */
+    uint64_t number;       /* the number of the file's first row */
     uint64_t split_number; /* the number that the validation split gives to its first row */
-    uint64_t n_rows;       /* or LEARNT_UNCOUNTED */
+    uint64_t n_rows;       /* the file's rows, or LEARNT_UNCOUNTED */
 };
 /* Gives the place of each file of the data set's source (mem_free). */
 enum status learnt_place_files(const struct dataset *d, struct file_place **out, struct error *err) MUST_USE;

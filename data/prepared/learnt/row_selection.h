@@ -12,9 +12,9 @@ struct group {
     size_t place;
     double first, last;                     /* as in struct learnt_slot */
     uint64_t *sums[N_SETS], n_rows[N_SETS]; /* by row_set; `sums` are the lists of slots.h */
-    uint64_t n_offered;                     /* with the negative rows that training drops */
-    const struct learnt_slot *slot;         /* in the record, or NULL */
-    double period;                          /* in the record, or NaN */
+    uint64_t n_offered;                     /* the rows, including the negative ones that training drops */
+    const struct learnt_slot *slot;         /* the group's slot in the record of learnt rows, or NULL */
+    double period;                          /* the group's period in the record of learnt rows, or NaN */
     struct group *file;                     /* of a chunk: the group of its file */
     bool is_fresh;                          /* the group's rows begin a new period */
     bool is_spared;                         /* the slot is not repeated for the few rows in which it differs */
@@ -36,7 +36,7 @@ struct row_selection {
     size_t n_groups, n_timed; /* the groups of files follow the timed ones */
     struct group *chunks;
     size_t n_chunks;
-    bool *is_replaced; /* by slot of a file */
+    bool *is_replaced; /* for each slot of a file, whether it is replaced */
     struct learnt_verdict *out;
     struct arena arena;
 };

@@ -121,7 +121,7 @@ enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out, 
 
 struct sampled_row {
     uint64_t fingerprint, copies;
-    double time; /* of the latest copy */
+    double time; /* the time of the row's latest copy */
 };
 
 struct sampling {
@@ -241,7 +241,7 @@ static enum status find_path(const struct dataset *d, struct fingerprint_kind ki
                              struct error *err)
 {
     const struct text_cfg *time = seen_clock(&d->spec.schema->settings->data);
-    struct source_hash key = {2, 0}; /* the version of the samples */
+    struct source_hash key = {2, 0}; /* 2 is the version of the samples */
     struct cursor *c;
     source_hash_text(&key, time ? time->text : "");
     source_hash_add(&key, &kind, sizeof kind);

@@ -10,9 +10,9 @@ enum { LEARNT_SAMPLE_MOST = 1 << 18 };
 struct learnt_sample {
     struct learnt_sample_head {
         struct fingerprint_kind kind;
-        float rate;            /* the lowest at which any rows are sampled */
+        float rate;            /* the lowest rate at which any rows are sampled */
         uint32_t is_partial;   /* only some learnt rows were sampled from, as with data.one_pass */
-        double first, last;    /* the times of all rows, or NaN */
+        double first, last;    /* the earliest and the latest time of all rows, or NaN */
         double usual_last;     /* the last time, without a few rows that lie far ahead */
         double chance;         /* the share of the rows that look like another one */
         double rows_of_passes; /* the sum of the passes' distinct rows; 0 without `origins` */

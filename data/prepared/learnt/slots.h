@@ -42,7 +42,7 @@ double sketch_distance(uint64_t a, uint64_t b);
 struct learnt_slot {
     /* The first and last time of the slot's rows. A file has 0, and a chunk the hash at which it begins, or 0. */
     double first, last;
-    double period;   /* the first time of its period; for a chunk, a serial number */
+    double period;   /* the first time of the slot's period; for a chunk, a serial number */
     double fraction; /* the share of its rows that data.valid.fraction has held out */
     uint64_t n_offered;
     /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
@@ -58,9 +58,9 @@ enum { SLOTS_FEATURES = 16 };
 /* The recorded slots, with the tasks and features that their sums cover. A zeroed struct is an empty record. */
 struct learnt_slots {
     struct buffer tasks;  /* the hashes of the tasks' names and label expressions */
-    struct buffer timed;  /* slots, ascending and disjoint */
-    struct buffer files;  /* slots, the oldest first */
-    struct buffer chunks; /* slots: those of the last run, in its order */
+    struct buffer timed;  /* the slots of time spans, ascending and disjoint */
+    struct buffer files;  /* the slots of files, the oldest first */
+    struct buffer chunks; /* the slots of the last run's chunks, in that run's order */
     uint64_t chunk_level;
     uint64_t rules; /* enum slot_rules */
     /* The hashes of the names of the features that the sums cover, and then zeros (tally_choose_features()). */

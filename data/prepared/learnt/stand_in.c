@@ -42,7 +42,7 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (!c->after.snapshots.n || data->eval_counters == EVAL_COUNTERS_SEPARATE) return ST_OK;
     TRY(names_own_files(data, ckpt, &is_own, err));
     if (!is_own) return ST_OK;
-    /* Ranks may see different files. The leader's view decides, so all need the snapshots. */
+    /* Ranks may see different files. The leader's view decides, so all ranks need the snapshots. */
     c->past.stand_in.snapshots = c->after.snapshots;
     /* A stream would not give the same rows again. */
     if (data->train.files.n && !strcmp(data->train.files.v[0], SOURCE_STREAM))

@@ -314,7 +314,7 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
 static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
 {
     r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
-    const uint64_t anchor = hash_mix(r->context) >> 11; /* a double must hold it */
+    const uint64_t anchor = hash_mix(r->context) >> 11; /* cut to 53 bits, since a double must hold it */
     if (!slots_begins_chunk(anchor, r->table.t.chunk_level)) return;
     if (!anchor || row_in_segment + 1 < ANCHOR_ROWS) return;
     r->n_anchors_left--;
@@ -331,7 +331,7 @@ static void add_row(struct reader *r, const struct page_slice *all, size_t i)
     const struct tally_entry e = {next_place(t, time, r->file, &r->last_place),    r->kinds[i], at, at, r->anchor, 1,
                                   !filter_drops(&r->dropper, all->page, i, number)};
     if (e.kind == TALLY_LISTED && is_gap(t, e.place)) return;
-    /* If all features are joined, only its position tells such a row from others. */
+    /* If all features are joined, only its position tells a row without a time from others. */
     if (!r->n_features && !isfinite(time)) r->hashes[i] = number - r->first_row;
     r->hashes[i] = fingerprint_finish(r->hashes[i] + 1, time);
     r->entries[i] = table_add(&r->table, &e);
@@ -490,7 +490,7 @@ static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
-    struct source_hash key = {3, t->ignored_tasks}; /* the version of the results */
+    struct source_hash key = {3, t->ignored_tasks}; /* 3 is the version of the results */
     source_hash_add(&key, t->record->features, sizeof t->record->features);
     source_hash_add(&key, &t->chunk_level, sizeof t->chunk_level);
     source_hash_text(&key, time ? time->text : "");
@@ -509,7 +509,7 @@ static enum status parse_pages(struct reading *all, struct parser *parser, struc
         if (!s.page) return ST_OK;
         s.n = s.page->n_rows;
         TRY(add_page(r, &s, err));
-        pthread_mutex_lock(&all->lock); /* other ranks see that this one is at work */
+        pthread_mutex_lock(&all->lock); /* shows other ranks that this one is at work */
         if (spec->progress) spec->progress(spec->arg, ++all->n_pages, 0, 0, "reading");
         pthread_mutex_unlock(&all->lock);
     }

@@ -21,27 +21,27 @@ enum {
 struct tally_entry {
     uint64_t place, kind;
     double first, last; /* times; in a chunk, the number of the row at which the entry begins */
-    uint64_t anchor;    /* the hash at which a chunk begins there, or 0 */
+    uint64_t anchor;    /* the content hash that starts a chunk at this entry's first row, or 0 */
     uint64_t n_all;
-    uint64_t n_rows; /* without the negative ones that training drops */
-    uint64_t sums[]; /* the lists of slots.h */
+    uint64_t n_rows; /* the entry's rows, without the negative ones that training drops */
+    uint64_t sums[]; /* the lists of sums that slots.h describes */
 };
 
 /* The sums of the training data's rows, by place. The caller sets the first members, which are borrowed, and zeroes
  * the others. */
 struct tally {
-    const struct learnt_slots *record; /* with the data set's tasks */
+    const struct learnt_slots *record; /* what the model has learnt, with the data set's tasks */
     const uint64_t *listed;            /* NULL, or a bit for each accepted row: whether it is TALLY_LISTED */
     /* NULL, or a flag for each file. The rows of files without the flag are selected exactly if they are listed. */
     const bool *whole_files;
-    uint64_t ignored_tasks; /* count as unlabelled; see learnt_task_bit() */
+    uint64_t ignored_tasks; /* a learnt_task_bit() for each task that counts as unlabelled */
     /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
     bool lacks_learnt_files; /* some learnt files are unchanged, and stay unread */
 
     uint64_t chunk_level; /* from tally_chunk_level() */
 
-    struct buffer entries; /* by place, and then by time */
+    struct buffer entries; /* tally_entry records, sorted by place and then by time */
     unsigned level;        /* of the grid of time (slots_cell()) */
     /* NULL, or by segment: the places of its rows, if this worker has read it and all are offered. */
     struct buffer *places;

@@ -15,7 +15,7 @@ struct search {
     const struct input_file *inputs;
     const struct learnt_file *files;
     struct key_set keys;
-    size_t *first; /* by key: the first file that has it */
+    size_t *first; /* for each key, the first file that has it */
 };
 
 static enum status find_first(struct search *s, uint64_t key, size_t file, size_t *out, struct error *err)

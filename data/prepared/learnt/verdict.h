@@ -29,7 +29,7 @@ struct learnt_verdict {
     uint64_t n_corrected; /* about so many changed labels are among the skipped rows */
     uint64_t n_unlisted;  /* skipped rows that only their sums show to be learnt */
     bool has_news;        /* some offered row or label is new, if only for validation */
-    uint64_t hash;        /* of `skipped` */
+    uint64_t hash;        /* a hash of `skipped` */
     /* By task: the labels of the training rows that are not skipped, and those above 0. */
     uint64_t n_labelled[MOST_MASKED_TASKS], n_positive[MOST_MASKED_TASKS];
 };

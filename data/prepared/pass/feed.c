@@ -40,7 +40,7 @@ struct step_shapes feed_shapes(const struct dataset *d, size_t batch_size, size_
     return (struct step_shapes){.now = {.batch_size = batch_size, .lanes = n_lanes, .window_rows = window}};
 }
 
-enum { LEAST_STEPS = 3 }; /* of a pass, if the windows of the lanes have room for them */
+enum { LEAST_STEPS = 3 }; /* the fewest steps of a pass, if the lanes' windows have room for them */
 
 struct in_order {
     struct feed feed;

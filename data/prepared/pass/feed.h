@@ -12,7 +12,7 @@
 
 /* Consecutive rows of a pass. */
 struct pass_part {
-    uint64_t position;     /* of its first row in the pass */
+    uint64_t position;     /* the position of the part's first row in the pass */
     struct buffer slices;  /* the rows, as slice_pack() appends them */
     struct buffer records; /* with feed.store, the addresses of the rows' records instead */
 };
@@ -49,7 +49,7 @@ struct feed_spec {
     const struct dataset *d;
     uint64_t seed;
     struct step_shapes shapes; /* a pass is planned in the shape of its first step */
-    bool is_quiet;             /* another feed of these rows reports the bad ones */
+    bool is_quiet;             /* bad rows are not reported, since another feed of the same rows does that */
     bool has_all;              /* with data.one_pass: also give the rows that are not selected */
 };
 

@@ -19,10 +19,10 @@
 #include "data/prepared/rows/parser.h"
 
 enum {
-    FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
+    FIRST_PASS_ROWS = 1 << 17, /* the size of the first pass; later ones double, so training starts soon */
     TURNS_AHEAD = 32,          /* ranges of one worker that an object store prefetches */
     EXPECTED_BYTES = 2 << 20,  /* bytes that are prefetched of each range */
-    WAITING_THREADS = 8,       /* for Parquet objects, whose columns cannot be fetched ahead */
+    WAITING_THREADS = 8,       /* threads for Parquet objects, whose columns cannot be prefetched */
     MOST_PER_SELECTED = 8,     /* accepted rows that are read for each row that a pass wants */
     LEAST_OPEN = 16            /* large ranges that a shuffled pass mixes, if there are so many */
 };
@@ -30,7 +30,7 @@ enum {
 /* What a pass takes from one range. */
 struct share {
     uint64_t turn, skip, quota; /* accepted rows */
-    struct parser *parser;      /* at the worker that reads the range */
+    struct parser *parser;      /* set only at the worker that reads the range */
     struct buffer report;
     /* The outcome, which all workers learn. */
     struct share_outcome {
@@ -46,7 +46,7 @@ struct one_pass {
     const struct team *team;
     bool shuffle;
     uint32_t *order;           /* [n_ranges] the range of each turn */
-    struct pass_position next; /* of the pass that is read next */
+    struct pass_position next; /* the position of the pass that is read next */
     struct share *shares;      /* [n_shares] of the next pass, the open ranges first */
     struct pass_part *parts;   /* [n_shares]; empty where another worker reads */
     size_t n_shares, max_shares, max_parts;
@@ -54,7 +54,7 @@ struct one_pass {
     struct parse_report total;
     size_t n_logged; /* bad rows that have been logged */
     struct buffer message;
-    pthread_mutex_t lock; /* guards the next two */
+    pthread_mutex_t lock; /* guards the next two members */
     uint64_t n_parsed;
     uint64_t expected; /* the first turn whose range has not been prefetched */
 };
@@ -209,7 +209,7 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n, s
         if (to && slice.n) TRY(add_rows(to, &slice, err));
         o->n_accepted += page->n_rows;
         o->n_selected += slice.n;
-        pthread_mutex_lock(&f->lock); /* other ranks see that this one is at work */
+        pthread_mutex_lock(&f->lock); /* shows other ranks that this one is at work */
         if (spec->progress) spec->progress(spec->arg, ++f->n_parsed, 0, 0, "reading");
         pthread_mutex_unlock(&f->lock);
     }
@@ -233,7 +233,7 @@ static enum status read_share(void *arg, size_t thread, size_t i, struct error *
         expect_turns(f, s->turn);
         TRY(inputs_parse(f->in, f->parsers, f->order[s->turn], &s->parser, err));
         if (f->feed.store) parser_skip_dictionaries(s->parser);
-        if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, err)); /* after a resume */
+        if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, err)); /* skips the rows from before a resume */
     }
     struct selecting to = {.part = &f->parts[i]};
     if (f->feed.store) to.store = store_writer_at(f->feed.store, thread, 0);
@@ -410,7 +410,7 @@ static enum status fill(struct one_pass *f, struct error *err)
     f->total.bad = d->limit;
     f->total.bad.n_good = from->n_good;
     f->total.bad.n_bad = from->n_bad;
-    f->total.has_side_rows = true; /* their bad rows were counted with the sample */
+    f->total.has_side_rows = true; /* the side tables' bad rows were counted with the sample */
     return ST_OK;
 }
 

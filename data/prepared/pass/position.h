@@ -10,11 +10,11 @@ enum { PASS_MOST_OPEN = 64 };
 /* The position of data.one_pass in its source. Ranges are named by their turn: their index in the order in which
  * they are read. */
 struct pass_position {
-    uint64_t rows; /* trained on so far */
+    uint64_t rows; /* the rows trained on so far */
     /* The sample by which passes are planned. It is stored so that a later release, whose
      * sample may differ, continues with the same passes. */
     uint64_t sample_bytes, sample_rows, sample_selected;
-    /* The rest describes the start of the pass that is being trained on. */
+    /* The members from here on describe the start of the pass that is being trained on. */
     uint64_t pass, first_step, rows_before;
     uint64_t n_good, n_bad; /* rows that were parsed before this pass */
     uint64_t next;          /* the first range that has not been begun */

@@ -20,7 +20,7 @@ enum {
     SAMPLE_ROWS = 1 << 17,
     N_STRETCHES = 64,
     EXPECTED_BYTES = 1 << 20, /* bytes that are prefetched of each range */
-    MOST_ROUNDS = 4,          /* unless no row has been selected yet */
+    MOST_ROUNDS = 4,          /* of sampling; more follow only if no row has been selected yet */
     PARSED_PER_ROW = 8        /* the most rows parsed for each row that is wanted */
 };
 
@@ -38,7 +38,7 @@ struct sampled_segment {
 struct sample_job {
     struct dataset *d;
     struct parsers *parsers;
-    uint64_t quota;                /* selected rows of each range */
+    uint64_t quota;                /* the selected rows that are wanted from each range */
     bool exhaustive;               /* nothing was found so far, so ranges are read to their end */
     size_t ranges[N_STRETCHES], n; /* this worker's ranges in this round */
     struct buffer results[N_STRETCHES];

@@ -36,12 +36,12 @@ const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 /* The items that negatives are drawn from (data/prepared/items/item_rows.h). */
 struct pool_source {
     const struct store *store; /* a row for each place in the catalogue */
-    const bool *features;      /* [n_features] that have values there */
+    const bool *features;      /* [n_features] whether `store` has values of the feature */
     size_t id;                 /* the id feature that names an item */
     struct key_set keys;       /* the items' keys in feature `id` */
     uint32_t *places;          /* the place of each key's item */
-    float *log_q, *trend;      /* by place: log(M q), and the trend of struct batch_pool */
-    float *log_count;          /* by place; NULL without retrieve.popularity */
+    float *log_q, *trend;      /* for each catalogue place: log(M q), and the trend of struct batch_pool */
+    float *log_count;          /* for each catalogue place; NULL without retrieve.popularity */
 };
 
 /* The place of the item with this key, or SET_NONE. */
@@ -60,7 +60,7 @@ struct batch_rows {
     const size_t *exchanged;
     size_t n_exchanged;
     const uint32_t *donor;
-    const bool *only; /* [n_features] or NULL; any other id feature gets no keys */
+    const bool *only; /* [n_features] the only id features that get keys; NULL: all */
     /* The batch is for training, so its rows get samples of the lists without times. These follow from the seed, the
      * step and the row's number. */
     bool trains;

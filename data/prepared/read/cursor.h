@@ -13,7 +13,7 @@ struct cursor {
     struct segment_reader reader;
     size_t segment, index; /* the open segment and its loaded page; SIZE_MAX: none */
     struct page page;
-    uint64_t first_row, first_skipped; /* of the page, in the data set */
+    uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, in the data set */
     struct filter filter;
     struct page_slice selected; /* the page's selected rows; its page is NULL until the filter has run */
     /* The row at which the last walk began, and how many selected rows lie between that row and

@@ -13,8 +13,8 @@
 #include "common/base/mem.h"
 
 struct distinct {
-    uint64_t *cells; /* [n] the sequence */
-    uint32_t *index; /* [n] of each cell's key among the sorted distinct keys */
+    uint64_t *cells; /* [n] the sequence of keys, with repeats */
+    uint32_t *index; /* [n] the index of each cell's key among the sorted distinct keys */
     uint32_t *nth;   /* [n] how many earlier cells have the same key */
     /* The members from here on are scratch memory. */
     uint32_t *slots, *firsts, *of_first;

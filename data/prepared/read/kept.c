@@ -112,7 +112,7 @@ enum status kept_skipped_text(struct kept_reader *r, const char *column, size_t 
 struct row_values {
     struct cursor *cursor;
     struct row_expr expr;
-    uint64_t first_row; /* of the page that expr has; UINT64_MAX: none */
+    uint64_t first_row; /* the first row of the page that `expr` has; UINT64_MAX: no page */
 };
 
 enum status row_values_open(const struct dataset *d, const struct text_cfg *expr, const char *what,

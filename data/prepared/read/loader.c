@@ -14,7 +14,7 @@ enum { FEW_BLOCKS = 2 };
 /* The rows that a load takes from one piece of the sequence. */
 struct piece {
     struct range positions;
-    size_t first_row; /* in the store */
+    size_t first_row; /* where the piece's rows begin in the store */
 };
 
 struct loader {

@@ -41,14 +41,14 @@ struct resolver {
 
 struct row_value {
     double value;
-    uint64_t labelled; /* a bit for each of the first tasks, if it has a label */
+    uint64_t labelled; /* a bit for each of the first tasks, set if the row has its label */
 };
 enum { MARKED_TASKS = 64 };
 
 struct collection {
     struct text_cfg text;
     uint64_t one_in;      /* takes one row in so many; 0: each value that differs from the one before */
-    struct buffer values; /* of struct row_value */
+    struct buffer values; /* an array of struct row_value */
 };
 
 struct segment_values {

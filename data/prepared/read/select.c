@@ -102,7 +102,7 @@ static enum status add_counts(void *arg, size_t from, struct text bytes, UNUSED 
     struct selection *s = arg;
     struct unpacker u = {bytes.s, bytes.n, false};
     take_warning(s, &u);
-    if (from == 0) return ST_OK; /* the leader's own counts are there already */
+    if (from == 0) return ST_OK; /* the total already has the leader's own counts */
     for (size_t b = 0; b <= s->d->n_blocks; b++) s->d->before[b] += unpack_u64(&u);
     const uint16_t *positives = unpack(&u, n_positives(s->d), sizeof *positives);
     for (size_t i = 0; positives && i < n_positives(s->d); i++) s->d->positives[i] += positives[i];

@@ -8,7 +8,7 @@ enum { WORD_ROWS = 32 };
 
 struct selected_rows {
     struct source_hash filter;
-    bool drops_negatives; /* a reader may turn this off in an open filter */
+    bool drops_negatives; /* negative rows are dropped; a reader may turn this off in an open filter */
     uint64_t n_rows;
     _Atomic uint64_t words[];
 };

@@ -41,9 +41,9 @@ struct store_writer {
     size_t next; /* the index of the next row to add */
     struct field *fields;
     size_t n_fields, max_fields;
-    uint64_t *keys;      /* of bucketized numbers */
-    uint32_t *words;     /* of levels and dense columns */
-    uint32_t *by_column; /* of one vector, before they become its `words` */
+    uint64_t *keys;      /* the keys of bucketized numbers */
+    uint32_t *words;     /* the record words of levels and dense columns */
+    uint32_t *by_column; /* the numbers of one vector, before they become its `words` */
     size_t max_keys, max_words, max_by_column;
     struct cached *cache; /* [1 << CACHE_BITS], once there was a page in a writer */
 };
@@ -432,7 +432,7 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
 
 struct tile {
     const struct page *page;
-    const uint32_t *rows; /* [n] of the page */
+    const uint32_t *rows; /* [n] the tile's rows, as indices into the page */
     uint32_t *const *records;
     size_t n;
 };

@@ -22,16 +22,16 @@ enum { KEY_WORDS = 2 };
 struct record {
     const struct schema *schema;
     const struct fit *fit;
-    /* The first word of each kind. A kind without words has that of the next. */
+    /* The word at which each part of a record begins. A part without words begins where the next does. */
     size_t levels, dense, labels, weights, durations, group, row, factor, bounds, lists;
-    float negative_weight;      /* the factor of negative rows; with 1 no record has one */
-    size_t *id_word;            /* [n_ids] of the feature's key, or of its list's bound */
-    uint64_t **bucket_keys;     /* [n_ids] of each bucket, and last of a missing number */
+    float negative_weight;      /* the weight factor of negative rows; if it is 1, no record stores a factor */
+    size_t *id_word;            /* [n_ids] the word that has the feature's key, or its list's bound */
+    uint64_t **bucket_keys;     /* [n_ids] the key of each bucket, and last that of a missing number */
     struct key_set *level_keys; /* [O] */
     /* [n_ids] The histories of a list without times, whose record has only a struct list_reference; NULL for other
      * features. */
     const struct counter_histories **histories;
-    const struct label_mask *masks; /* NULL, or those of the training data */
+    const struct label_mask *masks; /* the training data's label masks, or NULL */
     struct arena arena;
 };
 
@@ -61,7 +61,7 @@ struct store {
     size_t max_rows;
     struct store_writer *writers;
     size_t n_writers;
-    /* Records are cut from blocks, which are kept for the next rows. */
+    /* Guards the blocks from which records are cut. The blocks are kept for the next rows. */
     pthread_mutex_t lock;
     struct store_block *blocks;
     size_t n_blocks, max_blocks, block, used_words; /* the block that is being cut */

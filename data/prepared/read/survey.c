@@ -21,7 +21,7 @@ struct survey_job {
     struct survey_thread *threads;
     pthread_mutex_t lock;
     struct phase phase;
-    size_t n_done; /* of this worker's segments */
+    size_t n_done; /* how many of this worker's segments are done */
 };
 
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key, const char *kind,

@@ -5,7 +5,7 @@
 #include "data/prepared/dataset.h"
 
 struct row_times {
-    double first, last; /* INFINITY and -INFINITY if no row has a time */
+    double first, last; /* the rows' range of times; INFINITY and -INFINITY if none has one */
 };
 
 /* Collective. Finds the first and the last time of the selected rows. */

@@ -25,7 +25,7 @@ struct catalogue {
     size_t n_columns;
     struct text_set ids, texts;
     struct item *items;
-    double *times; /* [ids.n] of the rows that the cells come from */
+    double *times; /* [ids.n] the time of the row that each item's cells come from */
     /* [ids.n, n_columns] Each cell's index in `texts`, or TEXT_MISSING. An item's first cell is missing unless the
      * files spell the id in another way. */
     uint32_t *cells;
@@ -33,8 +33,8 @@ struct catalogue {
     struct latest_rows latest;
     struct key_set erased;
     struct catalogue *unlisted;       /* removed items, with ids as the only column, the oldest first; or NULL */
-    struct catalogue *rests[N_RESTS]; /* both or none */
-    double eval_time;                 /* INFINITY: there is no data.eval */
+    struct catalogue *rests[N_RESTS]; /* either both are set, or both are NULL */
+    double eval_time;                 /* the time of data.eval's first row; INFINITY without data.eval */
 };
 
 enum status catalogue_create(const char *const *columns, size_t n, struct catalogue **out, struct error *err)

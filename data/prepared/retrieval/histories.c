@@ -357,7 +357,7 @@ enum status histories_expire(struct counter_histories *c, struct histories_expir
         has_new_rows |= c->v[i].step == 0;
         stamp(&c->v[i].step, steps.now, &oldest);
     }
-    /* Any other list loses its old ids through `last`. */
+    /* Only seen items expire here. Any other list loses its old ids through `last`. */
     if (counter_is_seen_items(c->cfg)) {
         idle.id_leaves = id_is_idle;
         for (size_t i = 0; i < c->ids.n; i++) stamp(&c->id_steps[i], steps.now, &oldest);
@@ -477,7 +477,7 @@ struct merging {
     struct unpacker bytes;
     uint64_t turn, n_ids;
     bool is_released, has_steps;
-    uint32_t *codes; /* [n_ids] in `to` */
+    uint32_t *codes; /* [n_ids] the code that each id has in `to` */
 };
 
 /* Gives `tested` and then the group's n moments, or NULL if it has none. */

@@ -33,8 +33,8 @@
 #define MOMENT_UNUSED ((double)INFINITY) /* training has not selected the row, but data.eval may */
 
 struct group_history {
-    uint32_t *codes; /* [n] of its ids, the oldest first */
-    double *moments; /* [n] of seen items; NULL if all are MOMENT_LEARNT */
+    uint32_t *codes; /* [n] the codes of the group's ids, the oldest first */
+    double *moments; /* [n] the moments of seen items; NULL if all are MOMENT_LEARNT */
     double tested;   /* the earliest moment of the group's rows in data.eval, or INFINITY */
     uint32_t n, capacity;
     uint64_t turn; /* of the histories_merge() that has last changed the group */
@@ -44,9 +44,9 @@ struct group_history {
 /* The histories of all groups of one counter. */
 struct counter_histories {
     const struct counter_cfg *cfg;
-    uint64_t earlier_definition; /* of the counter that it continues in a hot start, or 0 */
+    uint64_t earlier_definition; /* the definition of the counter that a hot start continues, or 0 */
     bool is_restarted;           /* histories_merge() skips this counter, while a hot start merges the earlier ones */
-    struct text_set ids;         /* by code */
+    struct text_set ids;         /* the ids, indexed by their codes */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
         uint64_t hash, number;
@@ -54,7 +54,7 @@ struct counter_histories {
     uint64_t *id_steps; /* [ids.n] like the step of a group */
     struct key_set groups;
     struct group_history *v; /* [groups.n] */
-    uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
+    uint64_t *parts;         /* [groups.n, cfg->of.n] the parts of the groups' keys (counters/key.h) */
     size_t max_keys, max_id_steps, max_groups, max_parts;
     /* An index of the long lists of seen items: each pair of a group and a code, and its place in the list. */
     struct key_set pairs;
@@ -70,7 +70,7 @@ struct counter_histories {
 struct histories {
     struct counter_histories *v; /* [n] in the order of data.counters */
     size_t n;
-    const struct counter_cfg *longest_list; /* seen_longest_list() */
+    const struct counter_cfg *longest_list; /* the result of seen_longest_list() */
 };
 
 /* Makes empty histories for each counter of counter_has_histories(). The settings are borrowed. Close them also

@@ -12,7 +12,8 @@
 #define WHAT "the users of the latest rows"
 
 enum {
-    /* A crawler has more items than this, and so many times those of an ordinary user. */
+    /* A user counts as a crawler with more than CRAWLER_ITEMS items, and CRAWLER_FACTOR times those of an ordinary
+     * user. */
     CRAWLER_ITEMS = 50,
     CRAWLER_FACTOR = 4
 };

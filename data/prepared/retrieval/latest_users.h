@@ -18,10 +18,10 @@
 enum { LATEST_USER_ENTRIES = 1 << 17 };
 
 struct user_entry {
-    double time;    /* -INFINITY: the rows have none */
-    uint64_t user;  /* hash_id() of the id */
-    uint32_t place; /* of the item in the catalogue */
-    uint32_t rows;  /* at least 1 */
+    double time;    /* the rows' time; -INFINITY if they have none */
+    uint64_t user;  /* hash_id() of the user's id */
+    uint32_t place; /* the item's place in the catalogue */
+    uint32_t rows;  /* the rows that the entry stands for; at least 1 */
 };
 
 /* The latest positive rows, by user. A zeroed struct is empty. It is a part of struct latest_rows, which frees it. */

@@ -9,8 +9,8 @@
 struct others {
     const struct counter_histories *histories;
     const struct feature_cfg *feature;
-    /* A training row gets a sample of its group's history that lacks its own value. Any other row
-     * gets all of it. */
+    /* Whether a row gets a sample of its group's history that lacks its own value, as a training row does. Any other
+     * row gets the whole history. */
     bool samples;
 };
 

@@ -21,13 +21,13 @@ enum {
     FORECAST_ROWS = 16384,   /* the newest rows, by which a list of popular items is judged */
     /* A forecast of a list does not know so many rows just before, which are often those of the same visit. */
     FORECAST_LAG = 64,
-    FEWEST_JUDGES = 100, /* rows that trends are judged by */
+    FEWEST_JUDGES = 100, /* the fewest rows by which trends are judged */
     FEWEST_TICKS = 4096  /* distinct times of a clock that gives no dates */
 };
 
 /* Each row adds this weight, so that old rows still order the items that have no newer ones. */
 static const double LEAST_WEIGHT = 1e-6;
-static const double JUDGED_SHARE = 0.1;  /* of the latest rows */
+static const double JUDGED_SHARE = 0.1;  /* the share of the rows, the latest, by which trends are judged */
 static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
 /* The least gain in log-likelihood for which trends are used, in nats for each row. A smaller one would only add
  * noise to the biases. */

@@ -14,7 +14,7 @@
 #include "data/prepared/rows/erased_rows.h"
 #include "data/prepared/rows/unix_times.h"
 
-enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* of rows and skipped rows, and the missing one */
+enum { MOST_TEXTS = 2 * PAGE_ROWS + 1 }; /* a column's texts: of rows, of bad rows, and the missing one */
 
 /* ---- expressions ---- */
 

@@ -16,16 +16,16 @@ enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 512 };
 struct row_expr {
     const char *what; /* names the expression in errors */
     const struct values_cfg *values;
-    struct expr *expr; /* NULL: not given */
+    struct expr *expr; /* the compiled expression; NULL if none is given */
     bool is_column, is_time;
     size_t n;
-    size_t *columns;      /* [n] of the page */
-    struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] by code */
+    size_t *columns;      /* [n] the page's column for each input of the expression */
+    struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] each input's values, by dictionary code */
     struct value *inputs; /* [n] */
-    int8_t *truth;        /* by code, if there is one column: 1, -1, or 0 for unknown */
+    int8_t *truth;        /* with one column, the result for each code: 1, -1, or 0 for unknown */
     const struct page *page;
     struct unix_times *unix_times; /* or NULL */
-    const double *results;         /* by code; NULL unless the page has only Unix times */
+    const double *results;         /* the result for each code; NULL unless the page has only Unix times */
     /* `results` and `parsed` are made when a row of the page first needs them. */
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
@@ -62,7 +62,7 @@ const char *row_expr_warning(struct row_expr *e);
 struct filter {
     struct row_expr where, valid, by;
     struct row_expr time; /* for overrides.times; it is opened with the first page */
-    double fraction;      /* of the rows that go to validation by chance */
+    double fraction;      /* the share of the rows that go to validation by chance */
     struct rng rng;
     bool wants_valid;
     const struct negatives_cfg *negatives; /* NULL: all negative rows are kept */

@@ -20,7 +20,7 @@ enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 8 };
 struct choice {
     struct raw_columns columns;
     bool is_followed;
-    struct kept_column *v; /* may repeat a name */
+    struct kept_column *v; /* the columns chosen so far; a name may repeat */
     size_t n, capacity;
     struct arena names;
 };

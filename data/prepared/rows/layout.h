@@ -43,7 +43,7 @@ struct layout {
 struct keep_request {
     const char *const *names;
     size_t n;
-    const char *option; /* who asks for them: "--keep" */
+    const char *option; /* the option that asks for the columns, such as "--keep" */
     size_t n_shown;     /* so many of the first names are also kept as written */
 };
 

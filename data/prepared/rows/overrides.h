@@ -21,7 +21,7 @@ struct row_overrides {
      * (data.valid.fraction). */
     struct split_start {
         uint64_t row, number;
-    } * starts; /* [n_starts] by ascending rows */
+    } * starts; /* [n_starts] sorted by row */
     size_t n_starts;
     /* The periods whose rows data.one_pass excludes, in place of `excluded`. Rows without a time are excluded by
      * their range. */

@@ -22,7 +22,7 @@ struct column {
         const uint32_t *words; /* list lengths; for texts, where each ends */
     };
     const void *codes;
-    size_t code_bytes; /* 0: cell i has value i */
+    size_t code_bytes; /* bytes of a cell's dictionary code; 0: cell i has value i */
     size_t stride;     /* value i is at i * stride; it is 1 unless the page is in a writer */
     const char *texts;
 };

@@ -32,7 +32,7 @@ struct parsers {
     const struct source_cfg *source;
     const char **names; /* [n_names] the raw columns that are read */
     const struct list_cfg **missing;
-    bool *absent; /* [n_names] only training needs the column, and these files lack it */
+    bool *absent; /* [n_names] only training needs the column, and the source's files lack it */
     size_t n_names;
     size_t *kept_field; /* [n_kept] index into names */
     struct raw *raw;

@@ -10,13 +10,13 @@
 struct run {
     /* A feature that fits into no run is a RUN_OTHER by itself. */
     enum { RUN_KEYS, RUN_NUMBERS, RUN_OTHER } kind;
-    size_t first, n; /* features */
+    size_t first, n; /* the run's first feature, and its number of features */
     size_t at;       /* the `at` of the first feature's plan (schema_plan.h) */
     uint32_t columns[PLAIN_ROW_COLUMNS];
 };
 
 struct runs {
-    struct run *v; /* all features, in their order */
+    struct run *v; /* the runs, which cover all features in their order */
     size_t n;
     size_t *other_columns; /* the columns that are read outside of RUN_KEYS and RUN_NUMBERS */
     size_t n_other_columns;

@@ -25,12 +25,12 @@ struct dealer {
     const struct team *team;
     bool shuffle;
     size_t lane_rows;
-    uint32_t *workers;       /* [n_lanes] who has each lane */
+    uint32_t *workers;       /* [n_lanes] the worker that has each lane */
     struct buffer *messages; /* [workers] */
     struct buffer received;
     struct buffer *held; /* [max_held] the buffers of the last pass's parts */
     size_t max_held;
-    struct dealt_slice *slices; /* this worker's, in `received` or `held` */
+    struct dealt_slice *slices; /* this worker's slices, which point into `received` or `held` */
     size_t n_slices, max_slices;
     size_t n_threads;
     struct page *pages;  /* [n_threads] */

@@ -16,7 +16,7 @@ enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
     uint64_t kind; /* a bit for each task of whose rarer label the block has a large excess */
-    uint64_t turn; /* its place in the group */
+    uint64_t turn; /* the block's place in its group */
     uint32_t block;
     uint16_t log2_parts;
 };

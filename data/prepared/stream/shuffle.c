@@ -10,7 +10,7 @@ enum { MOST_TRIES = 16 };
 
 struct lists {
     size_t n;
-    uint32_t *starts; /* [n + 1] among the rows */
+    uint32_t *starts; /* [n + 1] where each list begins among the rows */
     uint64_t *groups; /* [n] */
     uint32_t *order;  /* [n] */
 };

@@ -12,7 +12,7 @@
 /* Rows of a store, in the order in which they were read. */
 struct shuffle_rows {
     const struct store *store;
-    const uint32_t *indexes; /* [n], or NULL for the n rows from `first` on */
+    const uint32_t *indexes; /* [n] the rows to shuffle; NULL: the n rows from `first` on */
     size_t first, n;
 };
 

@@ -14,7 +14,7 @@ struct stream {
     struct record record;
     struct windows *windows; /* either this or `passes` gives the rows */
     struct passes *passes;
-    uint64_t first_step; /* the steps of spec and of all below count from here */
+    uint64_t first_step; /* the step from which `spec` and the members below count steps */
     uint64_t step;
     struct ahead *ahead;
 };

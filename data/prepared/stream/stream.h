@@ -19,7 +19,7 @@ struct stream_spec {
     uint64_t seed;
     /* This worker's lanes, which may be none. In a team they must be those of lane_table. */
     size_t n_lanes, lane_first, lane_end;
-    size_t batch_size; /* of all lanes */
+    size_t batch_size; /* the rows of all lanes together */
     uint64_t start_step, end_step;
     /* The batch settings of a run that had other ones before start_step. If it lists no earlier ones, only its
      * sweeps count. */
@@ -28,7 +28,7 @@ struct stream_spec {
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
-    const struct item_rows *items; /* of a retrieval task, whose batches have a pool; or NULL */
+    const struct item_rows *items; /* the items of a retrieval task, whose batches have a pool; or NULL */
     struct threads *threads;       /* the caller's, which build the batches; NULL: it builds them alone */
     struct lane_table lane_table;  /* read while the stream opens, and only in a team */
 };

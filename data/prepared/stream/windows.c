@@ -24,8 +24,8 @@ struct window {
     struct epoch_part part;
     uint64_t number; /* of the window, within its part of the epoch */
     uint64_t first_step, end_step;
-    struct range *positions; /* [n_lanes] in the sequence */
-    size_t *first;           /* [n_lanes + 1] of each lane, in the store and in the order */
+    struct range *positions; /* [n_lanes] each lane's positions in the sequence of rows */
+    size_t *first;           /* [n_lanes + 1] each lane's first row, in the store and in the order */
     struct store *store;     /* NULL if all rows are in one store */
     uint32_t *order;
 };
@@ -35,7 +35,7 @@ struct windows {
     const struct stream_spec *spec;
     size_t lane_rows, n_lanes, n_threads;
     struct window window[2];
-    const struct window *in_use; /* belongs to the caller; NULL before its first batch */
+    const struct window *in_use; /* the window that the caller reads; NULL before its first batch */
     /* The members from `loader` to `indexes` belong to the reading thread. */
     struct loader *loader;
     struct mixer mixer;
@@ -44,9 +44,9 @@ struct windows {
     struct store *all;   /* every selected row in file order, or NULL */
     uint32_t *indexes;   /* the indexes of a window's rows in `all` */
     struct background reader;
-    pthread_mutex_t lock; /* guards the rest */
+    pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
-    uint64_t n_read, n_done; /* windows; at most two are read and not done */
+    uint64_t n_read, n_done; /* count windows; at most two are read and not done */
     bool stop;
     enum status status;
     struct error err;

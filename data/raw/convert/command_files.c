@@ -23,7 +23,7 @@ enum { AS_PATH = 'f', ON_PATH = 'p' };
 
 struct named_file {
     char kind, word[PATH_MAX];
-    uint64_t stamp; /* the hash of its inode, size and times */
+    uint64_t stamp; /* a hash of the file's inode, size and times */
     uint64_t contents;
 };
 

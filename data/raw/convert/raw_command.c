@@ -34,9 +34,9 @@ static bool is_stopping(void)
 struct command_run {
     const struct raw_command *c;
     pid_t pid;
-    bool group;   /* it has its own process group, so its children can be ended too */
-    int out;      /* read end of its standard output */
-    FILE *errors; /* a temporary file with its standard error */
+    bool group;   /* the command has its own process group, so its children can be ended too */
+    int out;      /* the read end of the command's standard output */
+    FILE *errors; /* a temporary file with the command's standard error */
 };
 
 static enum status stopped(const struct command_run *r, struct error *err)

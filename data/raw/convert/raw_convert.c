@@ -43,10 +43,10 @@ enum input_kind { PLAIN_TEXT, FROM_COMMAND, PARQUET, FROM_STDIN, FROM_ITEMS };
 struct conversion {
     struct conversion *next;
     struct source_hash key;    /* identifies the input within this process */
-    struct source_guard guard; /* the input before its cache key was computed */
+    struct source_guard guard; /* the input's state before its cache key was computed */
     struct raw_converted text;
     char path[PATH_MAX + 64];
-    uint64_t file; /* the hash of its name */
+    uint64_t file; /* the hash of the input's name */
     int scratch;   /* the descriptor of a temporary file, or -1 */
 };
 
@@ -129,7 +129,7 @@ enum status raw_convert_check(const struct raw_form *form, const char *file, str
     TRY(is_parquet(form->rows, file, &parquet, err));
     if (parquet == form->parquet || is_empty(file)) return ST_OK;
     struct source_guard state;
-    if (form->parquet) TRY(source_guard_take(file, &state, err)); /* it may be gone */
+    if (form->parquet) TRY(source_guard_take(file, &state, err)); /* the file may be gone */
     return error_set(err, ST_DATA, "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
                      form->parquet ? "not a Parquet" : "a Parquet", form->first, form->parquet ? "is" : "is not");
 }

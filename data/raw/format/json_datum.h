@@ -7,7 +7,7 @@
 
 struct json_reading {
     const struct values_cfg *values;
-    struct arena *arena; /* holds the results, and remembers a failure */
+    struct arena *arena; /* holds the results, and remembers a failed allocation */
     bool has_ids;        /* a long fraction is rounded to a double, as in a request */
 };
 

@@ -17,7 +17,7 @@ struct named_columns {
     const struct settings *settings;
     const struct source_cfg *source;
     struct raw_names names;         /* the named columns, without those that mtps makes */
-    struct raw_names patterns;      /* of groups of features */
+    struct raw_names patterns;      /* the name patterns of groups of features */
     struct caseless_names caseless; /* `names`, sorted for a search in any capitals */
 };
 

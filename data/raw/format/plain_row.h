@@ -18,7 +18,7 @@ enum {
 struct raw_wanted;
 
 struct plain_row {
-    const char *line; /* SOURCE_LINE_PADDING bytes after it can be read */
+    const char *line; /* the row's text; SOURCE_LINE_PADDING bytes after it can be read */
     size_t length;
     char delimiter;
     uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
@@ -31,7 +31,7 @@ struct plain_row {
     const struct values_screen *screen; /* for the source's missing values */
     struct values_screen strict;        /* `screen` as with data.values: normalized */
     uint64_t missing_key;
-    bool reads_digits; /* an empty cell is missing, and no digits are */
+    bool reads_digits; /* an empty cell is a missing value, and a cell of digits never is */
 };
 
 /* Completes a row whose other members, but for those of a line, are set. */

@@ -102,7 +102,7 @@ ALWAYS_INLINE struct cells read_cells(const struct plain_row *r, const uint32_t 
     const lanes first_bytes = (lanes){0, 1, 0, 1, 0, 1, 0, 1} * EACH_BYTE(8);
     const lanes spread = (lanes)_mm512_shuffle_epi8((__m512i)offset, (__m512i)first_bytes);
     c.bytes = look_up(r->line + starts[0], spread + UINT64_C(0x0706050403020100));
-    const __m512i unused_bits = (__m512i)(64 - 8 * c.length); /* 64 shifts all out */
+    const __m512i unused_bits = (__m512i)(64 - 8 * c.length); /* a shift by 64 clears all bits */
     c.on_top = (lanes)_mm512_sllv_epi64((__m512i)c.bytes, unused_bits);
     c.digits = (lanes)_mm512_sllv_epi64((__m512i)(c.bytes ^ EACH_BYTE('0')), unused_bits);
     return c;

@@ -13,7 +13,7 @@ enum { RAW_NO_COLUMN = UINT32_MAX }; /* ends a chain of `next` */
 enum raw_readers {
     READ_KNOWN = 1,
     READ_AS_IDS = 2,       /* as one id or several */
-    READ_AS_SINGLE = 4,    /* by a feature that names it and takes one id, and never as a list */
+    READ_AS_SINGLE = 4,    /* read by a feature that names the column and takes one id, never as a list */
     READ_AS_FLAT_LIST = 8, /* as a list, and never with weights */
     READ_UNWRAPPED = 16    /* a list of at most one value is that value */
 };

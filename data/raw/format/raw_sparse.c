@@ -52,7 +52,7 @@ struct raw_sparse {
     struct raw_cells cells;
     const char *const *plain; /* names of the plain values */
     size_t n_plain;
-    struct fragment *fragments; /* of the row */
+    struct fragment *fragments; /* the fragments of the current row */
     size_t n_fragments, capacity;
     struct chain *chains; /* [names] */
     char *joined;         /* columns joined from several fragments */

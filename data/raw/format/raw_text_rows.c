@@ -39,15 +39,15 @@ struct text_rows {
     struct first_row first;
     pthread_mutex_t lock; /* guards `first` while other readers share it */
 
-    /* The current range. */
+    /* The members of this group describe the range that is being read. */
     const char *path;
-    const struct raw_converted *converted; /* NULL: the file itself is read */
+    const struct raw_converted *converted; /* the file's converted text; NULL: the file itself is read */
     struct source_guard guard;
     struct source_lines *lines;
     bool whole, hashed, ended;
-    struct raw_bounds bounds; /* 0 and the size on disk for a whole file */
+    struct raw_bounds bounds; /* the range's bytes; 0 and the size on disk for a whole file */
     uint64_t offset;          /* in the file, from which the range's lines count */
-    uint64_t lines_before;    /* of the header, unless `lines` has counted them */
+    uint64_t lines_before;    /* the header's lines, unless `lines` has counted them */
     struct text record;
 };
 

@@ -20,14 +20,14 @@ const char *table_start_other_delimiter(struct text line, const char *configured
 
 struct search {
     const struct named_columns *named;
-    struct raw_split split; /* with cells of its own */
+    struct raw_split split; /* splits lines, into cells of its own */
     struct text line[LINES];
     size_t n;
 };
 
 /* What one delimiter makes of a line. */
 struct shape {
-    size_t cells; /* 0 if its quotes are broken */
+    size_t cells; /* the line's cells; 0 if its quotes are broken */
     size_t filled, numbers, of_patterns;
     size_t names, exact_names; /* cells that name configured columns: in any capitals, and exactly */
     bool begins_with_number, has_open_quote;

@@ -15,7 +15,7 @@ struct source_decode {
     size_t n; /* bytes not decoded yet */
     bool at_end;
     size_t width;     /* bytes of a code unit */
-    bool needs_order; /* UTF-16 whose first bytes have not come yet */
+    bool needs_order; /* the text is UTF-16, and its first bytes have not yet shown the byte order */
 };
 
 /* The encodings' names for iconv. Some are supersets, because that is what programs really write. */

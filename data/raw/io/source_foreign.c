@@ -9,7 +9,7 @@
 
 struct foreign_format {
     const char *name;
-    const char *command; /* prints the text; NULL: the rows need a conversion */
+    const char *command; /* a command that prints the file as text; NULL: the rows need a conversion */
     const char *ending;  /* of the file's name, for formats without a magic number */
     size_t offset;
     const char *magic;

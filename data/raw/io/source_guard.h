@@ -18,7 +18,7 @@
 
 struct source_guard {
     uint64_t device, inode, bytes;
-    int64_t modified_ns, changed_ns; /* of the contents and of the inode */
+    int64_t modified_ns, changed_ns; /* when the contents, and when the inode, last changed */
 };
 
 struct source_guard source_guard_of(const struct stat *info);

@@ -38,7 +38,7 @@ static inline void source_hash_text(struct source_hash *h, const char *text)
 struct source_hashing {
     struct source_hash hash;
     uint64_t bytes;
-    char *chunk; /* [SOURCE_HASH_CHUNK], of which n are filled */
+    char *chunk; /* [SOURCE_HASH_CHUNK] the current chunk, of which n bytes are filled */
     size_t n;
 };
 /* Starts hashing a file. Returns false when memory is short. */

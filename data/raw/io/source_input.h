@@ -9,10 +9,10 @@
 #include "data/raw/io/source_guard.h"
 
 struct source_input {
-    const char *path;             /* borrowed; NULL while it is closed */
+    const char *path;             /* borrowed; NULL while the input is closed */
     struct source_guard guard;    /* the input's state when it was opened */
-    int fd;                       /* of a file, or -1 */
-    struct object_reader *object; /* of an object, or NULL */
+    int fd;                       /* the descriptor if the input is a file, or -1 */
+    struct object_reader *object; /* the reader if the input is in object storage, or NULL */
 };
 
 /* Opens a file or an object. ST_NOINPUT if it is missing or no regular file. After a failure *in is closed. */

@@ -31,7 +31,7 @@ struct logged_event {
 struct batch_of_events {
     uint64_t id;
     struct buffer cells;
-    uint32_t moves_to; /* its index once others are dropped; UINT32_MAX if it is dropped */
+    uint32_t moves_to; /* the batch's index once others are dropped; UINT32_MAX if it is dropped */
     _Atomic uint64_t joined, repeated;
 };
 
@@ -171,7 +171,7 @@ enum status events_index(struct events *e, struct time_span period, struct time_
     for (size_t slot = 0, i = 0; slot <= n_slots; slot++) {
         e->directory[slot] = (uint32_t)i;
         for (; i < e->n && e->v[i].at.key >> e->shift == slot; i++)
-            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* its neighbours may be new */
+            if (e->v[i].n_used > 1) e->v[i].n_used = 1; /* the event's neighbours may be new */
     }
     e->complete = period;
     return copy_spans(&e->unknown, unknown, err);

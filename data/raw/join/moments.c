@@ -13,7 +13,7 @@ struct moment_expr {
 };
 
 struct moment_way {
-    const char *what; /* for messages */
+    const char *what; /* a name for messages */
     const struct values_cfg *values;
     uint64_t seed;
     bool trims; /* spaces around the key's values do not count, as in side tables */

@@ -8,7 +8,7 @@
 
 struct row_time {
     const struct data_cfg *data;
-    const struct expr *expr; /* NULL: no side table is dated */
+    const struct expr *expr; /* gives a row's time; NULL if no side table is dated */
     size_t n;                /* the number of columns that `expr` reads */
     /* Whether a dated table is read. The owner sets this and `places` once it knows which side tables it reads. */
     bool is_needed;

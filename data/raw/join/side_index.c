@@ -145,7 +145,7 @@ static enum status index_undated(struct side_table *t, const struct side_rows *r
 /* ---- dated rows ---- */
 
 struct dated_row {
-    uint64_t mixed; /* hash_mix() of its key's hash */
+    uint64_t mixed; /* hash_mix() of the hash of the row's key */
     double time;
     uint32_t row;
 };

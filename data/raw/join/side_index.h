@@ -22,10 +22,10 @@ bool side_row_has_key(const struct side_table *t, size_t row, const struct side_
 /* The rows of a table in the order of the files. No two have the same key or, if they have times, the same key and time. */
 struct side_rows {
     size_t n;
-    const double *times; /* [n]; read only if the table is dated */
+    const double *times; /* [n] each row's time; read only if the table is dated */
     bool is_dated;
     const char *key_name; /* for messages */
-    size_t threads;       /* as parallel_for() takes them */
+    size_t threads;       /* the number of threads, as parallel_for() takes it */
 };
 
 /* Fills t->keys, t->rows, t->first and t->times with arrays of the arena. ST_DATA: two

@@ -27,7 +27,7 @@ enum {
     /* The most memory for the rows of one range. A compressed file is one range, whose rows could otherwise take any
      * amount. */
     MOST_RANGE_BYTES = 8 << 20,
-    MOST_THREADS = 16 /* more would only wait for the caller */
+    MOST_THREADS = 16 /* more reading threads would only wait for the caller */
 };
 
 /* What one thread owns. */
@@ -38,7 +38,7 @@ struct side_thread {
     struct expr_scratch *scratch;
     struct text *inputs; /* [n_columns] */
     struct side_batch batch;
-    bool has_ended; /* its reader has no more rows */
+    bool has_ended; /* the thread's reader has no more rows */
 
     /* The bad rows of the thread's current range. */
     struct bad_rows bad_of_range;
@@ -55,8 +55,8 @@ struct side_reader {
     const char **names; /* [n_columns] */
     const struct list_cfg **missing;
     size_t n_columns;
-    struct expr *where; /* NULL: all rows */
-    struct expr *as_of; /* NULL: the table is not dated */
+    struct expr *where; /* selects the table's rows; NULL: all rows */
+    struct expr *as_of; /* gives a row's time; NULL: the table is not dated */
 
     struct side_thread alone; /* its reader is NULL if the table is stored statistics */
     enum status failure;      /* to be returned after the last batch */
@@ -68,12 +68,12 @@ struct side_reader {
     struct raw_field *kept_fields; /* [n_columns] */
     size_t n_given;
 
-    struct side_thread *threads; /* NULL: the caller reads alone */
+    struct side_thread *threads; /* the reading threads; NULL: the caller reads alone */
     size_t n_threads, n_in_wave, n_taken;
     struct raw_ranges ranges;    /* in the order of reading */
     struct source_guard *guards; /* [ranges.n_files] */
     size_t next_range;
-    uint64_t line; /* at which the next batch begins */
+    uint64_t line; /* the line at which the next batch begins */
     bool gave_up;
 };
 

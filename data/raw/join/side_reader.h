@@ -10,15 +10,15 @@
 #include "data/raw/join/raw_join.h"
 
 struct side_row {
-    uint64_t hash; /* of its key and its time */
-    double time;   /* 0 in a table that is not dated */
+    uint64_t hash; /* of the row's key and time */
+    double time;   /* the row's time; 0 in a table that is not dated */
     const char *file;
-    uint64_t line;  /* 0 for statistics, which are of no one line */
+    uint64_t line;  /* the row's line in its file; 0 for statistics, which have no single line */
     bool is_wanted; /* it passes `where`; other rows come only with `replace` */
 };
 
 struct side_cell {
-    size_t end; /* in the batch's text, where the next cell begins */
+    size_t end; /* where the cell ends in the batch's text, and the next begins */
     bool is_missing;
 };
 

@@ -12,7 +12,7 @@ enum {
     EVENTS_AT_EDGE = 8, /* mean distances by which a log may extend beyond its first and last event */
     SLACK_S = 60,
     FEW = 8,
-    SMALL = 20 /* a stretch is small below this part of the largest */
+    SMALL = 20 /* a stretch is small below 1 / SMALL of the largest */
 };
 
 static double long_silence(const struct time_list *times)
@@ -196,8 +196,8 @@ static struct time_span rows_of_silence(const struct silences *all, struct time_
     const double most_factor = 1.75; /* a lost day doubles the silence between two dates */
     if (recurs(all, x, DAY_S) != RARELY || recurs(all, x, WEEK_S) != RARELY)
         return (struct time_span){x.first + early, x.last - wait};
-    /* This may be a holiday or an outage. Only an outage has rows in it, and the warning
-     * about those rows then reveals it. */
+    /* The silence may be a holiday or an outage. Only an outage has rows in it, and the warning about those rows
+     * then reveals it. */
     if (length_of(x) < fmin(wait, most_factor * all->common_length)) return inner_part(all, x);
     return (struct time_span){x.first - wait, x.last + early};
 }

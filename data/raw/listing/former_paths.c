@@ -71,7 +71,7 @@ bool former_patterns_are_alike(const struct list_cfg *then, const struct list_cf
 struct finding {
     size_t pattern;
     bool is_named;
-    const char *rest; /* the path below the pattern's folder; NULL if none has found it */
+    const char *rest; /* the path below the pattern's folder; NULL if no pattern has found it */
 };
 
 static bool may_match(const char *glob, const char *rest)

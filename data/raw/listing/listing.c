@@ -30,7 +30,7 @@ struct walk {
 struct folder {
     const struct folder *outer;
     const char *rest; /* the rest of the glob; NULL: all that is below counts */
-    size_t length;    /* of its path, with the slash */
+    size_t length;    /* of the folder's path, with the slash */
     struct source_guard state;
     int watch;
     struct listed_file files; /* what the folder's files have in common */
@@ -68,7 +68,7 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
     bool may_vanish = !is_root || address_is(w->path);
     if (w->l->followed && is_missing && may_vanish) return ST_OK;
     if (!w->l->followed && by_glob && (is_missing || code == EACCES)) {
-        if (!strstr(w->path, "lost+found")) /* every disk has one, which is root's */
+        if (!strstr(w->path, "lost+found")) /* every disk has this folder, which only root can read */
             presence_warn_of(*w->path ? w->path : ".", code, "the pattern leaves out any files there");
         return ST_OK;
     }

@@ -25,7 +25,7 @@ bool done_file_covers(const struct done_file *done, const struct source_guard *f
 
 struct listed_file {
     const char *path; /* valid during the call */
-    bool temporary;   /* by its name, or that of a folder above it, so it does not count */
+    bool temporary;   /* its name or a folder above it marks the file as temporary, so it does not count */
     /* The format of the table whose log names the file, or NULL. Such a file needs no done file. Nobody has looked
      * whether it exists. */
     const struct table_format *table;
@@ -80,7 +80,7 @@ void found_files_close(struct found_files *f);
 
 /* What it means that a file of one of these patterns is no longer there. */
 enum absence {
-    ABSENCE_NONE,           /* it is there, or nobody can tell now */
+    ABSENCE_NONE,           /* the file exists, or nobody can tell now */
     ABSENCE_SOURCE_AWAY,    /* the pattern's folder is missing or empty, as if not mounted */
     ABSENCE_SUBFOLDER_AWAY, /* the file's folder is missing or empty, and may have been deleted */
     ABSENCE_DELETED         /* deleted or renamed: its folder is there, with other files */

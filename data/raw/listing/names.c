@@ -14,18 +14,18 @@ static const struct {
     const char *text;
     enum name_kind kind;
 } endings[] = {
-    {".tmp", NAME_TEMPORARY}, /* Flume, and many scripts */
+    {".tmp", NAME_TEMPORARY}, /* written by Flume, and many scripts */
     {".temp", NAME_TEMPORARY},       {".inprogress", NAME_TEMPORARY},
     {"+tmp", NAME_TEMPORARY},        /* Kafka Connect's folder */
-    {"._COPYING_", NAME_TEMPORARY},  /* hadoop fs */
-    {"_.gstmp", NAME_TEMPORARY},     /* gsutil, gcloud storage */
-    {".partial", NAME_TEMPORARY},    /* rclone */
-    {".filepart", NAME_TEMPORARY},   /* WinSCP */
-    {".part", NAME_TEMPORARY},       /* Firefox */
-    {".part.minio", NAME_TEMPORARY}, /* mc */
-    {".crdownload", NAME_TEMPORARY}, /* Chrome, Edge */
-    {".download", NAME_TEMPORARY},   /* Safari */
-    {"~", NAME_TEMPORARY},           /* editors, cp --backup */
+    {"._COPYING_", NAME_TEMPORARY},  /* written by hadoop fs */
+    {"_.gstmp", NAME_TEMPORARY},     /* written by gsutil and gcloud storage */
+    {".partial", NAME_TEMPORARY},    /* written by rclone */
+    {".filepart", NAME_TEMPORARY},   /* written by WinSCP */
+    {".part", NAME_TEMPORARY},       /* written by Firefox */
+    {".part.minio", NAME_TEMPORARY}, /* written by mc, MinIO's client */
+    {".crdownload", NAME_TEMPORARY}, /* written by Chrome and Edge */
+    {".download", NAME_TEMPORARY},   /* written by Safari */
+    {"~", NAME_TEMPORARY},           /* written by editors and cp --backup */
     {".crc", NAME_AUXILIARY},        /* Hadoop's checksums */
     {"_$folder$", NAME_AUXILIARY},   /* Hadoop's marker of a folder in a bucket */
     {"lost+found", NAME_AUXILIARY},

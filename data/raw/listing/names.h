@@ -5,8 +5,8 @@
 
 enum name_kind {
     NAME_DATA,
-    NAME_AUXILIARY, /* it never holds rows that count: hidden files, markers, checksums */
-    NAME_TEMPORARY  /* it gets another name when it is complete */
+    NAME_AUXILIARY, /* a file that never holds rows that count: hidden files, markers, checksums */
+    NAME_TEMPORARY  /* a file that gets another name when it is complete */
 };
 
 /* Classifies the name of a file or folder. `pattern` is the part of a pattern that has matched it, or NULL. One that

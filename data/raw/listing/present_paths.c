@@ -64,7 +64,7 @@ static bool take_all_patterns(struct settings *then, const struct settings *run)
         snprintf(key, sizeof key, "data.joins.%zu", j);
         has_moved |= take_patterns(then, &a->joins[j].source, run, &b->joins[j].source, key);
     }
-    /* A resume takes any test files, so other ones alone are no move. */
+    /* A resume accepts any test files, so other test files alone do not show that the data has moved. */
     if (has_moved) take_patterns(then, &a->eval, run, &b->eval, "data.eval");
     return has_moved;
 }

@@ -43,7 +43,7 @@ enum status storage_read(const char *path, char **text, size_t *n, struct error 
 struct storage_folder {
     struct storage_entry {
         const char *name;
-        enum storage_kind kind; /* STORAGE_UNKNOWN for a link, or if it takes a stat */
+        enum storage_kind kind; /* STORAGE_UNKNOWN for a link, or if only stat() could tell */
     } * v;
     size_t n, capacity;
     struct arena arena;
@@ -56,7 +56,7 @@ bool storage_has_entries(const char *path);
 
 /* Signs that a file is unfinished. One that cannot be opened has none. */
 struct file_progress {
-    bool has_writer; /* a process of this host has it open for writing */
+    bool has_writer; /* a process of this host has the file open for writing */
     bool ends_within_line;
 };
 struct file_progress storage_progress(const char *path);

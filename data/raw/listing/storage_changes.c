@@ -20,7 +20,7 @@ enum { FOLDER_OF_OBJECTS = -2, FOLDER_OF_REMOTE_FILES = -3 };
 static const double FIRST_LOOK_SECONDS = 10;
 
 struct storage_changes {
-    int events, interrupt; /* inotify, which may be -1; eventfd */
+    int events, interrupt; /* an inotify descriptor, which may be -1, and an eventfd */
     struct key_set heard;  /* hashes of change, folder and name */
 
     double poll_seconds;

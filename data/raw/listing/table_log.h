@@ -11,7 +11,7 @@
 
 /* The files that a table's log has added and removed so far. A zeroed struct is an empty log. */
 struct table_log {
-    struct text_set paths; /* of all files that were ever added, relative to the table */
+    struct text_set paths; /* of all files that were ever added, relative to the table's folder */
     bool *live;            /* [paths.n] */
     size_t capacity;
     /* Why the live files, read as they are, do not give the table's rows; else NULL. */

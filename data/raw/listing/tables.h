@@ -9,8 +9,8 @@
 
 struct table_format {
     const char *name; /* with its article: "an Iceberg table" */
-    const char *log;  /* the folder of its log */
-    bool rewrites;    /* it moves old rows into new files */
+    const char *log;  /* the folder of the table's transaction log */
+    bool rewrites;    /* the format moves old rows into new files */
 };
 
 /* Whether a folder that has an entry of this name may be a table. */

@@ -42,8 +42,8 @@ struct extent {
     enum { QUEUED, FETCHING, FETCHED, FAILED } state;
     char *bytes;
     double fetched_at, used_at;
-    const struct object_reader *owner; /* has read it last, or reads ahead into it; or NULL */
-    bool is_spent;                     /* nobody is expected to read more of it */
+    const struct object_reader *owner; /* the reader that last read the extent, or prefetches into it; or NULL */
+    bool is_spent;                     /* nobody is expected to read more of the extent */
     size_t users;
 };
 
@@ -58,7 +58,7 @@ static struct {
     pthread_cond_t queued, changed;
     struct object *objects;
     struct extent *extents;
-    struct background fetchers[FETCHERS]; /* they last as long as the process */
+    struct background fetchers[FETCHERS]; /* the fetching threads, which last as long as the process */
     size_t n_fetchers;
 } all = {.lock = PTHREAD_MUTEX_INITIALIZER, .queued = PTHREAD_COND_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
@@ -162,7 +162,7 @@ static enum status fill(struct extent *e, struct error *err)
     enum status st =
         e->bytes ? object_request(request_range, &request, err) : mem_error(err, o->address, e->end - e->begin);
     pthread_mutex_lock(&all.lock);
-    /* This tells the tree of the change, and is the better explanation. */
+    /* confirm() tells the object tree if the object has changed, and its error is the better explanation. */
     if (st == ST_NOINPUT) TRY(confirm(o, clock_seconds(), err));
     return st;
 }

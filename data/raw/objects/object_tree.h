@@ -46,14 +46,14 @@ enum status object_tree_refresh(const char *address, bool deep, double since, st
 
 struct object_node {
     char *name;
-    bool is_file, is_folder;       /* neither: it was looked for, and is not there */
+    bool is_file, is_folder;       /* both false: the name was looked for, and does not exist */
     bool is_reported;              /* a warning has said that it is both file and folder */
-    struct object_version version; /* of a file */
-    double seen_at;                /* when the last request about it began */
+    struct object_version version; /* set if the node is a file */
+    double seen_at;                /* when the last request about the node began */
     struct object_folder {
-        struct object_node *v; /* sorted by strcmp() of the names */
+        struct object_node *v; /* the children, sorted by strcmp() of their names */
         size_t n, capacity;
-        double listed_at; /* 0: never, so other children may exist */
+        double listed_at; /* when the folder was listed; 0: never, so other children may exist */
     } * folder;           /* the node's children, or NULL */
 };
 /* Locks the tree and gives a node, or NULL. No other object_tree function may be called before object_tree_unlock(). */

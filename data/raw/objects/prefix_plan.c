@@ -25,9 +25,9 @@ struct place {
     const char *address;
     size_t parent; /* the parent folder's index; SIZE_MAX for the prefix */
     size_t pages;
-    int64_t newest;   /* the time of the folder's own newest object */
+    int64_t newest;   /* one in so many steps goes to the folders that take turns */
     bool is_unlisted; /* the folder is new, and has never been listed */
-    double weight;    /* how likely new objects are; 0: it takes turns */
+    double weight;    /* how likely new objects are here; 0: the folder takes turns */
     double listed_at;
 };
 
@@ -263,7 +263,7 @@ void prefix_plan_next(struct prefix_plan *p, bool changed, double now, struct pr
         set_step(out, STEP_LIST_DEEP, p->prefix, pages <= SMALL_PAGES ? pages : 1);
     } else if (!list_new_folder(p, out) && !list_medium_folder(p, now, out) && !(is_turn && take_turn(p, out)) &&
                !ask_likely(p, out) && !take_turn(p, out)) {
-        /* This shows at least that the store answers. */
+        /* A stat of the prefix shows at least that the store answers. */
         set_step(out, STEP_STAT, p->prefix, TURNS);
     }
 }

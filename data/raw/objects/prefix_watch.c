@@ -23,7 +23,7 @@ struct prefix_watch {
     atomic_bool stop;
     struct background thread;
 
-    pthread_mutex_t lock; /* guards the next two */
+    pthread_mutex_t lock; /* guards the next two members */
     enum status status;
     struct error why;
 };

@@ -18,7 +18,7 @@ struct column_header {
 /* ---- formats ---- */
 
 static const struct {
-    const char *format; /* one that ends in a colon has parameters after it */
+    const char *format; /* Arrow's format string; one that ends in a colon has parameters after it */
     enum arrow_type type;
     uint8_t width, scale;
 } formats[] = {
@@ -185,7 +185,7 @@ struct batch_parser {
     struct arrow_batch *batch;
     struct text rest;
     size_t used;       /* the batch's columns that are used so far */
-    size_t max_length; /* a value takes at least a bit */
+    size_t max_length; /* bounds a column's length, since a value takes at least a bit */
 };
 
 static bool parse_column(struct batch_parser *p, struct arrow_column *c, const struct arrow_column *parent,

@@ -64,7 +64,7 @@ struct arrow_column {
 
 /* The columns of a record batch. A zeroed struct is ready for parsing. */
 struct arrow_batch {
-    struct arrow_column *columns; /* the root is the first */
+    struct arrow_column *columns; /* the columns of the tree, the root first */
     size_t n, capacity;
     bool from_frame;
 };

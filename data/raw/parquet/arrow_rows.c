@@ -11,12 +11,12 @@
 
 /* A distinct wanted name. */
 struct cell {
-    const struct arrow_column *column; /* NULL if it is absent, or the key of a map */
+    const struct arrow_column *column; /* NULL if the column is absent, or the cell is a key of a map */
     const struct field_form *form;     /* of its first wanted column */
     float *of_half;                    /* [65536] the value of each float16 that has occurred, or 0 */
-    uint64_t *keys;                    /* of the batch's dictionary; 0 for an entry that is read as text */
+    uint64_t *keys;                    /* the key of each entry of the batch's dictionary; 0 if it is read as text */
     size_t keys_capacity;
-    struct buffer dictionary; /* the offsets and strings that the keys are of */
+    struct buffer dictionary; /* the offsets and strings from which `keys` were computed */
 };
 
 /* A column of the commonest kinds, with all that a row needs of it in one place: ASCII

@@ -121,7 +121,7 @@ static void stop(void)
 
 static void stop_at_exit(void)
 {
-    if (pthread_mutex_trylock(&decoder.lock)) return; /* it ends with our socket anyway */
+    if (pthread_mutex_trylock(&decoder.lock)) return; /* the decoder ends with our socket anyway */
     stop();
     pthread_mutex_unlock(&decoder.lock);
 }
@@ -317,7 +317,7 @@ void parquet_decoder_release(struct parquet_connection *c)
     pthread_mutex_lock(&decoder.lock);
     bool keep = usable && !decoder.idle && decoder.control >= 0;
     if (keep) decoder.idle = c;
-    if (!keep) measure_locked(); /* before its process ends */
+    if (!keep) measure_locked(); /* before the connection's process ends */
     decoder.busy--;
     pthread_mutex_unlock(&decoder.lock);
     if (!keep) disconnect(c);

@@ -45,7 +45,7 @@ struct parquet_message {
 
 struct parquet_group {
     uint64_t rows;
-    uint64_t begin, end; /* its bytes in the file */
+    uint64_t begin, end; /* the row group's range of bytes in the file */
 };
 
 struct parquet_span {

@@ -243,7 +243,7 @@ enum status parquet_file_hash(struct parquet_file *f, struct source_hash *out, s
     enum { TRAILER = 8 }; /* the footer's length and the magic number */
     uint64_t size = f->guard.bytes;
     *out = source_hash_contents();
-    /* The columns that nobody reads must not be fetched for this. */
+    /* Hashing an object must not fetch the columns that nobody reads. */
     if (f->input.object) {
         source_hash_add(out, f->groups, f->n_groups * sizeof *f->groups);
         TRY(source_hash_object(f->path, out, err));

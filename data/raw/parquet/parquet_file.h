@@ -18,7 +18,7 @@ enum { PARQUET_MAGIC_BYTES = 8 };
 bool parquet_file_has_magic(const char *head, size_t n);
 
 struct parquet_selection {
-    uint64_t begin, end;        /* row groups; `end` may be beyond the last one */
+    uint64_t begin, end;        /* the range of row groups; `end` may be beyond the last one */
     const char *const *columns; /* [n_columns] the batches have at least these columns */
     size_t n_columns;
     bool marks_empty; /* a row that is null in all columns of the file is null in its batch */
@@ -34,7 +34,7 @@ struct parquet_file {
     uint64_t rows_before, rows; /* the rows before the selected groups, and in them */
     struct source_guard guard;
 
-    /* private */
+    /* The members from here on are private. */
     const char *path; /* NULL: no file is open */
     struct source_input input;
     struct parquet_sparse sparse; /* the local copy of an object's needed parts */

@@ -35,7 +35,7 @@ struct reading {
     struct raw_wanted wanted;
     struct bad_rows bad;
     struct raw_reader *reader;
-    struct expr *where; /* NULL: all rows count */
+    struct expr *where; /* selects the rows; NULL: all rows count */
     struct expr_scratch *scratch;
     struct text *inputs;
 

@@ -12,9 +12,9 @@
 
 struct copy {
     const char *hash;        /* of the files' names and contents; NULL: there is no copy */
-    struct text_list files;  /* the originals */
+    struct text_list files;  /* the original files that are copied */
     struct file_copies each; /* a copy for each file; if none, `hash` names one folder of all */
-    const char *lender;      /* a directory that may have the folders instead, or NULL */
+    const char *lender;      /* another directory that may have the copy's folders instead, or NULL */
 };
 #define COPY_OF_EVENTS(b) ((struct copy){.hash = (b)->hash, .files = (b)->files})
 #define COPY_OF(v) ((struct copy){(v)->hash, (v)->files, (v)->copies, NULL})

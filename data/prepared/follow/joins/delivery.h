@@ -12,9 +12,9 @@ struct delivery {
     struct buffer *lists;    /* [n_lists] as in row_scan_file(), of all files end to end */
     size_t *ends;            /* [n_files, n_lists] where each file's bytes end */
     bool *taken;             /* [n_files] a pass has rows of the file; set by the caller */
-    double arrival;          /* Unix time at which its last file appeared */
+    double arrival;          /* Unix time at which the delivery's last file appeared */
     /* The rows' times, by data.time. */
-    struct time_span span; /* without outliers */
+    struct time_span span; /* the times of the rows, without outliers */
     struct time_span bulk; /* the span without outliers and late rows */
     double most_until;     /* the end of `bulk`, or somewhat later if many rows lie there */
     struct time_stretches stretches;

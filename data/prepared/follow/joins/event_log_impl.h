@@ -30,9 +30,9 @@ struct event_log {
     const struct ledger *ledger;
     struct log_watch *watch;
     bool has_polled;
-    struct pending_file *pending; /* in the order in which they were read */
+    struct pending_file *pending; /* the pending files, in the order in which they were read */
     size_t n_pending, max_pending;
-    struct log_clock clock; /* of the files, in the order in which they were read */
+    struct log_clock clock; /* follows the files' times, in the order in which they were read */
     double advanced_at;
     struct error mismatch; /* of the last file that lacked a configured column */
     struct events *table;

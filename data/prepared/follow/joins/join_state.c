@@ -34,7 +34,7 @@ struct join_state {
     _Atomic uint64_t covered, learnt;
     _Atomic uint64_t *refusals; /* [n_joins] */
 
-    pthread_mutex_t lock; /* guards the rest */
+    pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
     struct followed_counts *counts;
     struct log_clock clock;

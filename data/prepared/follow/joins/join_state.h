@@ -92,8 +92,8 @@ const struct log_clock *join_state_clock(const struct join_state *s);
 /* ---- notes ---- */
 
 struct pass_note {
-    double time;         /* of the rows; NaN if it is not known */
-    uint64_t lineage;    /* of the counts from which the pass has its values */
+    double time;         /* the time of the pass's rows; NaN if it is not known */
+    uint64_t lineage;    /* identifies the counts from which the pass has its values */
     struct text changes; /* the pass's changes to the counts */
 };
 /* Whether the passes of this configuration have notes. */

@@ -20,9 +20,9 @@ struct joiner_spec {
     struct join_state *state;
     const struct pass_record *records; /* the journal's passes after the state's, in order */
     size_t n_records;
-    const struct journal_record *last_wait; /* of the journal, or NULL; read only on opening */
+    const struct journal_record *last_wait; /* the journal's newest wait, or NULL; read only on opening */
     const char *replayed_run;               /* a run whose copies of joined files may be used, or NULL */
-    struct log_watch *watch;                /* of the log; NULL if all passes are recorded */
+    struct log_watch *watch;                /* watches the log's folder; NULL if all passes are recorded */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     /* Is told when only new files of side tables or events, or time, can let the joiner go on.

@@ -210,7 +210,7 @@ enum status joiner_note_delivery(struct joiner *j, struct error *err)
 {
     struct delivery *d = &j->delivery;
     if (!j->cfg->n_counters) return ST_OK;
-    if (!j->is_loaded) { /* earlier passes have all that will come of it */
+    if (!j->is_loaded) { /* earlier passes have all rows that the delivery will give */
         TRY(joiner_update_sides(j, false, err));
         TRY(scan(j, ledger_delivery(j->ledger), err));
         if (j->counts_late_events) TRY(load_events(j, err));

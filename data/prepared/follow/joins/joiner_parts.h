@@ -37,7 +37,7 @@ struct joiner {
     struct events **tables;
     struct arena arena;
 
-    /* What rows are joined with. */
+    /* The members of this group are what rows are joined with. */
     const struct schema *schema;
     bool misconfigured;
     struct raw_followed followed;
@@ -50,7 +50,7 @@ struct joiner {
     bool counts_late_events;
     struct row_scan *scan, *late_scan;
 
-    /* The ledger's delivery, if `is_loaded`. */
+    /* The members of this group describe the ledger's delivery, if `is_loaded`. */
     bool is_loaded, said_no_time;
     /* The delivery is described in no record, and ends with the first record that has no `more`. */
     bool ends_with_record;
@@ -61,7 +61,7 @@ struct joiner {
     double said_far;        /* when far times were last reported, by clock_seconds() */
     struct waiting waiting;
 
-    /* The open pass. */
+    /* The members of this group describe the pass that is being made. */
     uint64_t previous; /* the latest pass that has been handed over */
     size_t entries;
     struct join_changes changes;

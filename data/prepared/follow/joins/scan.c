@@ -306,7 +306,7 @@ struct file_times scan_file_times(const struct data_cfg *data, const char *path,
     char pattern[2 * PATH_MAX];
     struct source_cfg source = data->train;
     struct time_reader r = {.ignored.max = INFINITY};
-    struct error why; /* whoever parses the file reports it */
+    struct error why; /* whoever parses the file reports this error */
     log_file_pattern(path, pattern);
     source.files = (struct list_cfg){.v = (const char *[]){pattern}, .n = 1};
     source.cache = NULL;

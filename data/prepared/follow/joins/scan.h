@@ -35,7 +35,7 @@ void row_scan_close(struct row_scan *s);
 enum status row_scan_file(struct row_scan *s, struct delivery_file *file, struct buffer *lists,
                           struct error *err) MUST_USE;
 
-enum { ROWS_FOR_TIME = 1000 }; /* enough to tell when a file begins */
+enum { ROWS_FOR_TIME = 1000 }; /* so many rows are enough to tell when a file begins */
 
 struct file_times {
     struct time_span span, bulk; /* as times_span() and times_bulk() give them */

@@ -11,7 +11,7 @@
 #include "data/raw/join/raw_join.h"
 
 enum {
-    ALWAYS_TOLERATED = 10, /* bad rows, if the limit is a share */
+    ALWAYS_TOLERATED = 10, /* so many bad rows are accepted if the limit is a share */
     PEAK_GROWTH = 3        /* an array that doubles needs this many times its bytes */
 };
 
@@ -36,9 +36,9 @@ struct trial {
     int join;
     const char **names; /* [n] the table's columns that are read */
     const struct list_cfg **missing;
-    size_t *column, n; /* their indices in the schema */
+    size_t *column, n; /* the schema's indices of the columns that are read */
     struct text *texts;
-    struct raw_field *cells, *fields; /* of the table, and of the schema */
+    struct raw_field *cells, *fields; /* a row in the table's columns, and in the schema's */
     float *numbers;
     struct feature_scratch *scratch;
     struct feature_keys keys;

@@ -32,9 +32,9 @@ static const struct join_cfg *join_of(const struct side_watch *w)
 
 struct side_files {
     struct found_files found;
-    const char **v; /* [n] their paths */
+    const char **v; /* [n] the paths of the side table's files */
     size_t n;
-    uint64_t state;   /* a hash of their names, sizes and times */
+    uint64_t state;   /* a hash of the files' names, sizes and times */
     double age;       /* seconds since a file last changed */
     bool written;     /* a process has a file open for writing */
     bool open_line;   /* a file ends within a line */
@@ -333,10 +333,10 @@ struct upload {
 
 struct selection {
     const struct side_files *files;
-    struct file_copies copies; /* of all these files */
+    struct file_copies copies; /* the copies of all files to choose from */
     bool *is_taken;            /* [copies.n] the file is in the new version */
     bool needs_line_ends;
-    struct side_version *made; /* has room for all files, and lists the taken ones */
+    struct side_version *made; /* the new version, which lists the chosen files and has room for all */
     struct copy replaceable;
 };
 
