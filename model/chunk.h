@@ -23,7 +23,7 @@ struct level_chunk {
      * other columns. */
     uint16_t **act16, **grad16;
     float **pre;                /* [n_buffers] values before the activation; NULL where not needed */
-    const uint64_t *keys;       /* [n] the rows' keys of dropout; NULL: none, as in scoring */
+    const uint64_t *keys;       /* [n] the rows' random keys for dropout; NULL: no dropout, as in scoring */
     float **norm;               /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows;      /* scratch: [most experts of a mix] */
     struct mix_expert *experts; /* scratch: [net.n_experts] */

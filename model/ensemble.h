@@ -22,7 +22,7 @@ struct ensemble {
     struct model **members;       /* [n] */
     size_t stride;                /* floats of a member in the parameter vector, padded */
     struct model_part **slices;   /* [n][n_tables] a member's columns of an embedding row */
-    struct model_tensor *tensors; /* [n_tensors] of all members */
+    struct model_tensor *tensors; /* [n_tensors] the tensors of all members */
     size_t n_tensors;
 };
 

@@ -15,18 +15,18 @@ struct update {
     size_t index; /* of the table */
     const struct server_table *info;
     struct table *table;
-    uint64_t step; /* as the rows' last_step */
+    uint64_t step; /* the value that updated rows get as their last_step */
     struct rate_now rate;
     bool copies_rows;
 
-    struct join_rows in;         /* the group of keys at work */
-    struct row *rows[JOIN_KEYS]; /* NULL: the key has no row */
+    struct join_rows in;         /* the group of keys that is being updated */
+    struct row *rows[JOIN_KEYS]; /* each key's embedding row; NULL if it has none */
 };
 
 /* The keys of a group that have no row, or whose row is not known yet. */
 struct missing {
     size_t n;
-    uint32_t at[JOIN_KEYS]; /* index in the group */
+    uint32_t at[JOIN_KEYS]; /* each missing key's index in the group */
 };
 
 /* Counts a push in the usage of rows[n], which may be NULL. They are embedding rows, or ids that

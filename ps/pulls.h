@@ -13,12 +13,12 @@
 /* The shard's keys of one table in a pull. */
 struct pulled_table {
     size_t n;
-    uint64_t *keys;    /* [n] a copy, which tables with the same keys share */
-    struct row **rows; /* [n]; NULL: the key had no row */
+    uint64_t *keys;    /* [n] a copy of the pulled keys, which tables with the same keys share */
+    struct row **rows; /* [n] each key's embedding row; NULL if it had none */
     /* [n] each key's initial weights; set only if they are random and the key had no row */
     const float **initial;
     uint64_t moves;    /* table_moves() at the pull */
-    size_t earlier;    /* the last table before it with the same keys, or itself */
+    size_t earlier;    /* the last earlier table with the same keys, or this table itself */
     uint32_t *numbers; /* [n] or NULL; row numbers, as in struct table_search */
     bool has_numbers;
 };

@@ -33,12 +33,12 @@ struct chunk {
 /* One shard's part of a table. */
 struct source {
     struct snapshot *snapshot;
-    pthread_mutex_t lock; /* held by the thread that is its reader */
+    pthread_mutex_t lock; /* held by the thread that reads the snapshot */
 };
 
 struct writer {
     struct save *save;
-    size_t file;         /* being written */
+    size_t file;         /* the index of the file that is being written */
     size_t shard;        /* the shard that the table's next rows come from */
     struct source *held; /* that shard's source, or NULL */
     uint64_t *removed;   /* the removed keys of the current table */
@@ -59,7 +59,7 @@ struct save {
     struct snapshot_budget budget;
 
     struct background thread;
-    atomic_bool finished, stop; /* the writers have ended; they should end early */
+    atomic_bool finished, stop; /* finished: the writers have ended; stop: they should end early */
 
     struct writer *writers;
     size_t n_writers;
@@ -96,7 +96,7 @@ static struct table *table_of(const struct server *s, size_t shard, size_t table
     if (table < s->spec.n_tables) return h->tables[table];
     size_t index = table - s->spec.n_tables, t = 0;
     for (;; t++) {
-        assert(t < s->spec.n_tables); /* describe_tables has counted them */
+        assert(t < s->spec.n_tables); /* describe_tables() has counted the tables */
         if (s->tables[t].waiting && !index--) return h->waiting[t];
         if (each_epoch_restores(s, t) && !index--) return h->copies[t];
     }
@@ -279,7 +279,7 @@ static enum status write_run(void *arg, UNUSED size_t thread, size_t i, struct e
         .arg = w, .next = next_rows, .removed = save->how.changes ? removed_keys : NULL, .count = count_rows};
     struct threads *pool = NULL;
     if (has_helpers(save) && threads_create(CKPT_SPARSE_THREADS, &pool, NULL) != ST_OK)
-        pool = NULL; /* the writer can do it all */
+        pool = NULL; /* without helper threads, the writer does it all */
     enum status st = ST_OK;
     for (w->file = files.first; w->file < files.end && st == ST_OK; w->file++)
         st = ckpt_sparse_write_on(pool, save->temp, save->how.first + w->file, save->how.all, save->tables,

@@ -13,7 +13,7 @@
 #include "worker/deal/script.h"
 #include "worker/deal/split.h"
 
-enum { FIRST_CHECK = 4 }; /* steps */
+enum { FIRST_CHECK = 4 }; /* the steps before the first check */
 
 struct order {
     uint64_t next_check, sample_steps;
@@ -31,7 +31,7 @@ struct lane_moves {
     double busy_before_s, train_before_s; /* the totals at the start of the current sample */
     /* Only the leader uses the members below. */
     const char *script;         /* fixed shares of lanes (deal/script.h), or NULL */
-    struct deal_choice *choice; /* NULL if speeds decide nothing */
+    struct deal_choice *choice; /* chooses the workers' lanes; NULL if speeds decide nothing */
     double *all_busy_s;         /* [DEAL_MOST_SAMPLES, n_workers] */
     struct arena arena;
 };

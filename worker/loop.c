@@ -17,7 +17,10 @@
 #include "worker/session/signals.h"
 #include "worker/step/rebalance.h"
 
-enum { FIRST_EARLY_REPORT = 8, LAST_EARLY_REPORT = 1024 }; /* steps */
+enum {
+    FIRST_EARLY_REPORT = 8,
+    LAST_EARLY_REPORT = 1024
+}; /* the steps of the first and the last early progress report */
 
 /* ---- periods of time ---- */
 

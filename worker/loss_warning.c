@@ -18,7 +18,7 @@ enum {
     SAMPLE_PARTS = 4,
     PART_ROWS = 2048,
     LARGE_INPUT = 100, /* standardized inputs stay well below this */
-    FAR_OUTSIDE = 10   /* times the largest input of the training rows */
+    FAR_OUTSIDE = 10   /* an input is far outside at so many times the training rows' largest */
 };
 
 /* ---- the likely cause ---- */
@@ -180,7 +180,7 @@ static void describe(const struct suspect *c, const struct settings *s, char *ou
  * once. */
 struct warning {
     const struct settings *settings;
-    const struct session *session; /* NULL if the cause is given */
+    const struct session *session; /* NULL if the cause of the warning is given */
     struct dataset *data;
     const char *what;
     char cause[512];
@@ -189,7 +189,7 @@ struct warning {
 static void warn(struct warning *w, size_t task, const char *metric, double loss, double constant)
 {
     if (!*w->cause) {
-        assert(w->session); /* without one, the cause is given */
+        assert(w->session); /* only a warning with a given cause has no session */
         struct sample sample = {0};
         struct suspect suspect = {0};
         if (take_sample(&sample, w->session, w->data)) suspect = find_suspect(w->session, &sample);

@@ -13,7 +13,7 @@
 
 /* The parent's special answers. Any other number is the step of the next pause; 0: train to the end. */
 #define PAUSE_SAVE UINT64_MAX       /* stop after a checkpoint */
-#define PAUSE_DROP (UINT64_MAX - 1) /* stop without one */
+#define PAUSE_DROP (UINT64_MAX - 1) /* stop without a checkpoint */
 
 /* ---- the training ---- */
 

@@ -16,7 +16,7 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
 /* How a checkpoint stands to the settings that resume it. */
 struct resume_facts {
     struct run_shape shape; /* the checkpoint's batch settings */
-    bool is_finished;       /* the settings leave it no step to take */
+    bool is_finished;       /* the settings leave the run no step to take */
     bool keeps_settings;    /* it is finished, and the settings say something that its steps never had */
 };
 /* Checks that the settings can resume the checkpoint: ST_MISMATCH, with each difference, if it has another
@@ -31,10 +31,10 @@ enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt, s
 /* What a training starts from. Everything that this points to is borrowed. At most one of *ckpt and hot->plan is
  * set. */
 struct resume_spec {
-    struct session *session; /* with its model */
+    struct session *session; /* a session whose model has been built */
     struct client *client;
     const struct crew *crew;
-    struct ckpt **ckpt; /* open on every worker */
+    struct ckpt **ckpt; /* the checkpoint, which is open on every worker */
     struct hot_start *hot;
     /* The checkpoint is the run's own, and has a position in its journal. Any other one gives way to
      * an older one if it turns out to be damaged while it is loaded. */

@@ -31,9 +31,9 @@ struct meter {
     struct scorer_spec scorer;
     struct skew_profile profile; /* of the sample */
     struct sample *sample;
-    size_t n;                    /* rows in it so far */
-    double weights[SAMPLE_ROWS]; /* the rows that each stands for */
-    /* Rows i * span / wanted of the current place are taken. */
+    size_t n;                    /* the rows in the sample so far */
+    double weights[SAMPLE_ROWS]; /* how many rows each sampled row stands for */
+    /* Of the `span` rows at the current place in the data, those at i * span / wanted are sampled. */
     uint64_t span, wanted, seen, taken;
     float *logits; /* of the sample */
     float *labels; /* of one row */

@@ -6,8 +6,8 @@
 #include "worker/step/trainer.h"
 
 struct skip_cause {
-    const char *task; /* NULL: none of this worker's examples shows a cause */
-    char text[320];   /* "tasks.units.loss_expression has no finite value for ..." */
+    const char *task; /* the task at fault; NULL if none of this worker's examples shows a cause */
+    char text[320];   /* such as "tasks.units.loss_expression has no finite value for ..." */
 };
 
 struct skip_cause skip_cause_find(const struct trainer *t, const struct model *model);

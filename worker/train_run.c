@@ -118,7 +118,7 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
         stale_state_destroy(stale_state);
         return st;
     }
-    assert(!r->saving); /* run_commit() has waited for the one before */
+    assert(!r->saving); /* run_commit() has waited for the previous save */
     struct error why;
     struct saver_spec saver = run_saver(r);
     const struct session *session = r->spec->session;

@@ -13,21 +13,21 @@ struct train_run {
     const struct settings *settings;
     struct trainer *trainer;
     struct dwa *dwa;          /* NULL unless the losses are balanced by DWA */
-    struct wait_times *waits; /* at the leader of several ranks; else NULL */
+    struct wait_times *waits; /* where the workers' time goes; only at the leader of several ranks, else NULL */
     struct lane_table lane_table;
     struct lane_moves *moves; /* changes lane_table; NULL with one worker */
     struct train_state state;
     /* The steps of the run and of an epoch. Both are TRAINER_NO_END for a followed log. With data.one_pass, the
      * first is a limit until the end of the data is known, and the second is an estimate. */
     uint64_t total_steps, steps_per_epoch;
-    int64_t step_shift;       /* of step_shapes_shift() */
+    int64_t step_shift;       /* the result of step_shapes_shift() */
     uint64_t expected_end;    /* the step that reports name as the last; 0 = none */
     uint64_t start_rows;      /* rows that had been trained on at spec->start */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
     uint64_t until;           /* step of the next pause; 0 = none */
     uint64_t last_commit;     /* step of the newest checkpoint; UINT64_MAX = none */
     char *path;               /* of the newest checkpoint (leader) */
-    struct saving *saving;    /* a checkpoint on its way (leader), or NULL */
+    struct saving *saving;    /* the checkpoint that is being saved (leader), or NULL */
     struct train_state saved; /* the state that the checkpoint on its way holds */
     bool must_save;           /* the run ends if that checkpoint fails */
     struct saver_base base;   /* what the next checkpoint may build on */
@@ -35,7 +35,7 @@ struct train_run {
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
-    struct skip_cause skip_cause;  /* of the steps that were skipped in a row */
+    struct skip_cause skip_cause;  /* why the latest consecutive steps were skipped */
     struct metric_result *results; /* of the last evaluation: evaluator.h */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
@@ -43,13 +43,13 @@ struct train_run {
     json_t *calibrated;   /* the result before and after calibration, or NULL */
     bool *undefined;      /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
-    bool looked;                     /* data.valid is due at this step */
+    bool looked;                     /* validation on data.valid is due at this step */
     bool hurries;                    /* a stop was asked for, which no calibration delays */
     uint32_t asked;                  /* requests by the clock that are not answered yet */
     struct worker_progress *earlier; /* of the trainers of earlier passes, or NULL */
     uint64_t skipped_earlier, reported_step;
     struct run_parts parts;   /* a followed job adds its own */
-    struct skew_profile skew; /* at the leader: worker/skew_meter.h */
+    struct skew_profile skew; /* what the training rows look like, at the leader (worker/skew_meter.h) */
 };
 
 static inline bool leads(const struct train_run *r)

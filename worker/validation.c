@@ -433,6 +433,6 @@ void validation_warn(const struct train_run *r, uint64_t step)
     else
         loss_warn_held_out(s, s->valid, "data.valid", results, step);
     if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
-    if (r->spec->held_out) return; /* the first training has said the rest */
+    if (r->spec->held_out) return; /* the first training has given the other warnings */
     hint_at_group(r->settings);
 }

@@ -13,7 +13,7 @@
 
 struct factors {
     const struct settings *settings; /* borrowed */
-    double *of_task;                 /* [n_tasks] 1 for a task without a factor */
+    double *of_task;                 /* [n_tasks] each task's factor; 1 for a task without one */
     bool *exists;                    /* [n_tasks] */
     struct named_array *arrays;      /* [n_arrays] views of the factors that exist, to be stored */
     size_t n_arrays;

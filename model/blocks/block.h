@@ -10,7 +10,7 @@
 
 #include "common/config/table/option_rows.h"
 
-#define BLOCK_NONE ((size_t)-1) /* no task, no feature */
+#define BLOCK_NONE ((size_t)-1) /* the index that means no task, or no feature */
 
 /* ---- shapes ---- */
 
@@ -63,18 +63,18 @@ struct block_width {
 struct block {
     const char *name;              /* NAME[/TASK][/NUMBER], the prefix of its tensors */
     const char *stem;              /* NAME, without the task and the number */
-    const struct block_kind *kind; /* NULL: a feature */
+    const struct block_kind *kind; /* NULL if the block is a feature */
     size_t index;                  /* in graph.blocks; that of a feature also in graph.features */
-    size_t task;                   /* BLOCK_NONE unless the entry has `for` */
+    size_t task;                   /* the block's task; BLOCK_NONE unless the entry has `for` */
     const void *options;           /* the kind's struct, with this block's inputs and widths */
     struct block_list of;
     struct block_list reads; /* `of`, followed by the inputs in its options */
-    struct shape in;         /* of a kind that BLOCK_JOINS: `of` side by side */
-    struct shape shape;      /* of its value */
-    /* The task whose base rate its last bias starts at, or BLOCK_NONE. */
+    struct shape in;         /* if the kind has BLOCK_JOINS: the shape of the inputs in `of`, side by side */
+    struct shape shape;      /* the shape of the block's output */
+    /* The task at whose base rate the block's last bias starts, or BLOCK_NONE. */
     size_t base_task;
-    size_t n_readers; /* blocks and task outputs that read it */
-    /* Of a kind that is BLOCK_ALL_TASKS: [n_tasks] the blocks of its entry. */
+    size_t n_readers; /* the blocks and task outputs that read this block */
+    /* [n_tasks] All blocks of this block's entry, if the kind has BLOCK_ALL_TASKS. */
     const struct block *const *siblings;
     struct origin at;
 };
@@ -94,7 +94,7 @@ enum block_flags {
      * table wide/NAME, or from the feature's own table. */
     BLOCK_WIDE_WEIGHTS = 32,
     BLOCK_OWN_WEIGHTS = 64,
-    BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through it */
+    BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through such a block */
 };
 
 /* What a shape function works with. */
@@ -110,10 +110,10 @@ struct plan;
 
 struct block_kind {
     const char *name;
-    const char *help;                   /* whole sentences, with the formula and the names of its tensors */
+    const char *help;                   /* whole sentences, with the formula and the names of the kind's tensors */
     const char *example;                /* an entry of model.blocks, in flow style */
-    const struct option_group *options; /* with .size; NULL: it has none */
-    size_t min_inputs, max_inputs;      /* of `of`; max_inputs 0: any number */
+    const struct option_group *options; /* the kind's options, with .size set; NULL if it has none */
+    size_t min_inputs, max_inputs;      /* limits on the entries of `of`; max_inputs 0: any number */
     unsigned flags;                     /* enum block_flags */
     /* Checks the inputs and the options, and sets s->block->shape. The blocks of an entry that is
      * BLOCK_ALL_TASKS all have their inputs by then. */

@@ -10,7 +10,7 @@
 /* The blocks that one entry gives one task, or all tasks together. */
 struct block_run {
     size_t task;
-    size_t first, n; /* in builder.blocks */
+    size_t first, n; /* the run's range in builder.blocks */
     size_t next;     /* the next run of the same name, or BLOCK_NONE */
 };
 
@@ -20,7 +20,7 @@ struct builder {
     struct arena *scratch;
     struct definition definition;
     struct block **blocks; /* graph.blocks, while they can be changed */
-    size_t *entry_end;     /* [definition.n_blocks] the blocks of an entry end here */
+    size_t *entry_end;     /* [definition.n_blocks] where each entry's blocks end in `blocks` */
     struct block_run *runs;
     size_t n_runs, run_capacity;
     struct name_index stems;    /* name of an entry -> its first run */
@@ -36,7 +36,7 @@ struct builder {
 struct reader {
     const char *what; /* for messages: "block 'gate' (mlp)" */
     size_t task;
-    const struct list_cfg *except; /* may be NULL */
+    const struct list_cfg *except; /* the names to leave out; may be NULL */
     bool depends_on_task;          /* set if another task could get other inputs */
 };
 

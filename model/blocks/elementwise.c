@@ -279,7 +279,7 @@ ALWAYS_INLINE void gate_columns_backward(const bool add, const bool derives, flo
                                          size_t first, size_t n)
 {
     ELEMENTWISE
-#pragma GCC unroll 1 /* unrolled, it would not become vector code */
+#pragma GCC unroll 1 /* unrolled, the loop would not become vector code */
     for (size_t i = 0; i < n; i++) {
         const size_t j = first + i;
         const float dy = at.dy[j], x = at.x[j], factor = at.factors[j], d = dy * factor * GATE_SCALE;

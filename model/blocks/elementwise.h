@@ -36,10 +36,10 @@ enum gate_start { GATE_GLOROT, GATE_IDENTITY };
     }
 
 struct gate_plan {
-    const char *name; /* the prefix of its tensors */
+    const char *name; /* the prefix of the names of the gate's tensors */
     struct mlp_cfg hidden;
     enum gate_start start;
-    enum factor_spread spread; /* by column or by field */
+    enum factor_spread spread; /* whether a factor applies to a column or to a field */
 };
 
 /* Plans x * 2 sigmoid(dense layers of `by`). The 2 makes a gate whose layers give 0 pass x as it is. */

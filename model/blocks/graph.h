@@ -15,11 +15,11 @@ struct graph_feature {
     enum feature_kind kind;
     size_t width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
     bool is_list;
-    size_t max_len;         /* of a list; 0: no limit */
+    size_t max_len;         /* the most items of a list; 0: no limit */
     const char *target;     /* the target of pool: attention; else NULL */
-    struct mlp_cfg network; /* the hidden layers of that attention */
+    struct mlp_cfg network; /* the hidden layers of the list's attention */
     bool is_cross;
-    bool is_item_bias; /* only its name finds it, and no pattern */
+    bool is_item_bias; /* a block reads the feature only by its name, never by a pattern */
     const char *table; /* an id's embedding table, for hints; may be NULL */
     struct origin at;  /* its place in the configuration; may be empty */
 };
@@ -32,12 +32,12 @@ struct graph_spec {
     const struct graph_feature *features; /* in config order, without those for training only */
     size_t n_features;
     size_t default_dim; /* of embedding tables */
-    size_t most_blocks; /* ST_DATA if there are more, for untrusted settings; 0: the usual limit */
+    size_t most_blocks; /* more blocks give ST_DATA, for untrusted settings; 0: the usual limit */
 };
 
 /* Flags for how the model reads a feature. An unread feature has none. */
 enum feature_use {
-    USE_VALUE = 1,        /* its embedding, levels or numbers */
+    USE_VALUE = 1,        /* a block reads the feature's embedding, levels or numbers */
     USE_WIDE_WEIGHTS = 2, /* its weights in the table wide/NAME (BLOCK_WIDE_WEIGHTS) */
     USE_OWN_WEIGHTS = 4,  /* weights in its own table; never with USE_VALUE for an id */
 };

@@ -21,7 +21,7 @@
 enum infer_role {
     ROLE_USER,
     ROLE_ITEM,
-    ROLE_PAIR, /* computed for each row; it has no partial */
+    ROLE_PAIR, /* computed for each row, so no partial result is kept */
     N_ROLES
 };
 
@@ -31,7 +31,7 @@ struct infer_split_spec {
     /* [n_inputs] the role of each input. A list that attention pools has its target's role, or else ROLE_PAIR. */
     const enum infer_role *role;
     const bool *projected; /* [n_inputs] the input comes as projected rows */
-    bool many_users;       /* a call may have many users, so their weights are worth packing */
+    bool many_users;       /* a call may have many users, so the user role's weights are worth packing */
 };
 
 /* A plan for scoring with the inputs split by role. It is read-only after creation, and borrows f. */

@@ -14,7 +14,7 @@ struct input_list {
 /* A role's rows of layer 1's weights, for one member. If both pointers are NULL, the weights are read in place. */
 struct role_weights {
     float *packed;
-    uint32_t *rounded; /* for products on bf16 */
+    uint32_t *rounded; /* the weights rounded to bf16, for products in that format */
 };
 
 /* An input's place in a part. */
@@ -26,11 +26,11 @@ struct role_gathered {
 struct role_plan {
     /* The inputs of layer 1, by the way in which they enter its sums. */
     struct input_list multiplied, projected, levels;
-    struct role_weights *weights; /* [members] of `multiplied` */
+    struct role_weights *weights; /* [members] layer 1's weights for the inputs in `multiplied` */
     struct input_list direct;
     struct role_gathered *gathered;
     struct net_level *steps;  /* the nodes that the role runs, in order */
-    struct net_columns *kept; /* its columns that the nodes of pairs read, or that are logits */
+    struct net_columns *kept; /* the role's columns that the nodes of pairs read, or that are logits */
     size_t n_gathered, n_steps, n_kept;
     size_t n_early_steps; /* the steps before layer 1 */
     /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
@@ -41,8 +41,8 @@ struct infer_split {
     const struct infer *f;
     struct arena arena;
     struct role_plan roles[N_ROLES];
-    size_t n_members; /* 1 without an ensemble */
-    size_t n_sums;    /* N; 0 without layer 1 */
+    size_t n_members; /* the models of the ensemble; 1 without one */
+    size_t n_sums;    /* the outputs of layer 1 (N); 0 without layer 1 */
     /* The role that finishes layer 1. Partials hold its sums only if that is ROLE_PAIR. */
     enum infer_role x_role;
 };

@@ -5,5 +5,5 @@
 #define KERNELS layer1_kernels_neon
 #include "model/layer1/layer1_kernels.inc"
 #else
-typedef int layer1_no_neon; /* a file must declare something */
+typedef int layer1_no_neon; /* ISO C forbids a file without a declaration */
 #endif

@@ -37,15 +37,15 @@ static size_t padded(size_t width)
 struct layer {
     float *y, *pre, *dy;             /* [PIECE, ld] outputs, pre-activations, gradients */
     void *forward, *backward;        /* packed weights, from the second layer on */
-    const struct bf16_kernels *bf16; /* NULL: its products are in f32 */
+    const struct bf16_kernels *bf16; /* the bf16 kernels; NULL: the layer's products are in f32 */
     size_t ld;
 };
 
 /* The items of one example within a piece. */
 struct segment {
-    size_t example;  /* within the block */
+    size_t example;  /* the example's index within the block */
     size_t item;     /* its first item, as an index in the list */
-    size_t first, n; /* within the piece */
+    size_t first, n; /* the segment's range of items within the piece */
 };
 
 /* One thread's scratch for the network, whose first layer has h outputs. */
@@ -55,12 +55,12 @@ struct attention_network {
     void (*multiply)(const struct gemm *g);
     bool as_written;
     size_t dim, ld, h, ldh;
-    float *a, *b, *p;    /* [dim, ldh]: A, B and W_p */
-    float *a_t, *p_t;    /* [h, ld] transposed */
+    float *a, *b, *p;    /* [dim, ldh] the first layer's matrices A, B and W_p */
+    float *a_t, *p_t;    /* [h, ld] the transposes of A and W_p */
     float *own;          /* an example's matrix, its transpose or its gradient */
     float *da, *dp;      /* [dim, ldh] the gradients of A and W_p */
     float *q, *dq;       /* [BLOCK, ld] the targets and their gradients */
-    float *pooled;       /* [BLOCK, ld] or its gradient */
+    float *pooled;       /* [BLOCK, ld] the pooled vectors, or their gradients */
     float *base, *dbase; /* [BLOCK, ldh] q B + b */
     float *e, *de;       /* [PIECE, ld] the items and their gradients */
     float *x;            /* [PIECE, 4 dim] the input of the formula; in training, a packed b */
@@ -228,7 +228,7 @@ struct block {
     const struct attention_mlp *a;
     struct attention_network *t;
     size_t n;
-    size_t next, next_item; /* the first example with items left, and the first of these */
+    size_t next, next_item; /* the first example with items left, and its first such item */
 };
 
 ALWAYS_INLINE void copy_row(size_t n, const float *from, float *to)

@@ -38,7 +38,7 @@ struct attention_lists {
         size_t length;
         const float *target;
         const float *factors; /* [length] the items' own weights, or NULL */
-        float *item_grads;    /* [length, dim] for backward */
+        float *item_grads;    /* [length, dim] the items' gradients, for the backward pass */
     } of[NET_BLOCK];
     /* Copies some items of an example into rows with stride ld. */
     void (*read)(const void *arg, size_t example, struct range items, float *to, size_t ld);
@@ -50,7 +50,7 @@ void attention_network_forward(struct attention_network *t, const struct attenti
                                size_t ld);
 
 struct attention_grads {
-    const float *pooled; /* [n, dim] with row stride ld */
+    const float *pooled; /* [n, dim] the gradient of the pooled vectors, with row stride ld */
     size_t ld;
     bool adds_to_items; /* otherwise item_grads are overwritten, as targets and params always are */
     float *targets;     /* [n, dim] */

@@ -8,13 +8,13 @@
 #include "common/math/bf16/bf16.h"
 
 struct matrix {
-    const struct bf16_kernels *bf16; /* NULL: its products are in f32 */
+    const struct bf16_kernels *bf16; /* the bf16 kernels; NULL: products with the matrix are in f32 */
     size_t in, out;
-    size_t w, ldw;            /* its offset and row stride in the parameters */
+    size_t w, ldw;            /* the matrix's offset and row stride in the parameters */
     void *forward, *backward; /* packed copies; NULL: that product reads the parameters themselves */
     /* `rows` and `gradient` are NULL unless the matrix consists of rows that are not neighbours. */
     const size_t *rows; /* [in] row i is at w + rows[i] * ldw */
-    float *gradient;    /* [in, out] where its gradient is summed, and copied from */
+    float *gradient;    /* [in, out] where the matrix's gradient is summed, and copied from */
 };
 
 /* Whether a matrix with these kernels may have `rows`. It needs its packed copies then. */

@@ -94,7 +94,8 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s, const s
         }
         for (size_t r = 0; r < end; r++) {
             if (width != 1 && width != 4) PREFETCH(d + (r + AHEAD) * ld);
-            /* Such a row often ends in a cache line that the feature before has not touched. */
+            /* A wide row that is no whole number of cache lines often ends in a line that the previous feature has
+             * not touched, so its end is prefetched too. */
             if (width > 4 && width % 16 != 0) PREFETCH_FAR(d + (r + AHEAD + AHEAD) * ld + width - 1);
             add_row(width, 1, d + r * ld, to.rows + (has_all ? idx[r] : row[idx[r]]) * to.ld);
         }

@@ -230,7 +230,7 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
         sum_single_output(s, &p);
     } else if (s->n_threads < 2 || w->in * w->out < s->n_threads * STRIPE * PANEL) {
         take_stripes(s, &p, &s->share);
-    } else if (s->share.end > 0) { /* it adds no cost to the walk that only counts */
+    } else if (s->share.end > 0) { /* a large product adds no cost to the walk that only counts */
         struct share own = {0};
         take_stripes(s, &p, &own);
         own = share_of(&own, s->thread, s->n_threads);

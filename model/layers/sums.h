@@ -20,7 +20,7 @@ struct sums {
     size_t thread, n_threads;
     float *grad;       /* the gradient of all dense parameters */
     bool resume;       /* grad holds the sums of earlier rounds */
-    bool last;         /* no round follows */
+    bool last;         /* this is the last round of rows */
     bool moderate;     /* cleared if a finished sum fails vec_is_moderate() */
     uint32_t *scratch; /* [SUMS_SCRATCH] for bf16 */
 };

@@ -6,7 +6,7 @@
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
 
-static const double UNIT = 0x1p35; /* a value of 1 as an integer */
+static const double UNIT = 0x1p35; /* the fixed-point integer that stands for 1 */
 
 static double gain_at(size_t rank)
 {

@@ -134,7 +134,7 @@ void metric_placements_join(struct metric_placements *all, const struct metric_p
     struct metric_placements rest = next->rest;
     if (next->first.score != all->last.score) end_tie(all);
     grow_tie(&all->last, next->first);
-    if (rest.last.p + rest.last.n == 0) return; /* the part has one score */
+    if (rest.last.p + rest.last.n == 0) return; /* all examples of the part have the same score */
     end_tie(all);
     shift_placements(&rest, all->n, all->p);
     metric_moments_join(&all->x, rest.x);

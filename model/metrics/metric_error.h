@@ -47,7 +47,7 @@ struct metric_placements {
     struct metric_tie last; /* the highest tie so far; it may still grow, and is not yet in the sums below */
     double p, n;
     struct metric_moments x, y;   /* weighted by pp, and by nn */
-    double pn, pn_x, pn_y, pn_xy; /* are 0 unless a label is a fraction */
+    double pn, pn_x, pn_y, pn_xy; /* sums that stay 0 unless a label is a fraction */
 };
 
 /* The sums of one part of the examples in order of score. Its first tie may continue the last one of the part before

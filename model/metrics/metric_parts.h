@@ -21,7 +21,7 @@ enum {
 
 /* The 32-bit words by which examples are sorted. */
 enum metric_word {
-    WORD_SCORE, /* from metric_word_of() */
+    WORD_SCORE, /* the example's score, as metric_word_of() encodes it */
     WORD_LABEL, /* from metric_word_of() too */
     WORD_GROUP,
     WORD_GROUP_HIGH,
@@ -72,7 +72,7 @@ struct metric_share {
     const struct team *team;
     struct metric_row *rows; /* [n] */
     size_t n;
-    uint64_t first, total;   /* examples of the members before it, and of all */
+    uint64_t first, total;   /* the examples of earlier team members, and of the whole team */
     uint16_t *part;          /* [n] each example's part, set by metric_split_by_key() or _by_group() */
     uint32_t *order;         /* [n] scratch */
     struct threads *threads; /* NULL: the caller works alone */
@@ -95,16 +95,16 @@ enum status metric_split_by_key(struct metric_share *s, enum metric_word major, 
 void metric_split_by_group(struct metric_share *s, const uint64_t *skipped);
 
 struct metric_part {
-    struct metric_row *rows; /* [n] in their original order at first */
+    struct metric_row *rows; /* [n] the part's examples, at first in their original order */
     void *spare;             /* as many bytes as `rows`; metric_sort() overwrites them */
-    size_t n;                /* at least 1 */
-    uint64_t first;          /* examples in the parts before it */
+    size_t n;                /* the part's examples; at least 1 */
+    uint64_t first;          /* the examples in all earlier parts */
 };
 /* A stable sort by one word. */
 void metric_sort(struct metric_part *p, enum metric_word by);
 
 struct metric_reducer {
-    size_t summary_bytes; /* a multiple of 8 */
+    size_t summary_bytes; /* the size of a part's summary; a multiple of 8 */
     /* Summarises a part, at the member that received it, on any of its threads. The summary is zeroed beforehand. */
     void (*summarize)(const void *arg, struct metric_part *p, void *summary);
     /* Adds a summary to the total. It runs at the leader, in the order of the parts. */

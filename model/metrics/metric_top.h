@@ -14,7 +14,7 @@
 #include <stddef.h>
 
 struct metric_top_row {
-    float score;  /* not NaN */
+    float score;  /* the model's score; never NaN */
     float label;  /* at least 0 */
     float weight; /* above 0 */
 };

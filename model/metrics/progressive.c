@@ -35,7 +35,7 @@ struct waiting_row {
 
 struct task_sums {
     struct totals totals;
-    struct bin *bins;            /* [N_BINS] of a binary task, else NULL */
+    struct bin *bins;            /* [N_BINS] the histogram of a binary task; NULL for any other */
     struct waiting_row *waiting; /* [MOST_WAITING] rows not yet in the bins; NULL without bins */
     size_t n_waiting;
     size_t entries[N_METRICS], n_entries; /* the metrics that are summed row by row */

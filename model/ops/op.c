@@ -29,7 +29,7 @@ struct op_rows op_out(const struct op_run *r, size_t i)
 
 void op_copy(size_t rows, struct op_rows from, struct op_rows to)
 {
-    if (from.width == 1) { /* a logit is not worth a call */
+    if (from.width == 1) { /* copying a single logit is not worth a function call */
         for (size_t i = 0; i < rows; i++) to.act[i * to.ld] = from.act[i * from.ld];
         return;
     }

@@ -4,5 +4,5 @@
 #define KERNELS pairs_kernels_avx2
 #include "model/ops/pairs_kernels.inc"
 #else
-typedef int pairs_no_avx2; /* a file must declare something */
+typedef int pairs_no_avx2; /* ISO C forbids a file without a declaration */
 #endif

@@ -4,5 +4,5 @@
 #define KERNELS pairs_kernels_avx512
 #include "model/ops/pairs_kernels.inc"
 #else
-typedef int pairs_no_avx512; /* a file must declare something */
+typedef int pairs_no_avx512; /* ISO C forbids a file without a declaration */
 #endif

@@ -4,5 +4,5 @@
 #define KERNELS pairs_kernels_neon
 #include "model/ops/pairs_kernels.inc"
 #else
-typedef int pairs_no_neon; /* a file must declare something */
+typedef int pairs_no_neon; /* ISO C forbids a file without a declaration */
 #endif

@@ -22,14 +22,14 @@ enum status compile_side(struct model *m, enum model_side side, struct error *er
 /* Columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
     size_t input;  /* the feature; NET_NONE for a piece of an output, as are all that nodes read */
-    size_t output; /* in plan.outputs */
+    size_t output; /* an index into plan.outputs */
     size_t col, width;
-    bool stops; /* no gradient goes back through it */
+    bool stops; /* no gradient goes back through this piece */
 };
 
 struct plan_output {
     size_t node, width;
-    struct range learns; /* the columns whose gradient its node needs */
+    struct range learns; /* the columns whose gradient the output's node needs */
     size_t n_reads;
     struct net_head at; /* its place in the buffers, from layout.c on */
 };
@@ -39,26 +39,26 @@ enum node_sort { NODE_PART, NODE_STACK, NODE_MIX, NODE_OP };
 struct plan_node {
     enum node_sort sort;
     const char *name;
-    const char *block; /* as in struct model_tensor */
-    size_t task;       /* NET_NONE: it works for several */
+    const char *block; /* the name of the node's block, as in struct model_tensor */
+    size_t task;       /* the node's task; NET_NONE if it works for several */
     /* The node's inputs. A part reads features, and a mix its gate and then its experts. */
     struct plan_piece *in;
     size_t n_in;
-    const size_t *in_task; /* [n_in] where each is read for another task; else NULL */
+    const size_t *in_task; /* [n_in] the task for which each input is read; NULL: `task` for all */
     size_t first_out, n_out;
     size_t level;
-    bool is_bias; /* it belongs to the bias tower */
+    bool is_bias; /* the node belongs to the bias tower */
 
     struct net_items items; /* of a part */
 
     /* The members for a stack of dense layers. */
     struct plan_stack stack;
-    struct plan_value source; /* its fields name the first layer's tensors */
+    struct plan_value source; /* the stack's input, whose fields name the first layer's tensors */
     enum unit_role role;
-    bool reads_x;  /* layer 1 computes its first layer */
-    bool is_logit; /* its output is the logit of task `logit` as it stands */
+    bool reads_x;  /* layer 1 computes the stack's first layer */
+    bool is_logit; /* the node's output is, unchanged, the logit of task `logit` */
     size_t logit;
-    size_t unit; /* in net.units; NET_NONE until it is placed */
+    size_t unit; /* the node's index in net.units; NET_NONE until it is placed */
 
     /* The members for an op. */
     const struct op_kind *kind;
@@ -72,7 +72,7 @@ struct plan {
     struct error *err;
     enum status status;        /* the first failure */
     struct arena scratch;      /* lives until the net is complete */
-    const struct block *block; /* the one that is being planned, or NULL */
+    const struct block *block; /* the block that is being planned, or NULL */
     struct plan_value *values; /* [graph.n_blocks] */
     struct plan_node *nodes;
     struct plan_output *outputs;
@@ -82,11 +82,11 @@ struct plan {
     size_t max_nodes, max_outputs, max_tensors, max_matrices;
     size_t n_layers;
     size_t n_early_nodes;      /* so many of the first nodes make up the early level (net.h) */
-    size_t *order;             /* [n_nodes] each node after those that it reads */
+    size_t *order;             /* [n_nodes] the nodes, each after those that it reads */
     struct plan_piece *logits; /* [K] */
-    bool *has_own_term;        /* [K] own_term_take() has been called; or NULL */
-    size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
-    size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
+    bool *has_own_term;        /* [K] whether own_term_take() was called for the task; or NULL */
+    size_t *bias_outputs;      /* [K] the bias tower's indices into `outputs`; NULL without one */
+    size_t vectors[N_SIDES];   /* each side's index into `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
     } * retrieval; /* [net.n_retrieval] the pieces that become net.retrieval */

@@ -39,7 +39,7 @@ static bool is_computed(const struct plan *p, const struct plan_node *node, size
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0) return; /* layer 1 took all of its readers */
+    if (p->outputs[node->first_out].n_reads == 0) return; /* layer 1 has taken over all readers of the part */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;

@@ -10,7 +10,7 @@ struct popularity_loss popularity_loss_of(const struct side *side, const struct 
 {
     struct popularity_loss l = {.side = side, .pool = pool};
     for (size_t j = 0; j < pool->items.n_rows; j++) l.n_items += (double)pool->stands_for[j];
-    /* The curvature is then about 1 at most, so plain SGD is stable too. */
+    /* This factor keeps the loss's curvature at about 1 or less, so plain SGD is stable too. */
     l.factor = share / (l.n_items * SQUARED_LENGTH);
     return l;
 }

@@ -9,8 +9,8 @@
 #include "model/level.h"
 
 struct side {
-    struct model m;                    /* it has no tasks, and borrows the arena, the graph and the inputs */
-    const struct model_tensor **whole; /* [m.n_tensors] the same tensors in the whole model */
+    struct model m; /* the side as a model without tasks; borrows the arena, the graph and the inputs */
+    const struct model_tensor **whole; /* [m.n_tensors] each tensor's counterpart in the whole model */
 };
 
 /* Fills m->sides of a compiled model that has a retrieval task. */

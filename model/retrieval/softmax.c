@@ -18,14 +18,14 @@ enum { LINE = 16 }; /* floats of a cache line */
 
 struct item_thread {
     _Alignas(64) struct level_chunk *view;
-    uint64_t keys[NET_CHUNK]; /* of dropout */
+    uint64_t keys[NET_CHUNK]; /* the rows' random keys for dropout */
 };
 
 /* What each retrieval task has of its own. */
 struct task {
     size_t k;                /* its index among all tasks */
-    struct net_columns user; /* the vector, in the whole model */
-    struct net_columns bias; /* in the item's side */
+    struct net_columns user; /* the columns of the user's vector, in the whole model */
+    struct net_columns bias; /* the column of the item's bias, in the item's side */
     float *offset;           /* [M] what is added to a score: the bias, less log_q */
     float *d_bias;           /* [M] */
     uint32_t *rank;          /* [B + 1] the positive rows before a row, and those of the earlier tasks */
@@ -36,9 +36,9 @@ struct softmax {
     const struct model *m;
     size_t max_items, n_threads;
 
-    /* The item's side, for the negatives. */
+    /* The item tower, which computes the vectors of the negatives. */
     const struct side *side;
-    float *params, *grad; /* in the side's layout */
+    float *params, *grad; /* the item tower's parameters and gradients, in its own layout */
     struct weights *weights;
     struct level_chunk *items; /* the activations of all negatives */
     struct item_thread *thread;
@@ -48,9 +48,9 @@ struct softmax {
     struct task *tasks;
     size_t n_tasks;
 
-    /* Only the positive rows take part in the products. */
+    /* The users' vectors. Only the positive rows take part in the products. */
     float *u; /* [positive rows, ldu] */
-    float *p; /* [positive rows, ldp] their scores, and then the gradients of those */
+    float *p; /* [positive rows, ldp] the rows' scores, and then the gradients of those */
     size_t ldu, ldp;
 
     const struct batch *b;
@@ -388,7 +388,7 @@ void softmax_weight_sums(const struct softmax *s, struct sums *sums)
 {
     const struct net *net = &s->side->m.net;
     struct sums own = sums_into(sums, s->grad);
-    own.resume = learns_popularity(s); /* the gradient of its penalty is there already */
+    own.resume = learns_popularity(s); /* `grad` already has the gradient of the popularity penalty */
     for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], s->params, s->items, &own);
     sums->share = own.share;
 }

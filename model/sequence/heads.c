@@ -44,7 +44,7 @@ struct group {
     float scale;
     float *q, *dq, *result; /* [width, ld]; q is scaled, and result may hold its gradient */
     float *p, *dp;          /* [n_keys, ld] the weights of one head */
-    float *dk, *dv;         /* [width, ld_keys] sums over all groups */
+    float *dk, *dv;         /* [width, ld_keys] the gradients of keys and values, summed over all groups */
     size_t ld_keys;
 };
 

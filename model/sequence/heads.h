@@ -12,10 +12,10 @@
 
 struct heads {
     size_t width, n_heads;
-    size_t n_queries, n_keys; /* neither is 0 */
+    size_t n_queries, n_keys; /* both are at least 1 */
     bool causal;              /* query i sees only the keys from i on, which are the older ones */
     const float *q;           /* [n_queries, width] */
-    const float *k, *v;       /* [n_keys, width] with row stride ld */
+    const float *k, *v;       /* [n_keys, width] the keys and the values, with row stride ld */
     size_t ld;
     float *scratch; /* [heads_scratch()] */
 };

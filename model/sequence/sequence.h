@@ -69,7 +69,7 @@ void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row, si
 
 struct traced_sequence {
     op_value items;  /* [rows, n, width] */
-    op_value length; /* [rows, 1], at most n */
+    op_value length; /* [rows, 1] each row's number of items, at most n */
 };
 
 /* The newest n items of input i, with zeros after the oldest. n may exceed s.max_len. */

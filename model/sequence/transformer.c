@@ -38,11 +38,11 @@ struct example {
     float *attended; /* [m, width] the result of the heads */
     float *grads;    /* its block's partial sums of the parameters' gradients */
 
-    float *normed[N_SUBLAYERS]; /* [n, width] with the norm before, a sublayer's input */
-    float *norm[N_SUBLAYERS];   /* the memory of norm.h */
+    float *normed[N_SUBLAYERS]; /* [n, width] a sublayer's input, if the norm comes before it */
+    float *norm[N_SUBLAYERS];   /* what each norm keeps for the backward pass (norm.h) */
     float *q, *kv;              /* [m, width], [n, 2 width] */
-    float *middle;              /* [m, width] between the sublayers */
-    float *u, *pre;             /* [m, hidden] after and before the activation */
+    float *middle;              /* [m, width] the values between the two sublayers */
+    float *u, *pre;             /* [m, hidden] the hidden layer after and before its activation */
     float *dropped, *dx, *dq, *dkv, *du;
     float *heads;
     void *packed_dy;

@@ -29,7 +29,7 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
                            dt = column_of(net, c->grad, net->bias.heads[k]);
         for (size_t r = 0; r < c->n; r++) {
             z.v[r * z.ld] += t.v[r * t.ld];
-            dt.v[r * dt.ld] = g.v[r * g.ld]; /* kept there for the backward pass */
+            dt.v[r * dt.ld] = g.v[r * g.ld]; /* dt keeps this value for the backward pass */
         }
     }
 }

@@ -13,7 +13,7 @@
 struct list {
     size_t task, first, n;
     float *target, *weight; /* both are 0 for a row that is left out */
-    float *value;           /* exp(z), and in the end the gradient */
+    float *value;           /* each row's exp(logit), and in the end its gradient */
 };
 
 bool list_loss_is_used(const struct model *m)

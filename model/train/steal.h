@@ -24,8 +24,8 @@ struct steal {
 
 struct steal_job {
     size_t units;
-    size_t grain; /* pieces are multiples of it, but for the last one of a range */
-    size_t most;  /* units of a piece, at least `grain` */
+    size_t grain; /* a piece has a multiple of so many units, except the last of a range */
+    size_t most;  /* the most units of a piece; at least `grain` */
 };
 
 /* Sets up the threads' ranges. Without `steals`, every thread keeps to its own. Failures show in arena_status(). */

@@ -11,17 +11,17 @@
 
 /* What only one thread uses. */
 struct work_thread {
-    _Alignas(64) struct level_chunk *view; /* of the rows that it works on */
-    uint64_t *keys;                        /* [chunk_rows] of dropout */
+    _Alignas(64) struct level_chunk *view; /* a view of the rows that the thread works on */
+    uint64_t *keys;                        /* [chunk_rows] the rows' random keys for dropout */
     double *factor;                        /* [K] what multiplies a task's gradient */
     uint32_t *scratch;                     /* for struct sums; NULL in f32 */
-    float *gemm_scratch;                   /* NULL: the products are small */
+    float *gemm_scratch;                   /* scratch for matrix products; NULL if they are small */
     bool moderate;                         /* all its gradients of this step pass vec_is_moderate() */
 };
 
 /* The memory of one lane at a time, which a group of threads shares. */
 struct lane_work {
-    const struct model *m; /* of an ensemble the first member; all members use this memory */
+    const struct model *m; /* the model, or an ensemble's first member; all members use this memory */
     struct arena arena;
     struct thread_group group;
     struct work_thread *thread;              /* [group.n] */
@@ -35,12 +35,12 @@ struct lane_work {
      * parameters, when nothing reads the activations after their chunk. The round is then the whole lane. */
     bool reuses_chunks;
     struct weights *weights;
-    struct layer1_work *layer1;    /* NULL: none */
+    struct layer1_work *layer1;    /* the memory of layer 1, or NULL */
     struct item_grads *item_grads; /* [net.n_attentions] */
     struct row_grads *row_grads;
     struct surgery_lane *surgery; /* NULL: loss balancing needs no gradient surgery */
     struct softmax *softmax;      /* of the retrieval task, from model_work_reserve() on */
-    float *list_scratch;          /* of list_loss.h; NULL: no task has that loss */
+    float *list_scratch;          /* scratch for list_loss.h; NULL if no task has that loss */
     double *block_loss;           /* [blocks of a lane, K] */
     float **member_logits;        /* [members] -> [max_rows, K]; NULL without an ensemble */
     /* A copy of the parameters that has red zones (model/param_zones.h), or NULL. */
@@ -69,7 +69,7 @@ struct model_work {
     size_t n_groups;                    /* lanes that are computed at the same time */
     struct lane_work *groups;           /* [n_groups] */
     struct member_step *steps;          /* [n_groups] what each group is working on */
-    const struct member_step **step_of; /* [threads] NULL: the thread is in no group */
+    const struct member_step **step_of; /* [threads] the step of each thread's group; NULL if it is in none */
 };
 
 /* model_step() for further lanes, with the parameters of the previous call, which are still packed. */

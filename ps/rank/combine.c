@@ -34,7 +34,7 @@ struct staged {
 struct combiner {
     struct join_work work;
     struct staged *shares;  /* [n_tables, n_subtrees + 1]; the last is of the pull */
-    struct range *keys;     /* [n_tables, n_workers] its part of each worker's pull */
+    struct range *keys;     /* [n_tables, n_workers] this thread's part of each worker's pull */
     struct key_merge merge; /* merges those parts of the pulls */
 };
 
@@ -47,7 +47,7 @@ struct subtree {
     struct table_sum *sums; /* [n_tables] the memory of the runs */
 };
 
-enum { MAX_SUBTREES = 2 * 32 }; /* at most two on each level */
+enum { MAX_SUBTREES = 2 * 32 }; /* the tree over the lanes gives at most two on each level */
 
 struct combine {
     struct combine_spec spec;
@@ -56,7 +56,7 @@ struct combine {
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
     struct wire_keys *keys;     /* [n_tables] */
-    struct join_chain *chains;  /* [n_tables] of the subtree at work */
+    struct join_chain *chains;  /* [n_tables] the chains of the subtree that is being summed */
     struct combiner *combiners; /* [n_threads] */
     size_t n_threads;
 

@@ -11,7 +11,7 @@
 
 struct combine_spec {
     size_t n_workers, n_lanes;
-    struct range lanes; /* of these workers together */
+    struct range lanes; /* the lanes of all combined workers together */
     size_t n_tables, n_dense;
     const size_t *dim;       /* [n_tables], borrowed */
     struct threads *threads; /* borrowed */
@@ -23,7 +23,7 @@ struct combine_spec {
 struct combine_pull {
     size_t n;          /* distinct keys */
     size_t *first;     /* [n_workers + 1] where each worker's indices begin */
-    uint32_t *indices; /* of each worker's keys among the distinct ones */
+    uint32_t *indices; /* the index of each worker's keys among the distinct ones */
     struct buffer memory;
 };
 

@@ -14,7 +14,7 @@
 /* A step that has been forwarded and awaits the servers' replies. */
 struct pending_step {
     uint64_t step;
-    uint32_t half;              /* each half is forwarded like a whole step */
+    uint32_t half;              /* which half of a step; each is forwarded like a whole step */
     struct combine_pull *pulls; /* [n_tables] */
 };
 
@@ -24,7 +24,7 @@ struct relay {
     size_t n_workers, n_servers, n_tables;
     struct sender *workers;     /* [n_workers] */
     struct wire_step *messages; /* [n_workers]; the first n_messages have arrived */
-    struct combine *combine;    /* NULL before the first step */
+    struct combine *combine;    /* combines the workers' messages; NULL before the first step */
     struct range lanes;         /* the lanes that `combine` was made for */
     struct link_spec link_spec;
     struct link *links; /* [n_servers]; the first n_answers have replied */
@@ -32,7 +32,7 @@ struct relay {
     struct pending_step pending[LINK_MAX_AWAITED];
     uint64_t n_sent, n_answered;
 
-    /* The answer to a worker. */
+    /* The dense parameters of the answer to a worker. */
     float *dense;       /* [n_dense] */
     const float **rows; /* [n_tables] into memory */
     size_t *n_rows;     /* [n_tables] */
@@ -130,7 +130,7 @@ static struct range pushed_lanes(const struct relay *r)
     for (const struct wire_step *m = r->messages; m < r->messages + r->n_workers; m++)
         for (size_t i = 0; i < m->n_parts; i++) {
             const struct wire_node node = m->parts[i].node;
-            if (node.level > 31) continue; /* combine_steps() refuses it */
+            if (node.level > 31) continue; /* combine_steps() refuses such a node */
             size_t first = (size_t)node.index << node.level;
             size_t end = first + ((size_t)1 << node.level);
             if (first < all.first) all.first = first;

@@ -12,11 +12,11 @@ struct sender {
     int rank;
     bool is_relay;
     const size_t *dim; /* [n_tables], borrowed */
-    bool copies;       /* if false, a reply is borrowed until the next message */
+    bool copies;       /* replies are copied; if false, one is borrowed until the next message */
 
     uint64_t bytes; /* traffic so far, in both directions */
     struct wire_room room;
-    uint64_t step;         /* of the reply in `pieces` */
+    uint64_t step;         /* the step of the reply in `pieces` */
     unsigned char *packed; /* see wire_pack_early() */
     struct wire_pieces pieces;
 };

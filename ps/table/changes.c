@@ -7,7 +7,7 @@
 #include "common/base/containers/array.h"
 #include "ps/table/table_impl.h"
 
-enum { SPARE_KEYS = 1 << 16 }; /* allowed beyond twice the table's rows */
+enum { SPARE_KEYS = 1 << 16 }; /* keys that the list may have beyond twice the table's rows */
 
 void changes_stop(struct table *t)
 {

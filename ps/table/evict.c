@@ -12,7 +12,7 @@ enum {
      * insertions. */
     EVICT_ROWS_DIVISOR = 20,
     EVICT_BYTES_DIVISOR = 32, /* a limit in bytes evicts 1/32 at once */
-    PREFETCH_AHEAD = 8        /* rows */
+    PREFETCH_AHEAD = 8        /* the prefetch distance, in rows */
 };
 
 /* A row that may be evicted. */

@@ -15,17 +15,17 @@
 enum {
     LINE = 64,
     MIN_CHUNK = 64 << 10,
-    MAX_CHUNK = 64 << 20, /* unless one block needs more */
+    MAX_CHUNK = 64 << 20, /* the most bytes of a chunk, unless one block needs more */
     /* Heaps use huge pages from this size on. A smaller one fits the TLB without them, and
      * would waste most of its last huge page. */
     HUGE_FROM = 4 << 20,
-    IN_USE = 1 /* a bit of `size` */
+    IN_USE = 1 /* the bit of heap_block.size that marks an allocated block */
 };
 
 struct heap_block {
     size_t size;                        /* in bytes with the head; a multiple of LINE */
     size_t size_before;                 /* of the block before this one; 0: there is none */
-    struct heap_block *next, *previous; /* in a bin; a block in use has its memory here */
+    struct heap_block *next, *previous; /* link the free blocks of a bin; a block in use has its memory here */
 };
 
 enum { HEAD = offsetof(struct heap_block, next) };

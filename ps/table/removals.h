@@ -11,7 +11,7 @@
 #include "common/base/status.h"
 
 struct removal {
-    uint64_t key, after; /* after: the step of the last snapshot before it */
+    uint64_t key, after; /* after: the step of the last snapshot before the removal */
 };
 
 struct removals { /* a zeroed struct tracks nothing */

@@ -16,8 +16,8 @@
 enum {
     COPIES_PER_BLOCK = 1024,
     BATCH = 64,         /* copies exchanged under one lock */
-    PREFETCH_AHEAD = 8, /* rows */
-    SCAN_AHEAD = 64     /* rows, where only their keys are read */
+    PREFETCH_AHEAD = 8, /* the prefetch distance, in rows */
+    SCAN_AHEAD = 64     /* the prefetch distance in rows, where only their keys are read */
 };
 
 /* A row's tag:
@@ -36,9 +36,9 @@ struct keyed_row {
 
 struct snapshot {
     struct snapshot_budget *budget;
-    _Atomic uint8_t *tags;     /* [n] by row number; later rows are not in the snapshot */
-    struct row_usage *spilled; /* the table's spill as it was */
-    unsigned char **blocks;    /* a copy of the list, since the table's may grow */
+    _Atomic uint8_t *tags;     /* [n] each row's state, by row number; later rows are not in the snapshot */
+    struct row_usage *spilled; /* the table's spill when the snapshot began */
+    unsigned char **blocks;    /* a copy of the table's list of blocks, which may grow */
     size_t n, stride;
     struct table *table;
     uint64_t since; /* rows last changed before this step are left out */
@@ -46,7 +46,7 @@ struct snapshot {
     size_t n_removed;
 
     unsigned char **copies;   /* blocks of COPIES_PER_BLOCK rows */
-    size_t n_copies;          /* blocks */
+    size_t n_copies;          /* the number of blocks in `copies` */
     uint32_t free;            /* free list: first index + 1, linked through the keys */
     bool done;                /* all rows are read */
     uint32_t reserved[BATCH]; /* free copies that the owner holds */
@@ -63,8 +63,8 @@ struct snapshot {
     bool is_ahead;            /* the reader has left out rows before this bucket */
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
-    struct row *row;      /* the row being handed to put() */
-    uint32_t read[BATCH]; /* copies to release */
+    struct row *row;      /* the row that is being handed to put() */
+    uint32_t read[BATCH]; /* copies that have been read, and are to be released */
     size_t n_read;
 };
 
@@ -119,7 +119,7 @@ static struct row *copy_at(const struct snapshot *s, uint32_t number)
 
 static size_t max_copies(const struct snapshot *s)
 {
-    /* in blocks; a row is copied once */
+    /* The result counts blocks. A row is copied at most once. */
     return (s->n + (size_t)2 * BATCH) / COPIES_PER_BLOCK + 2;
 }
 
@@ -394,7 +394,7 @@ static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
     size_t peak = s->by_bucket ? list_by_bucket(s, list, n, buckets) : 0;
     mem_free(buckets);
     if (!s->by_bucket) return mem_error(err, "embedding rows for a checkpoint", n * sizeof *s->by_bucket);
-    s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* half is for sorting */
+    s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* the second half is scratch for sorting */
     return s->sorted ? ST_OK : mem_error(err, "embedding rows for a checkpoint", peak * sizeof *s->sorted);
 }
 

@@ -27,7 +27,7 @@ struct index_slot {
 
 /* One hash table of the index. */
 struct index_part {
-    struct index_slot *slots; /* followed by SLOT_WINDOW - 1 that stay free */
+    struct index_slot *slots; /* followed by SLOT_WINDOW - 1 slots that stay free */
     uint32_t n_slots, n_rows;
 };
 
@@ -37,21 +37,21 @@ struct table {
     size_t n_values; /* floats that weights and state take */
     size_t stride;   /* bytes of a row */
     unsigned char **blocks;
-    struct index_part *parts; /* one for all buckets, or one for each */
+    struct index_part *parts; /* the hash index: one part for all buckets, or one for each */
     size_t n_parts;
     struct range buckets;
     uint64_t moves;            /* see table_moves() */
-    struct snapshot *snapshot; /* being saved, or NULL */
+    struct snapshot *snapshot; /* the snapshot that is being saved, or NULL */
     bool bf16;
-    bool limited; /* by max_rows or by a budget of bytes */
+    bool limited; /* the table is limited by max_rows or by a budget of bytes */
     bool over;    /* a bucket may have more than its share of max_rows */
     float initial_state;
     uint64_t max_rows;
     size_t n_rows, most_rows; /* the current number and its peak */
-    uint64_t history;         /* a checksum of all that decides the numbers of its rows */
+    uint64_t history;         /* a checksum of all that decides the numbers of the table's rows */
 
     size_t n_blocks, max_blocks;
-    struct heap *heap; /* has the blocks and the slots */
+    struct heap *heap; /* the heap that has the table's blocks and slots */
     struct init_cfg init;
     struct rng rng;
     uint64_t rounding;
@@ -65,7 +65,7 @@ struct table {
     size_t n_removed, max_removed;
     struct removals removals;
     struct changed_keys changes;
-    struct heap own_heap[]; /* one, if the table was given none */
+    struct heap own_heap[]; /* has one element if the table was given no heap */
 };
 
 /* Returns the row with this number in a slab. The growing blocks 0 .. b-1 hold 2^(b+k) - 2^k rows, where k is

@@ -6,7 +6,7 @@ enum {
     OCTAVE_OF_ONE = 48,
     GAP_OCTAVES = 3, /* empty octaves below a stray label */
     STRAY_ONE_IN = 100,
-    LEAST_POSITIVE = 20, /* among fewer labels, none is stray */
+    LEAST_POSITIVE = 20, /* among fewer positive labels, none counts as stray */
     HANDFUL = 5
 };
 

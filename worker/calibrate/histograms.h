@@ -42,13 +42,13 @@ struct histograms {
     struct key_set segments, places;
     struct exact_bin *bins; /* [places.n] */
     size_t max_bins;
-    bool failed; /* memory was short */
+    bool failed; /* an allocation has failed */
 };
 void histograms_close(struct histograms *t);
 
 struct labelled_logit {
     size_t task;
-    const uint64_t *segment; /* NULL without segments */
+    const uint64_t *segment; /* the row's segment; NULL without segments */
     float logit, label, weight;
 };
 /* Adds a row, unless it lacks a label, a weight or a finite logit. */

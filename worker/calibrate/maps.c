@@ -175,7 +175,7 @@ void maps_shrink(struct calibration *c, const struct evidence *e)
         if (!maps || h.rows >= enough) continue;
         double proven = 1 - chance / fmax(gain_of(&h, maps), chance);
         float share = (float)fmax(h.rows / enough, proven);
-        assert(share >= 0 && share <= 1); /* so the map still rises */
+        assert(share >= 0 && share <= 1); /* so the calibration map still rises */
         for (size_t i = 0; i <= c->n_segments; i++)
             for (size_t j = 0; j < CALIBRATION_KNOTS; j++) maps[i].shift[j] *= share;
     }

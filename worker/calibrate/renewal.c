@@ -30,7 +30,7 @@ struct renewal {
     /* Only the leader uses the members below. */
     struct evidence evidence;
     json_t *comparison;
-    bool has_warned; /* of too many segments */
+    bool has_warned; /* the warning about too many segments has been given */
     struct arena arena;
 };
 

@@ -25,7 +25,7 @@ struct sampled_item {
 };
 
 struct level {
-    double earlier, latest; /* the weights of the changes that begin and that end with it */
+    double earlier, latest; /* the weights of the changes from this level, and to it */
 };
 
 struct change {

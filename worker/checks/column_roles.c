@@ -27,7 +27,7 @@ enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
 struct checked_column {
     const char *name;
     enum role role;
-    const char *reader; /* the feature through which it has its role, or NULL */
+    const char *reader; /* the feature through which the column has its role, or NULL */
     size_t feature;     /* SIZE_MAX: none */
     bool is_reported;
     struct sampled_value *values; /* [COLUMN_ROLES_ROWS] */
@@ -38,8 +38,8 @@ struct column_roles {
     struct checked_column *v;
     size_t n, capacity;
     size_t item_feature;
-    uint64_t *items, *users; /* [COLUMN_ROLES_ROWS]; 0: missing */
-    double *times;           /* [COLUMN_ROLES_ROWS]; -INFINITY: missing */
+    uint64_t *items, *users; /* [COLUMN_ROLES_ROWS] each sampled row's item and user; 0: missing */
+    double *times;           /* [COLUMN_ROLES_ROWS] each sampled row's time; -INFINITY: missing */
     size_t n_rows;
     struct arena arena;
 };

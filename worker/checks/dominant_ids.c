@@ -24,7 +24,7 @@ enum {
     FACTOR = 5,
     FREQUENT_ITEMS = 20, /* about as many items as fill a list */
     MOST_WARNINGS = 5,   /* about users, in one check */
-    LONGEST_SHOWN = 200  /* bytes of an id */
+    LONGEST_SHOWN = 200  /* bytes of an id in a warning */
 };
 /* The least share of all positive rows that a dominant item has. */
 static const double ITEM_SHARE = 0.05;
@@ -34,7 +34,7 @@ struct id_counts {
     struct text_set ids;
     uint32_t *rows; /* [ids.n] */
     size_t capacity;
-    struct key_set reported; /* hashes of ids, which outlast the sample */
+    struct key_set reported; /* the hashes of the ids warned about; they outlast the sample */
 };
 
 struct pair {

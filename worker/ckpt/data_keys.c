@@ -14,7 +14,7 @@ enum { SCAN_ROWS = 4096, GROUP = 512 /* keys that are added to a set together */
 
 struct tally {
     struct key_set set;
-    uint32_t *times; /* [capacity] by the number in the set; 0 beyond its members */
+    uint32_t *times; /* [capacity] each key's count, by its number in the set; 0 beyond the set's keys */
     size_t capacity;
 };
 

@@ -11,7 +11,7 @@ struct data_keys;
 
 /* Creates an empty set of keys. The session is borrowed, and must have its model. */
 enum status data_keys_create(const struct session *s, struct data_keys **out, struct error *err) MUST_USE;
-void data_keys_destroy(struct data_keys *k); /* NULL is fine */
+void data_keys_destroy(struct data_keys *k); /* accepts NULL */
 
 /* Adds the keys of these examples. The session's transport is told of the progress. */
 enum status data_keys_add(struct data_keys *k, struct dataset *data, struct range examples, struct error *err) MUST_USE;
@@ -28,7 +28,7 @@ struct key_use {
 /* The keys that the examples look up in one table. Both arrays are in (bucket, key) order. */
 struct table_keys {
     struct key_use *uses; /* one for each key and feature */
-    uint64_t *keys;       /* distinct */
+    uint64_t *keys;       /* the table's distinct keys */
     size_t n_uses, n_keys;
 };
 

@@ -8,7 +8,7 @@
 /* Zeroed, it hashes each id as it is written. */
 struct id_rule {
     const struct values_cfg *values; /* NULL if the model is unknown */
-    bool are_keys;                   /* key: uint64 */
+    bool are_keys;                   /* the ids are their own keys (key: uint64) */
     bool are_crossed;                /* an id only describes its key, and cannot be turned into it */
 };
 /* Gives the key of an id. False if the id should be a number and is none. */

@@ -4,7 +4,7 @@
 #include "common/base/containers/key_sort.h"
 #include "common/base/partition.h"
 
-enum { CHUNK_BYTES = 16 << 20 }; /* at most, unless one row has more */
+enum { CHUNK_BYTES = 16 << 20 }; /* the most bytes of a chunk, unless one row has more */
 
 static bool add_chunk(struct keyed_rows *t)
 {

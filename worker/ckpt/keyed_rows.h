@@ -24,11 +24,11 @@ struct keyed_rows {
     size_t n_rows;
     struct keyed_place *places; /* [n_places] several keys may have one row */
     size_t n_places;
-    bool has_count, has_last_step; /* otherwise these members of the rows are 0 */
+    bool has_count, has_last_step; /* whether the rows have a count and a last_step; if not, these are 0 */
     bool lacks_counts;             /* some row has a count of 0 */
     bool has_hashes;               /* the keys are hashes of ids */
 
-    /* private */
+    /* The members from here on are private. */
     char **chunks;
     size_t n_chunks, max_chunks, max_places, row_bytes;
     unsigned chunk_bits;

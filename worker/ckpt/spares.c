@@ -20,7 +20,7 @@ struct spares {
     struct arena arena;
     const struct ckpt_attachment *files; /* [n_files] */
     size_t n_files;
-    size_t *own; /* [n_own] the indices of those that this worker copies */
+    size_t *own; /* [n_own] the indices of the files that this worker copies */
     size_t n_own;
     char dir[PATH_MAX], folder[PATH_MAX + 32]; /* `folder` is empty if there is none */
     struct ckpt_spares place;

@@ -5,7 +5,7 @@
 #include "worker/client/client_impl.h"
 #include "worker/client/client_transfer.h"
 
-enum { N_ARRAYS = 2 }; /* the mean, and its counts */
+enum { N_ARRAYS = 2 }; /* two arrays: the mean, and its counts */
 
 static void write_piece(void *arrays, struct range floats, struct buffer *request)
 {

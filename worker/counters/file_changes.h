@@ -16,7 +16,7 @@
 
 struct counted_entry {
     uint64_t name, bytes, stamp; /* `name` is a hash of the path */
-    uint64_t hash;               /* as in struct learnt_file */
+    uint64_t hash;               /* identifies the file's contents, as in struct learnt_file */
     uint64_t head, n_head;       /* a hash of the first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
@@ -30,15 +30,15 @@ struct present_file {
     const struct counted_entry *stored; /* the entry of the same name, or NULL */
     bool is_unchanged;
     /* The members below are set only for new and changed files. */
-    bool keeps_head; /* it begins with the rows with which the stored file began */
+    bool keeps_head; /* the file begins with the same rows as the stored file did */
     bool is_read_whole;
     struct glance_rows rows;
 };
 
 struct file_facts {
     struct counted_entry *stored_entries;
-    bool *is_named; /* [n_stored] some file has its name */
-    bool *is_kept;  /* [n_stored] some file has its bytes, or it was empty */
+    bool *is_named; /* [n_stored] some present file has the stored file's name */
+    bool *is_kept;  /* [n_stored] some present file has the stored file's bytes, or that was empty */
     size_t n_stored;
     struct present_file *files;
     size_t n, n_unchanged, n_new;
@@ -51,7 +51,7 @@ struct file_facts {
 enum file_change {
     FILE_IS_NEW,
     FILE_IS_UNCHANGED,
-    FILE_IS_REWRITTEN, /* it still stands for the same period */
+    FILE_IS_REWRITTEN, /* the file has changed, but still stands for the same period */
     FILE_HAS_LOST_DATA /* it lacks rows or outcomes that still count */
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);

@@ -28,7 +28,7 @@ struct inheriting {
     const struct settings *now;
     struct ckpt *ckpt;
     struct counter_fates fates;
-    struct carried *old; /* of the earlier run */
+    struct carried *old; /* what the earlier run has carried over */
     struct buffer after; /* snapshots of a followed job */
     struct buffer past;  /* the result */
 };
@@ -294,7 +294,7 @@ void describe_counters(const struct run_parts *state, struct state_notes *out)
     struct counter_fates fates = {0};
     struct error why;
     if (!c) return;
-    /* The start has read the same already, so only memory can be short. */
+    /* The start of the run has already read the same data, so only a lack of memory can make this fail. */
     bool has_fates = counter_fates_open(plan->settings, plan->ckpt, &fates, &why) == ST_OK;
     if (!has_fates) log_line(LOG_WARN, "hot", "hot start: the plan lacks the counters: %s", why.text);
     for (size_t i = 0; has_fates && i < data->n_counters; i++) {

@@ -21,12 +21,12 @@ static const double FIXED_WORK = 0.2;
 
 struct sample {
     double steps, step_s;
-    double *busy_s; /* [n_workers] in a step */
+    double *busy_s; /* [n_workers] the seconds that each worker is busy in a step */
 };
 
 struct deal_choice {
     size_t n_lanes, n_workers;
-    struct sample samples[LONGEST_WINDOW]; /* with the present table, the newest first */
+    struct sample samples[LONGEST_WINDOW]; /* taken with the present table of lanes, the newest first */
     size_t n_samples;
     bool is_warm;            /* the first sample of a table touches new memory, and is dropped */
     uint64_t patience, calm; /* the factor of a sample's length; samples since it changed */
@@ -124,7 +124,7 @@ static double added_subtrees(const struct deal_choice *c, const size_t *now, con
 /* What another table would have saved in a window, as shares of a step. */
 struct gain {
     double mean, error, newest;
-    double seconds; /* of the window */
+    double seconds; /* the length of the window of samples */
 };
 
 static struct gain gain_of(const struct deal_choice *c, size_t window, const size_t *now, const size_t *next)

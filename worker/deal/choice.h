@@ -33,7 +33,7 @@ void deal_choice_moved(struct deal_choice *c, double seconds);
 
 struct deal_verdict {
     double gain;   /* the share of a step that the new table should save; 0: no move */
-    size_t worker; /* the one whose lanes change most */
+    size_t worker; /* the worker whose lanes change most */
     /* The next decision is due after so many samples of so many steps. */
     uint64_t n_samples, sample_steps;
 };

@@ -9,7 +9,7 @@
 
 struct prefix {
     uint32_t subtrees; /* the fewest subtrees of such a table */
-    uint32_t last;     /* the lanes of its last worker; 0: there is no such table */
+    uint32_t last;     /* the lanes of the prefix's last worker; 0: there is no such table */
 };
 
 size_t deal_groups(size_t n_lanes, size_t n_workers)

@@ -32,7 +32,7 @@ enum status erasure_check(const struct erasure_model *m, const char *column, str
 
 struct erasure {
     const char *column;
-    const uint64_t *hashes; /* [n] of the ids, as erased_sort() leaves them */
+    const uint64_t *hashes; /* [n] of the ids to erase, as erased_sort() leaves them */
     size_t n;
     uint64_t mark; /* from 1 to INT64_MAX */
 };

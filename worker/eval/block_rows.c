@@ -19,7 +19,7 @@ struct block {
     float **rows;               /* [n_tables] -> [keys, dim] */
     struct table_room *rooms;   /* [n_tables] */
     struct batch_table *wanted; /* [n_tables] the keys to pull; none outside a round */
-    struct batch lane;          /* has only `wanted` */
+    struct batch lane;          /* a batch that has nothing but `wanted` */
 };
 
 struct block_rows {
@@ -29,9 +29,9 @@ struct block_rows {
     struct row_cache *cache;    /* or NULL */
     struct lanes *merged;       /* NULL before the first pull */
     const struct batch **lanes; /* [n_blocks] */
-    size_t *max_keys;           /* [n_tables] of a block, for which `merged` has room */
-    size_t *no_gradients;       /* [n_tables] widths of 0 */
-    struct pulled_piece piece;  /* that is being copied */
+    size_t *max_keys;           /* [n_tables] the most keys of a block for which `merged` has room */
+    size_t *no_gradients;       /* [n_tables] gradient widths, all 0 */
+    struct pulled_piece piece;  /* the piece of the pull that is being copied */
     struct arena arena;
 };
 

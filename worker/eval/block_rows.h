@@ -16,7 +16,7 @@ struct block_rows_spec {
     size_t n_tables;
     const size_t *dim;    /* [n_tables] */
     const size_t *source; /* as in lanes_spec */
-    size_t cache_bytes;   /* for what other ranks have sent (row_cache.h); may be 0 */
+    size_t cache_bytes;   /* for caching embedding rows from other ranks (row_cache.h); may be 0 */
 };
 
 struct block_rows;

@@ -19,7 +19,7 @@ struct feature_rows {
     const struct scorer_spec *spec;
     size_t place, table, dim; /* indexes among the id features and the model's tables; the width */
     float *sums;              /* [SCORE_BLOCK, dim] of each example's embedding rows */
-    /* Private. */
+    /* The members from here on are private. */
     struct batch_view view;
     struct wire_keys *wanted;
     float **answers;

@@ -19,7 +19,7 @@
 enum {
     SMOOTHING_ROWS = 10,
     LEAST_DELAY_SECONDS = 300,
-    CHOOSING_ROWS = 65536, /* about so many rows choose the half-life */
+    CHOOSING_ROWS = 65536, /* about so many rows are used to choose the half-life */
     LEAST_JUDGED_LISTS = 30
 };
 
@@ -142,7 +142,8 @@ static enum status measure_rates(const struct baseline *b, size_t score, size_t 
 {
     struct metric *m;
     TRY(evaluator_metric(b->settings, 1, &m, err));
-    if (most != SIZE_MAX) metric_set_top_k(m, (struct sizes_cfg){0}); /* the AUC chooses */
+    if (most != SIZE_MAX)
+        metric_set_top_k(m, (struct sizes_cfg){0}); /* only the AUC decides, so no top-K metric is needed */
     enum status st = add_rates(b, score, half_life, most, m, err);
     if (st == ST_OK) st = metric_finalize(m, NULL, out, err);
     metric_destroy(m);

@@ -21,7 +21,7 @@ struct named_scores {
     struct ranking *ranking; /* of the data set's settings */
     struct ranking_work *work;
     struct kept_reader kept;
-    struct text *texts;    /* [n_columns] of one row */
+    struct text *texts;    /* [n_columns] the input texts of one row */
     double *terms, *exact; /* scratch for some rows */
     struct arena arena;
 };

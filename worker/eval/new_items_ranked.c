@@ -31,7 +31,7 @@ struct comparison {
     struct key_set users;
     float *tastes; /* [users, n_scores, dim] sums of vectors */
     bool has_tastes;
-    /* [SCORE_BLOCK, 2, n_scores] of the model, and then of the cosine. */
+    /* [SCORE_BLOCK, 2, n_scores] Each row's values for the model, and then for the cosine. */
     float *scores, *logits, *labels, *weights;
     struct metric *metric;
     struct arena arena;

@@ -15,14 +15,14 @@ static const double CLUSTER_UNIT = 0x1p24;
 struct ranker {
     size_t width;
     float *users;           /* [n_asked, width] */
-    float *items, *bias;    /* [SCORE_BLOCK, width] of the block's new items */
+    float *items, *bias;    /* [SCORE_BLOCK, width] the vectors and biases of the block's new items */
     struct top_list *lists; /* [n_asked] with places in the catalogue, the best first */
 };
 enum { BY_MODEL, BY_COSINE, N_RANKERS };
 
 struct search_thread {
     struct top_items top;
-    uint32_t *seen; /* [most_seen] places */
+    uint32_t *seen; /* [most_seen] the catalogue places of seen items */
 };
 
 struct new_items_search {

@@ -32,47 +32,47 @@ enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_
 
 struct totals {
     uint64_t users, rows;
-    uint64_t not_finite; /* workers that have met such a number */
+    uint64_t not_finite; /* the workers that have met a number that is not finite */
     struct list_means means[N_RANKERS][MOST_TOP_K];
-    struct user_mean leads[N_RANKERS]; /* of the model over each, at the first K */
+    struct user_mean leads[N_RANKERS]; /* the model's lead over each ranker, at the first K */
     struct user_mean shares[N_TARGET_KINDS];
     struct new_items_recall new_items;
 };
 
 struct recall_thread {
     struct top_items top;
-    float *users;      /* [TOP_QUERIES, width] that are searched for */
+    float *users;      /* [TOP_QUERIES, width] the users' vectors that are searched for */
     uint64_t *is_seen; /* a bit for each item; all clear between two queries */
-    uint32_t *seen;    /* [most_seen] places */
+    uint32_t *seen;    /* [most_seen] the catalogue places of seen items */
     bool *is_target;   /* [longest] */
 };
 
 struct recall {
     const struct scorer_spec *spec;
-    size_t task; /* among the retrieval tasks */
+    size_t task; /* the task's index among the retrieval tasks */
     struct sizes_cfg top_k;
-    size_t longest; /* of the lists */
+    size_t longest; /* the length of the longest list */
     bool with_new_items;
     struct queries queries;
     size_t n_items, slice_items;
     struct item_vectors slice;
-    float *vectors, *bias, *packed; /* of the slice */
+    float *vectors, *bias, *packed; /* the arrays behind `slice` */
     float *users;
     struct scorer *scorer;
     struct new_items_search *new_items; /* or NULL */
-    struct scored_item *best;           /* [n_queries, longest] of the earlier slices, if there are several */
-    uint32_t *n_best;                   /* [n_queries] */
+    struct scored_item *best;      /* [n_queries, longest] the best items of the earlier slices, if there are several */
+    uint32_t *n_best;              /* [n_queries] */
     _Atomic uint32_t *best_ranks;  /* [N_RANKERS, n_items] an item's best rank in any list, from 0; or UINT32_MAX */
     const struct row_choice *rows; /* or NULL */
     bool *is_known;                /* [n_queries] */
-    uint32_t *orders[N_RANKERS];   /* [n_items] places; the model has none */
+    uint32_t *orders[N_RANKERS];   /* [n_items] each ranker's order of catalogue places; the model has none */
     uint32_t *n_seen_targets;      /* [n_queries] */
     struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* the next query to rank */
     struct totals totals;
-    struct user_recall *by_user; /* of this worker */
+    struct user_recall *by_user; /* the recalls of this worker's users */
     struct arena arena;
 };
 
@@ -398,7 +398,7 @@ static enum status make_lists(struct recall *r, struct error *err)
 /* Sums over the queries of one user. */
 struct user_sums {
     struct list_hits *hits;      /* [N_RANKERS, top_k.n] */
-    struct list_hits when_known; /* the model's at the first K */
+    struct list_hits when_known; /* the model's hits at the first K, on queries whose user is known */
     double targets[N_TARGET_KINDS];
 };
 
@@ -510,7 +510,7 @@ static bool are_lists_served(const struct scorer_spec *spec)
     catalogue_columns(spec->session->catalogue, &n_columns);
     bool counters_move = n_own_counters && seen_clock(&s->data);
     bool cells_move = n_columns > 1 && earlier_rest(spec);
-    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* which a server leaves out */
+    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* a server leaves such items out */
     return !s->ranking.scores.n && !counters_move && !cells_move && !has_unfit_items;
 }
 

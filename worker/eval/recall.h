@@ -21,12 +21,12 @@
 /* The recall of each user at the first K. A zeroed struct is empty. */
 struct user_recalls {
     struct user_recall {
-        uint64_t user; /* a hash, by which they are sorted */
+        uint64_t user; /* the user's hash, by which the entries are sorted */
         float model, popular;
         float when_known; /* `model` on the queries in which the user is known, or NaN */
     } * v;
     size_t n, capacity;
-    bool is_finite; /* all vectors and biases are */
+    bool is_finite; /* all vectors and biases are finite */
 };
 void user_recalls_close(struct user_recalls *u);
 

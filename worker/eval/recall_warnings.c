@@ -6,9 +6,9 @@
 #include "common/base/log_cause.h"
 #include "data/feature/ranking/ranking.h"
 
-static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of the targets */
+static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of seen and of new targets that give a warning */
 static const double LEAST_KEPT = 0.97;               /* share of the recall that ranking must keep */
-static const double NOISE = 2;                       /* standard errors */
+static const double NOISE = 2;                       /* a gap of up to so many standard errors may be chance */
 
 static bool loses(struct metric_contest c)
 {

@@ -29,8 +29,8 @@ void row_cache_destroy(struct row_cache *c);
  * for. */
 struct row_misses {
     size_t n;
-    uint64_t *keys;   /* in the order in which they were asked */
-    uint32_t *places; /* among the asked keys */
+    uint64_t *keys;   /* the keys that the cache lacks, in the order in which they were asked */
+    uint32_t *places; /* each missed key's index among the asked keys */
 };
 
 /* The first copies the cached rows into rows[asked keys, dim], and lists the misses. The second stores the missed

@@ -24,13 +24,13 @@ enum { SURVEYED_ROWS = 32768, LONGEST_LIST_SECONDS = 3600 };
 struct visit {
     const struct batch *batch;
     const struct page *page;
-    size_t row, cell; /* of the batch, and of the page */
-    double time;      /* or NaN */
+    size_t row, cell; /* the row's index in the batch, and in the page */
+    double time;      /* the row's time, or NaN */
 };
 
 struct visitor {
     const struct text_cfg *time;
-    bool (*take)(void *arg, const struct visit *v); /* false: memory is short */
+    bool (*take)(void *arg, const struct visit *v); /* handles one row; returns false if memory is short */
     void *arg;
 };
 

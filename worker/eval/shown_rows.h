@@ -13,13 +13,13 @@ enum { SHOWN_MOST_MEASURED = 5000000, SHOWN_MOST_EARLIER = 2000000 };
 struct shown_row {
     double time;    /* in seconds; -INFINITY if the row has none */
     uint32_t item;  /* an index of `items`; SET_NONE if the row has none */
-    uint32_t place; /* in the arrays below, where the rows of data.eval come first */
+    uint32_t place; /* the row's index in the arrays of shown_rows, where data.eval comes first */
 };
 
 struct shown_rows {
     struct text_cfg time;
     struct shown_item item;
-    struct shown_row *rows; /* [n] by time */
+    struct shown_row *rows; /* [n] sorted by time */
     size_t n, n_measured;
     float *labels, *weights; /* [n, n_scores] */
     uint64_t *groups;        /* [n] */

@@ -126,7 +126,8 @@ void unseen_warn(const struct unseen *u, const char *what)
         /* New ids are normal. Fewer than one known id in a hundred makes the feature useless. */
         uint64_t one_percent = (c->total + 99) / 100;
         if (c->total < MIN_IDS || c->known >= one_percent) continue;
-        if (vector_table_is_read_by(schema, &schema->features[i])) continue; /* worker/vectors counts these */
+        if (vector_table_is_read_by(schema, &schema->features[i]))
+            continue; /* worker/vectors counts the unknown ids of such features */
         const char *limit = limit_of(u->session, i);
         if (limit) {
             log_line(LOG_WARN, "data",

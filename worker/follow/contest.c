@@ -216,10 +216,10 @@ struct round {
     struct contest contest;
     const struct contest_record *earlier; /* an earlier comparison that the model has lost, or NULL */
     bool is_held;                         /* a pass has harmed the model */
-    bool is_other_model;                  /* not only its side tables may differ from the served version's */
-    bool is_fresh;                        /* the served version has not learnt the rows */
-    struct paired_scores *scores;         /* [n_tasks] */
-    struct paired_scores *same_tables;    /* [n_tasks] of the second comparison, or NULL */
+    bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
+    bool is_fresh;                /* the served version has not learnt the rows */
+    struct paired_scores *scores; /* [n_tasks] */
+    struct paired_scores *same_tables; /* [n_tasks] of the second comparison, or NULL */
     struct judged_row *rows;
     struct contest_record outcome;
     char why[2 * VERDICT_TEXT];

@@ -17,8 +17,8 @@
 /* The side tables of a version. */
 struct version_tables {
     struct early_tables early;
-    struct data_cfg data; /* its joins name the copies of all tables */
-    uint64_t hash;        /* of their contents, by side_watch_name() */
+    struct data_cfg data; /* data settings whose joins name the copies of all side tables */
+    uint64_t hash;        /* of the tables' contents, by side_watch_name() */
     bool takes_uploads;   /* some table can gain files */
 };
 

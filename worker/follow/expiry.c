@@ -9,7 +9,7 @@
 
 enum {
     TURNS_PER_PERIOD = 16,
-    RESOLUTION = 32 /* marks that are merged lie within this part of their age */
+    RESOLUTION = 32 /* marks that are merged lie within 1 / RESOLUTION of their age */
 };
 
 size_t timeline_bytes(const struct timeline *t)

@@ -40,7 +40,7 @@ static void apply_retention(struct follow_run *f)
     f->retention_due = f->has_new_files = false;
     log_rotate(f->settings->follow.journal_bytes / 2);
 #ifdef __GLIBC__
-    /* Each pass has new threads, which spread free memory over all arenas. */
+    /* Returns free memory to the system. Each pass has new threads, which spread it over all of malloc's arenas. */
     malloc_trim(0);
 #endif
 }
@@ -277,7 +277,7 @@ static enum status next_order(struct follow_run *f, struct order *o, struct erro
     }
     TRY(crew_tell(crew, o, sizeof *o, "the next pass", err));
     if (leads(&f->run)) return ST_OK;
-    /* These point into the leader's memory. */
+    /* The pointers in the received order lead into the leader's memory, so they are cleared. */
     o->pass.record = NULL;
     o->pass.bytes = (struct buffer){0};
     o->pass.contest = o->pass.review = o->pass.version = NULL;

@@ -9,14 +9,14 @@
 /* The current pass. All workers have equal copies, but for the last seven members. */
 struct follow_pass {
     uint64_t number;
-    double time;            /* of its record, in Unix seconds */
+    double time;            /* the time of the pass's journal record, in Unix seconds */
     double modified;        /* when its newest file was written, in Unix seconds */
     struct backlog backlog; /* the files that wait after it */
-    bool replayed;          /* the journal had it when the stage began */
-    bool accepted;          /* it was set aside or rolled back, and is trained on after all */
+    bool replayed;          /* the journal already had the pass when the stage began */
+    bool accepted;          /* the pass was set aside or rolled back, and is trained on after all */
     bool aside;
-    struct dataset *data;          /* the session's training data; a replayed one may have no rows */
-    struct journal_record *record; /* at the leader (mem_free) */
+    struct dataset *data;          /* the session's training data; a replayed pass may have no rows */
+    struct journal_record *record; /* the pass's journal record, at the leader; free with mem_free() */
     struct buffer bytes;           /* at the leader, the bytes of a new pass's file */
     /* At the leader, for a replayed pass: the newest records about it, or NULL. */
     const struct journal_record *contest, *review, *version;
@@ -44,10 +44,10 @@ struct follow_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct verdicts *verdicts;
-    struct renewal *renewal;    /* of the calibration, or NULL */
+    struct renewal *renewal;    /* renews the calibration; or NULL */
     struct train_run run;       /* run.state has the step */
     uint32_t asked;             /* wire_flags of any rank that are still to be served */
-    uint64_t passes;            /* since the last checkpoint */
+    uint64_t passes;            /* the passes since the last checkpoint */
     bool first_taken;           /* the stage has had a pass */
     struct store_spares spares; /* the last pass's memory, while passes follow at once */
 
@@ -55,7 +55,7 @@ struct follow_run {
     struct journal *journal;
     uint64_t mirrored; /* the journal's end when the mirror was last told of it */
     struct stage *stage;
-    struct held_vectors *vectors; /* of held_vectors.c, or NULL */
+    struct held_vectors *vectors; /* the state of held_vectors.c, or NULL */
     struct buffer pass_bytes;     /* the bytes that the session's training data borrows, or empty */
     struct versions {
         uint64_t pass;             /* the stage's newest pass that was trained on, or 0 */
@@ -65,7 +65,7 @@ struct follow_run {
         double retry_at, retry_s;  /* the next try, by clock_seconds(), and the pause before it */
         bool is_uncontested;       /* the last contest_read() found no need for a comparison */
         bool has_same_model;       /* the next version has the model of the last one */
-        struct table_watch *watch; /* of early_tables.c, or NULL */
+        struct table_watch *watch; /* the state of early_tables.c, or NULL */
         double look_at;            /* when to check the side tables next, by clock_seconds() */
     } versions;
     bool caught_up, is_idle, has_new_files, retention_due;

@@ -83,7 +83,7 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
 {
     double hours = fabs(s->time.time - log_clock_now(join_state_clock(s->joins))) / 3600;
     const char *whose = s->saved_clock.by_rows ? "its rows (data.time)" : "the host";
-    /* Without data.time, every job that runs from cron has such gaps. They matter to eviction. */
+    /* Without data.time, every job that runs from cron has gaps in its times. The gaps matter to eviction. */
     if (!s->saved_clock.by_rows && !s->timeline->n) return;
     if (s->time.is_explained) return;
     if (s->time.verdict == TIME_AHEAD || s->time.verdict == TIME_BEHIND)
@@ -211,7 +211,7 @@ static enum status erase_groups(struct state_erasing *e, struct join_state *join
 enum status erase_log(struct state_erasing *e, struct error *err)
 {
     const struct stored_joins stored = join_state_stored(e->ckpt);
-    const struct log_clock no_clock = {0}; /* it is stored apart, and stays as it is */
+    const struct log_clock no_clock = {0}; /* the real clock is stored apart, and stays as it is */
     struct join_state *joins = NULL;
     struct carried *past;
     if (!stored.state.n || !counters_read_earlier_rows(&e->settings->data)) return ST_OK;

@@ -13,9 +13,9 @@
 struct log_state {
     struct join_state *joins;
     struct timeline *timeline;
-    struct pass_time time; /* of the pass at work */
+    struct pass_time time; /* the time of the current pass */
     struct stored_clock {
-        uint64_t by_rows; /* its times are those of the rows, not of the journal */
+        uint64_t by_rows; /* the times are those of the rows, not of the journal */
         struct log_clock clock;
     } saved_clock;
     struct ckpt_erasure erasure; /* the newest erasure, which each checkpoint passes on */

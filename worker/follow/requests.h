@@ -28,10 +28,10 @@ struct request {
     } kind;
     uint64_t pass, last;
     struct erasure_record erasure; /* request_next() leaves it empty */
-    char name[NAME_MAX + 1];       /* of its file */
+    char name[NAME_MAX + 1];       /* the name of the request's file */
 };
 struct request_answer {
-    const char *error, *hint; /* NULL if it was granted */
+    const char *error, *hint; /* NULL if the request was granted */
 };
 extern const struct codec REQUEST_CODEC, REQUEST_ANSWER_CODEC;
 

@@ -84,7 +84,7 @@ enum status retention_apply(const struct settings *s, struct journal *journal, b
     struct history h;
     size_t n;
     TRY(history_checkpoints(s->run_dir, &kept, &n, err));
-    /* While none has been deleted, a rollback may go back to the very beginning. */
+    /* While no checkpoint has been deleted, a rollback may go back to the very beginning. */
     uint64_t covered = n >= s->checkpoint.keep ? kept[0].at.record : 0;
     mem_free(kept);
     bool rotates = has_new_files && journal_is_full(journal, s->follow.journal_bytes);

@@ -212,7 +212,7 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
 /* Gives all passes of a copied journal the user's configuration. */
 struct rewriting {
     const struct follow_request *request;
-    char *config; /* NULL: the records stay as they are */
+    char *config; /* the configuration to write; NULL: the records stay as they are */
     bool configured;
 };
 

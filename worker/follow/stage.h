@@ -18,7 +18,7 @@ struct follow_request {
     size_t lanes;
     bool lanes_auto; /* `lanes` applies only to a new job, or to one with too few */
     size_t n_workers;
-    const char *build;                  /* of this program */
+    const char *build;                  /* identifies the build of this program */
     const char *replay;                 /* the run directory whose journal is replayed, or NULL */
     struct postponed_change *change;    /* a change of the configuration that waits from stage to stage */
     bool follows;                       /* new files are wanted after the journal's end */
@@ -33,10 +33,10 @@ struct stage {
     struct start start;
     char *checkpoint; /* the path of the one that it starts from, or NULL */
     bool borrowed;    /* the checkpoint is that of the replayed run */
-    char *config;     /* as text; NULL: the user's */
+    char *config;     /* the stage's configuration as text; NULL: the user's */
     bool changes;     /* the user's configuration is to become the run's */
     struct history history;
-    struct journal_position at; /* of the model as it is now */
+    struct journal_position at; /* the journal position of the model as it is now */
     size_t next;                /* the first event of the history that the model has not had */
     struct arena arena;
 

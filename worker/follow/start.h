@@ -12,8 +12,8 @@ struct start_facts {
     enum checkpoint_kind {
         CHECKPOINT_NONE,
         CHECKPOINT_OWN,
-        CHECKPOINT_REPLAYED,  /* the oldest one of the run that is replayed */
-        CHECKPOINT_UNFOLLOWED /* it was not trained with --follow */
+        CHECKPOINT_REPLAYED,  /* the oldest checkpoint of the run that is replayed */
+        CHECKPOINT_UNFOLLOWED /* the checkpoint was not trained with --follow */
     } checkpoint;
     uint64_t position;
     uint64_t erasure; /* the first `erasure` record that the checkpoint lacks; 0: none */
@@ -22,7 +22,7 @@ struct start_facts {
     enum config_change {
         CONFIG_SAME,
         CONFIG_CHANGED,
-        CONFIG_UNDONE /* it is the one that a rollback has undone */
+        CONFIG_UNDONE /* the user's configuration is one that a rollback has undone */
     } config;
     bool hot_start;   /* a hot start allows a change of the configuration */
     bool postponed;   /* the change waits for a file with its columns */
@@ -80,7 +80,7 @@ enum start_state {
 /* The decision. The members after `state` are set only if it begins a stage. */
 struct start {
     enum start_state state;
-    bool builds_model; /* from scratch, or by a hot start if there is a checkpoint */
+    bool builds_model; /* the model is built: from scratch, or by a hot start if there is a checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
     bool postpones;        /* the user's configuration has to wait */
     bool precedes_erasure; /* the stage goes no further than the next erasure */

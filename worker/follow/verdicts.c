@@ -15,7 +15,7 @@
 
 struct verdicts {
     struct guard *guard;
-    struct verdict verdict; /* on the pass at work */
+    struct verdict verdict; /* the guard's verdict on the current pass */
     /* Only the leader has the members below. */
     struct pass_report *report;
 };

@@ -14,21 +14,21 @@
 
 /* What is known about the model as it is now, and about the version that is being served. */
 struct version_facts {
-    enum guard_mode mode; /* guard.models */
+    enum guard_mode mode; /* the setting guard.models */
     bool is_recorded;     /* the journal has given this very model a number */
-    bool is_past;         /* its pass is being replayed */
-    bool is_fit;          /* the guard's review finds it as good as the job's last version */
-    bool is_sound;        /* that review finds it usable at all */
+    bool is_past;         /* the model's pass is being replayed */
+    bool is_fit;          /* the guard's review finds the model as good as the job's last version */
+    bool is_sound;        /* the guard's review finds the model usable at all */
     bool loses;           /* the model must match the served version (contest.h), and has not */
     bool serves_other_job;
     bool serves_dropped_passes; /* the served version has learnt passes that a rollback has undone */
 };
 
 enum version_decision {
-    VERSION_NONE,     /* the guard reports an unfit model itself */
+    VERSION_NONE,     /* no version is published; the guard itself reports an unfit model */
     VERSION_RECORDED, /* the recorded version is written, unless the folder has it */
     VERSION_NEW,
-    VERSION_NEW_BUT_POOR, /* with guard.models: warn */
+    VERSION_NEW_BUT_POOR, /* a poor model is published, because of guard.models: warn */
     VERSION_HELD
 };
 enum version_decision version_decide(struct version_facts facts);

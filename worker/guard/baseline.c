@@ -16,11 +16,11 @@ enum { TURNOVER_PATIENCE = 2 };
 /* The history of one measurement. */
 struct track {
     uint64_t broken; /* bit i: the rule was broken i periods ago */
-    uint64_t run;    /* the periods in a row that have broken it in this direction */
+    uint64_t run;    /* the periods in a row that have broken the rule in this direction */
     int32_t direction;
     int32_t approved; /* the direction of a change that the user has accepted, or 0 */
     struct series usual;
-    struct series changed; /* the points of the run */
+    struct series changed; /* the points of the periods that `run` counts */
 };
 _Static_assert(sizeof(struct track) == 24 + 2 * sizeof(struct series),
                "tracks are stored as they are, so they must have no padding");
@@ -259,13 +259,13 @@ static void add_sound_pass(struct baseline *base, const struct readings *r, bool
     bool has_run = false;
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
-        assert(t); /* check_reading() has made it */
+        assert(t); /* check_reading() has made the track */
         /* A turnover joins the usual values, so that the next one is known to be ordinary. */
         if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))
-            *t = (struct track){0}; /* these recover once the new rows are learnt */
+            *t = (struct track){0}; /* these measures recover once the new rows are learnt */
         else
             *t = (struct track){.usual = t->changed};
         has_run |= t->run > 0;

@@ -44,7 +44,7 @@ struct verdict {
     bool changed;           /* a lasting change is accepted with this pass */
     const char *rule;       /* the name of the first broken rule, or NULL */
     char why[VERDICT_TEXT]; /* that rule's finding, or "" */
-    /* With `changed`: the passes that were set aside for that change alone, oldest first. */
+    /* If `changed` is set: the passes that were set aside only because of the lasting change, oldest first. */
     uint64_t cleared[BASELINE_ASIDE];
     size_t n_cleared;
     struct text_list new_ids; /* as in a pass_record; the guard owns the list */

@@ -14,7 +14,7 @@ enum { DEMAND_ROWS = 2048 };
 
 struct demand {
     uint64_t n;                  /* rows so far */
-    uint64_t items[DEMAND_ROWS]; /* keys; the newest replaces the oldest */
+    uint64_t items[DEMAND_ROWS]; /* a ring of the rows' item keys; the newest replaces the oldest */
 };
 
 void demand_add(struct demand *d, uint64_t item);

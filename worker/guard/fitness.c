@@ -7,8 +7,8 @@
 static const double RECENT_ROWS = 8192; /* rows that a record remembers */
 /* A leap is this many times the usual movement, and this many times the tolerance. */
 static const double LEAP = 5;
-enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
-enum { LEAST_TO_WIN = 1000 };  /* rows on which a lower loss needs no margin */
+enum { LEAST_UNLEARNT = 100 }; /* the fewest unlearnt rows that can vouch for a leap */
+enum { LEAST_TO_WIN = 1000 };  /* from so many rows on, a lower loss needs no margin */
 
 /* ---- comparisons ---- */
 

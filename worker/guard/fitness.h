@@ -35,7 +35,7 @@ enum task_state {
 struct task_record {
     uint16_t state;
     uint16_t is_unsound;    /* task_is_sound() has said no to the latest model */
-    uint32_t unused;        /* checkpoints have this layout */
+    uint32_t unused;        /* padding that keeps the layout which checkpoints have */
     struct loss_pair skill; /* of a new task, on recent rows */
     double movement;        /* relative to the loss, in recent passes */
 };

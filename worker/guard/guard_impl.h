@@ -18,10 +18,10 @@ struct guard {
     struct pass_groups groups;
     struct metric_result *metrics;
     struct retrieval_check retrieval;
-    struct buffer late_rows; /* this worker's: an index in the sample, then n_tasks logits */
+    struct buffer late_rows; /* this worker's rows, each an index in the sample and then n_tasks logits */
     /* Only the leader uses the members below. */
     struct baseline baseline;
-    struct pass_search search; /* in the session's record of learnt rows */
+    struct pass_search search; /* looks for the pass in the session's record of learnt rows */
     struct periods periods;
     struct demand demand;        /* of the learnt passes */
     const char **new_ids;        /* [n_features] for the verdict */
@@ -34,7 +34,7 @@ struct guard {
     struct sample *sample;
     float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits (fitness.h) */
     float *raw_before;            /* with train.average_weights: `before` of the raw weights */
-    struct scored_row *rows;      /* [SAMPLE_ROWS] of one task */
+    struct scored_row *rows;      /* [SAMPLE_ROWS] the sample's rows, for one task */
     bool *withheld, *released;
     struct review review;
     struct arena arena;

@@ -13,36 +13,36 @@
 
 /* Where a pass comes from. Times are Unix seconds. */
 struct pass_origin {
-    double earliest, latest;  /* data.time of its delivery without late rows, or NaN */
-    const char *path;         /* of its last file */
-    double written;           /* when that was last modified */
-    bool continues, has_more; /* its delivery began in an earlier pass, or has a later one */
+    double earliest, latest;  /* the range of data.time in the pass's delivery without late rows, or NaN */
+    const char *path;         /* of the pass's last file */
+    double written;           /* when the pass's last file was last modified */
+    bool continues, has_more; /* the pass's delivery began in an earlier pass; it goes on in a later one */
 };
 
 enum { PERIODS_KEPT = 256 }; /* more than the hours of a week */
 
 struct period {
-    double earliest, latest; /* NaN without data.time */
+    double earliest, latest; /* the period's range of data.time; NaN without that setting */
     double rows;
     uint64_t passes;
 };
 
 struct periods {
     uint64_t n;                    /* periods so far; the last one is open */
-    struct period v[PERIODS_KEPT]; /* the newest replaces the oldest */
+    struct period v[PERIODS_KEPT]; /* a ring of periods; the newest replaces the oldest */
     double end;                    /* of the open period, in data.time or else in `written` */
     double written;                /* when the open period's last pass was written */
     uint64_t writing;              /* a hash that names the open period's files, or 0 */
     uint64_t follows_pause;        /* the open period began minutes after the last file before it */
     uint64_t counted;              /* periods whose rows have been checked */
     double shortfall;              /* the mean square of log(rows / expected) below 0 */
-    double begun[PERIODS_KEPT];    /* `earliest` of each, or else when it was first written */
+    double begun[PERIODS_KEPT];    /* each period's `earliest`, or else when it was first written */
 };
 
 struct period_news {
     bool begins;      /* the pass is the first of a period */
-    uint32_t gap;     /* periods right before its own that have no rows, or hardly any */
-    const char *rule; /* "missing_rows", "time_gap" or NULL */
+    uint32_t gap;     /* the periods right before the pass's that have no rows, or hardly any */
+    const char *rule; /* the broken rule: "missing_rows", "time_gap" or NULL */
     char why[160];
 };
 struct period_news periods_add(struct periods *p, const struct pass_origin *from, double rows);

@@ -18,7 +18,7 @@
 #define WHAT "the guard's measurements"
 #define NO_VALUE UINT64_MAX
 
-enum { LEAST_ROWS = 20 }; /* for a correlation */
+enum { LEAST_ROWS = 20 }; /* the fewest rows for a correlation */
 /* The most rows of a cluster. A longer list counts as several, so that a constant data.group does not hide other
  * faults. */
 enum { LONGEST_CLUSTER = 32 };
@@ -38,7 +38,7 @@ struct feature_profile {
 
 /* A row of the sample for one task. */
 struct task_row {
-    float weight; /* 0: it has no label */
+    float weight; /* the row's weight; 0 if it has no label */
     float target, logit;
     float high; /* a binary label, or whether a real one is above the mean */
 };
@@ -46,7 +46,7 @@ struct task_row {
 struct task_profile {
     uint64_t subject;
     bool checked;
-    bool is_late; /* its labels are events, which are absent on purpose while their log stalls */
+    bool is_late; /* the task's labels are events, absent on purpose while their log stalls */
     struct label_sums {
         struct tally labelled, positive, sizes;
         float low, high;
@@ -74,7 +74,7 @@ struct profile {
     unsigned shift;
     double rows;
     size_t n;                   /* rows in the sample */
-    float factors[SAMPLE_ROWS]; /* the rows that each stands for */
+    float factors[SAMPLE_ROWS]; /* how many rows each sampled row stands for */
     uint64_t *groups;           /* the groups of the sample's rows if they come in lists; else NULL */
     struct readings readings;
     struct demand demand;

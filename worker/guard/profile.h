@@ -37,7 +37,7 @@ void profile_remember(struct profile *p);
 enum { KNOWN_IDS = 1 << 19 };
 struct known_ids {
     uint64_t has_passes;
-    uint16_t tags[KNOWN_IDS]; /* an id replaces the one in its slot */
+    uint16_t tags[KNOWN_IDS]; /* a hashed cache of ids; a new id replaces the one in its slot */
 };
 struct known_ids *profile_known_ids(struct profile *p);
 

@@ -14,7 +14,7 @@
 
 /* The recalls before and after a pass. A zeroed struct is ready. Only the leader has the users. */
 struct retrieval_check {
-    struct metric_result *metrics; /* [retrieval tasks] before the pass */
+    struct metric_result *metrics; /* [retrieval tasks] measured before the pass is learnt */
     struct user_recalls before, after;
     struct key_set unused_items; /* hashes of the items that had no rows before the pass */
 };

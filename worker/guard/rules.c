@@ -22,7 +22,7 @@ enum { LEAST_AFTER_RISE = 3 };
 
 static const struct {
     const char *name;
-    uint64_t number; /* in checkpoints */
+    uint64_t number; /* stands for the rule in checkpoints */
     enum series_kind kind;
 } rules[N_RULES] = {
     [RULE_SEEN] = {"seen_rows", 0, SERIES_SHARE},          [RULE_KNOWN] = {"unknown_ids", 1, SERIES_SHARE},
@@ -86,7 +86,7 @@ static int large_change(const struct reading *r, const struct series *history, d
     case RULE_VARIED:
         return -(value < 0.1 * usual);
     case RULE_SCALE:
-        return beyond(value - usual, 5); /* a factor of 32 */
+        return beyond(value - usual, 5); /* 5 in log2 is a factor of 32 */
     case RULE_COPIES: {
         /* Chance repeats grow with the size of a pass. */
         double growth = (double)(r->point.rows / history->points[history->n - 1].rows);
@@ -95,7 +95,7 @@ static int large_change(const struct reading *r, const struct series *history, d
     case RULE_RATE:
         return rate_change(value, usual);
     case RULE_SIZE:
-        return beyond(value - usual, 0.58); /* a factor of 1.5 */
+        return beyond(value - usual, 0.58); /* 0.58 in log2 is a factor of 1.5 */
     case RULE_SIGNAL:
         return -rule_signal_is_lost(value, usual);
     default:

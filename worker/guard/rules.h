@@ -15,8 +15,8 @@ enum rule {
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
     RULE_PAIRS,    /* the share of the pairs of rows with the same id; never broken itself */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
-    RULE_VARIED,   /* the share of its values that differ from the most frequent one */
-    RULE_FLOOD,    /* the share of the rows that have its most frequent id */
+    RULE_VARIED,   /* the share of a feature's values that differ from its most frequent one */
+    RULE_FLOOD,    /* the share of the rows that have a feature's most frequent id */
     RULE_SCALE,    /* the mean of log2 |x| over a feature's numbers other than 0 */
     RULE_COPIES,   /* the share of the distinct rows that occur more than once */
     RULE_LABELLED, /* the share of the rows that have a task's label */
@@ -38,8 +38,8 @@ static inline bool rule_needs_model(enum rule rule)
 /* What has become of a feature's usual ids, if the new ones are spelt like them. */
 enum replacement {
     REPLACED_NOT,
-    REPLACED_AT_RANDOM, /* by ids that rows share far less often */
-    REPLACED_AT_ONCE    /* by hashed ids or a new catalogue, which only time tells apart */
+    REPLACED_AT_RANDOM, /* the ids were replaced by ones that rows share far less often */
+    REPLACED_AT_ONCE    /* the ids were hashed or the catalogue is new, which only time tells apart */
 };
 
 /* One measurement of a pass. For RULE_LEAK, point.variance counts the features that the pass had
@@ -47,7 +47,7 @@ enum replacement {
 struct reading {
     enum rule rule;
     const char *name; /* of the feature or task; "" for rules about whole rows */
-    uint64_t subject; /* hash of its name and definition */
+    uint64_t subject; /* a hash of the name and definition of the feature or task */
     struct point point;
     double predicted; /* RULE_RATE: the mean score of the model; 0 if it is not known */
     bool all_equal;   /* RULE_RATE, RULE_SIZE: the task has the same label in all rows */

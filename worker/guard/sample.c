@@ -13,7 +13,7 @@ struct sample {
     struct batch_buffer *buffers[SAMPLE_BATCHES];
     const struct batch *batches[SAMPLE_BATCHES];
     size_t n_batches;
-    uint32_t order[SAMPLE_ROWS]; /* 0, 1, 2 ... */
+    uint32_t order[SAMPLE_ROWS]; /* order[i] is i: the rows are batched in their stored order */
 };
 
 static enum status fill(struct sample *s, const struct schema *schema, const struct fit *fit, struct error *err)

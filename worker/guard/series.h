@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 enum series_kind {
-    SERIES_SHARE,    /* from 0 to 1, with binomial noise */
+    SERIES_SHARE,    /* the values are shares from 0 to 1, with binomial noise */
     SERIES_RELATIVE, /* scatter and drift are proportional to the level */
     SERIES_LOG2      /* scatter and drift are factors */
 };
@@ -28,7 +28,7 @@ struct point {
     float n;        /* the observations that the mean is over */
     float variance; /* of one observation; not used for shares, but see RULE_LEAK */
     float rows;     /* of the pass */
-    uint32_t turn;  /* the number of its period (periods.h) */
+    uint32_t turn;  /* the number of the pass's period (periods.h) */
 };
 
 enum { SERIES_POINTS = 72 };
@@ -50,7 +50,7 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
 struct forecast {
     double level;   /* the expected value */
     double earlier; /* the expected value without the newest point */
-    double chance;  /* of a value that is at least as far from the level, on its side */
+    double chance;  /* the probability of a value at least as far from the level, on the same side */
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);
 

@@ -15,10 +15,10 @@ static const double LEAST_ALIKE = 0.75;
 
 struct form {
     size_t n_ids, shortest, longest;
-    char prefix[MOST_PREFIX]; /* of all ids, up to the first digit */
+    char prefix[MOST_PREFIX]; /* what all ids begin with, up to the first digit */
     size_t n_prefix;
     bool has_kind[256];
-    size_t n_tried, n_alike; /* of the new ids */
+    size_t n_tried, n_alike; /* the new ids that were tried, and those that have this form */
 };
 
 /* Returns a character's kind. Digits, small letters, capitals and all beyond ASCII are one kind each. */
@@ -55,7 +55,7 @@ static void try_id(struct form *f, struct text id)
 }
 
 struct id_reader {
-    struct data_cfg data; /* without joins and counters */
+    struct data_cfg data; /* a copy without joins and counters */
     const char *column;
     void (*take)(struct form *f, struct text id);
     struct form form;

@@ -7,7 +7,7 @@
 #include "common/math/target.h"
 #include "model/train/loss_formula.h"
 
-static const double MOST_BIAS = 1.5; /* scores over labels, or the reverse */
+static const double MOST_BIAS = 1.5; /* the largest tolerated ratio of scores to labels, or the reverse */
 /* The most by which one row counts as worse: in nats, or in mean losses of real labels. */
 static const double MOST_HARM = 10;
 /* A floor that is added to every recall, so that a model that finds nothing can still be compared. */

@@ -14,7 +14,7 @@ enum { EVIDENCE_LEAST_ROWS = 20 }; /* rows or users that any verdict needs */
 
 /* One labelled row, for one task. */
 struct scored_row {
-    float target, weight; /* common/math/target.h */
+    float target, weight; /* as common/math/target.h defines them */
     /* Logits: of the model that stands for the served one, of the new one while it was learning or
      * else NaN, and of the new one. */
     float before, late, after;
@@ -31,7 +31,7 @@ struct task_evidence {
      * are 0 if they were not measured. */
     double labels, before, after, variance;
     double movement; /* the loss that the new model has added if its changes were noise */
-    bool is_recall;  /* the pairs are of loss_pair_add_recalls() */
+    bool is_recall;  /* the loss pairs come from loss_pair_add_recalls() */
 };
 
 /* ---- losses ---- */

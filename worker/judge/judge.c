@@ -161,7 +161,7 @@ static void add_losses(const struct judging *j, const struct scored_row *r, doub
     add(t, LEVEL_BEFORE, n * level.before);
     add(t, LEVEL_AFTER, n * level.after);
     add(t, LEVEL_VARIANCE, n * level.variance);
-    if (n > 1) add(t, LEVEL_VARIANCE, n * (n - 1) * error * error); /* of the sampling */
+    if (n > 1) add(t, LEVEL_VARIANCE, n * (n - 1) * error * error); /* the variance from sampling */
 }
 
 static void take_losses(struct task_evidence *e, const struct judge_tally *t)

@@ -45,7 +45,7 @@ struct label_signal {
 
 struct judging {
     const struct model_task *task;   /* of the new model */
-    const struct fit_limits *limits; /* of its labels, or NULL */
+    const struct fit_limits *limits; /* the limits of the task's labels, or NULL */
     bool has_served;                 /* without a served model the task is new, and gets only `worth` */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;

@@ -126,7 +126,7 @@ static const char *advice(const struct session *s, const struct finding *f)
 
 static enum status check(struct session *s, struct dataset *d, struct finding *f, struct error *err)
 {
-    struct learnt record = {0}; /* a view of the leader's */
+    struct learnt record = {0}; /* a view of the leader's record */
     if (!d || f->is_checked) return ST_OK;
     f->is_checked = true;
     if (leads(s)) record = *s->learnt;

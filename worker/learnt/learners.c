@@ -21,7 +21,7 @@ enum {
     MANY_POSITIVES = 100, /* a quiet day of a rare task does not explain the lack of so many */
     FAR_FEWER = 20,       /* the factor by which a class has shrunk if it counts as gone */
     FEW_NEW = 100,        /* fewer new rows than one in so many cannot hold the old tasks in place */
-    LONG_STRETCH = 10     /* a stretch is long if it has one of so many labels */
+    LONG_STRETCH = 10     /* a stretch is long if it has more than 1 / LONG_STRETCH of the labels */
 };
 
 /* The checkpoint's rate of labelled rows and its mean label; NULL if it lacks the task. */
@@ -242,7 +242,7 @@ enum status learners_check_repeats(const struct session *s, struct repeated_rows
 /* ---- a followed job ---- */
 
 struct pass_labels {
-    struct labels all, first; /* `first` are those before the first positive one */
+    struct labels all, first; /* `first` counts the labels before the first positive one */
 };
 
 static enum status count_pass_labels(const struct session *s, struct pass_labels *out, struct error *err)

@@ -183,7 +183,7 @@ struct choice {
     bool may_mask, starts_over;
     bool was_cut_short;          /* as in the record */
     bool needs_old_rows;         /* for an added feature; it outlasts starts_over */
-    struct min_hashes positives; /* the checkpoint's */
+    struct min_hashes positives; /* the checkpoint's min-hashes of its positive rows */
     struct tally tally;
     struct learnt_verdict verdict, partial; /* for all tasks, and for some */
 };

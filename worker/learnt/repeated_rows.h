@@ -8,9 +8,9 @@
 struct repeated_rows {
     uint64_t n_learnt, n_rows;
     bool is_all;
-    bool is_for_change;   /* an unchanged model would have skipped them */
+    bool is_for_change;   /* an unchanged model would have skipped the repeated rows */
     bool is_unknown;      /* the change of the model has made rewritten files unrecognisable */
-    uint64_t n_unchecked; /* skipped rows in which that change may hide corrected labels */
+    uint64_t n_unchecked; /* skipped rows in which the model's change may hide corrected labels */
 };
 
 /* Warns if the repeated rows are most of the rows, or are repeated because the model has changed. It also warns of

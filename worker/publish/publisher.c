@@ -30,15 +30,15 @@ struct publication {
     struct arena arena;
     struct version_contents contents;
     enum version_rows rows;
-    uint64_t *server_counts; /* [n_servers, n_tables] of the listed rows */
+    uint64_t *server_counts; /* [n_servers, n_tables] how many rows each server has listed */
     uint64_t *counts;        /* [n_tables] of the rows that the leader writes */
     uint64_t n_rows;
-    char slice_folder[PATH_MAX]; /* temporary; empty: there is none */
+    char slice_folder[PATH_MAX]; /* a temporary folder; empty if there is none */
     struct row_queue queue;
     struct state_lists counters;
-    double begun; /* clock_seconds() */
+    double begun; /* when the publication began, by clock_seconds() */
     struct background thread;
-    atomic_bool written; /* the thread has ended, with this outcome: */
+    atomic_bool written; /* the writing thread has ended; its outcome is in the next members */
     enum status status;
     struct error err;
 };
@@ -46,8 +46,8 @@ struct publication {
 struct publisher {
     struct version_writer *writer;
     struct mirror *mirror; /* or NULL */
-    uint64_t requested;    /* the highest number so far */
-    uint64_t failed;       /* the last number that could not be written */
+    uint64_t requested;    /* the highest version number requested so far */
+    uint64_t failed;       /* the last version that could not be written */
     _Atomic uint64_t newest;
     uint64_t compared_rows; /* rows that comparisons have written for the next version */
     bool slices_fail;       /* the servers could not write their last slices */

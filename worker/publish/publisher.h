@@ -51,7 +51,7 @@ struct publish_request {
     uint64_t version;
     uint64_t step;
     const struct skew_profile *skew; /* the profile of the training rows, or NULL */
-    const char *run_uuid;            /* what new checkpoints get, or NULL */
+    const char *run_uuid;            /* the run id that new checkpoints get, or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
     uint64_t erasure;                /* the mark of the followed job's newest erasure, or 0 */
     bool is_tried_again;             /* a failure is retried, so it need not wait long for a store */
@@ -83,7 +83,7 @@ enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
 /* Describe, discard and commit a staged version (version_writer.h), after a successful publisher_wait(). */
 const struct staged_version *publisher_staged(const struct publisher *p);
-void publisher_discard(struct publisher *p); /* its number is free again */
+void publisher_discard(struct publisher *p); /* frees the version's number again */
 enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;
 
 #endif

@@ -90,7 +90,7 @@ static struct queued_rows *take(struct row_queue *q)
 
 enum status row_queue_feed(void *queue, size_t table, struct table_output *out, struct error *err)
 {
-    (void)table; /* they are queued in order */
+    (void)table; /* the tables are queued in order */
     while (table_write_left(out)) {
         struct queued_rows *rows = take(queue);
         enum status st = rows ? table_write_floats(out, &rows->piece, err) : ended(err);

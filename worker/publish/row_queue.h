@@ -13,7 +13,7 @@ enum { ROW_QUEUE_BYTES = 256 << 20 };
 struct row_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    struct queued_rows *first, *last; /* waiting */
+    struct queued_rows *first, *last; /* the ends of the list of waiting rows */
     size_t bytes;
     bool ended;
 };

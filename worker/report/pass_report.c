@@ -20,7 +20,7 @@ struct pass_report {
     struct report *report;
     struct prometheus *prometheus;
     const struct settings *settings;
-    uint64_t version; /* the last one that was reported */
+    uint64_t version; /* the last version that was reported */
     bool is_news;     /* no earlier start has reported the pass at hand */
     struct buffer text;
     uint64_t n_lost; /* passes in a row in which the feed has lost to what is popular lately */

@@ -11,18 +11,18 @@
 #include "worker/report/report.h"
 
 struct pass_summary {
-    uint64_t pass, step; /* the step after the pass */
+    uint64_t pass, step; /* the pass's number, and the step after it */
     uint64_t rows, bad_rows;
-    const char *file;   /* its first file */
+    const char *file;   /* the pass's first file */
     uint64_t backlog;   /* complete files that wait */
     double time, lag_s; /* when the pass ended, and how old its newest file was by then */
     bool replayed;      /* a replayed pass has no lag */
     bool accepted;      /* the pass had been set aside */
     struct event_tallies events;
-    json_t *calibrated; /* its scores before and after calibration, or NULL */
+    json_t *calibrated; /* the pass's scores before and after calibration, or NULL */
     const struct verdict *verdict;
     const struct review *review; /* of the pass, or of the last one that was learnt */
-    uint64_t version;            /* the newest that has been published; 0: none */
+    uint64_t version;            /* the newest version that has been published; 0: none */
 };
 
 struct pass_report;

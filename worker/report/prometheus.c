@@ -58,7 +58,7 @@ static const struct {
 struct prometheus {
     const struct settings *settings;
     const struct publisher *publisher;
-    char run_dir[PATH_MAX];               /* absolute */
+    char run_dir[PATH_MAX];               /* an absolute path */
     json_t *values;                       /* {family: {label: value}} */
     uint64_t counted[N_NOTICE_KINDS];     /* the notices of this process that the values include */
     double earlier_since[N_NOTICE_KINDS]; /* the waits with which the last process ended */

@@ -20,11 +20,11 @@ struct wait_times {
     const struct crew *crew;
     struct lane_table lane_table;
     size_t n_servers;
-    struct stage_times *workers, *worker_totals; /* [n_workers] last period; since the start */
+    struct stage_times *workers, *worker_totals; /* [n_workers] times in the last period, and since the start */
     struct wire_stats *servers, *server_totals;  /* [n_servers] */
     double ended, seconds;
     struct wait_diagnosis diagnosis;
-    enum wait_cause before, logged; /* WAIT_CAUSES: none yet */
+    enum wait_cause before, logged; /* the previous cause and the last logged one; WAIT_CAUSES: none yet */
     double logged_at;
 };
 

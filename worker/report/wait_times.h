@@ -15,7 +15,7 @@ enum wait_cause { WAIT_NOTHING, WAIT_READING, WAIT_WORKER, WAIT_SERVER, WAIT_NET
 
 struct wait_diagnosis {
     enum wait_cause cause; /* WAIT_NOTHING: no cause takes a tenth of the time */
-    double share;          /* its share of the workers' time */
+    double share;          /* the cause's share of the workers' time */
     size_t index;          /* the slowest worker, or the busiest server */
 };
 

@@ -8,7 +8,7 @@
 /* What is kept of the earlier run while the session collects its rows. A zeroed struct is that of a cold start. */
 struct inheritance {
     struct earlier_rows rows;   /* their catalogue is owned here, and NULL if none goes on */
-    struct settings *settings;  /* the earlier run's */
+    struct settings *settings;  /* the earlier run's settings */
     struct histories histories; /* the earlier run's seen items, if `rows` needs them */
 };
 

@@ -12,11 +12,11 @@
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
 
 struct row_checks {
-    struct column_roles *roles; /* each is NULL if the model has nothing to check */
+    struct column_roles *roles; /* like the other checks, NULL if the model has nothing to check */
     struct list_lengths *lengths;
     struct list_runs *runs;
     struct dominant_ids *ids;
-    struct row_expr time; /* of the rows that are being read */
+    struct row_expr time; /* gives the time of the rows that are being read */
 };
 
 void row_checks_destroy(struct row_checks *c)

@@ -69,8 +69,8 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
 {
     struct session *s = arg;
     if (s->spec.net) transport_progress(s->spec.net, done);
-    if (!total || !leads(s)) return;               /* the leader's share stands for all */
-    if (done > total - total / 1000) done = total; /* it is a sum of estimates */
+    if (!total || !leads(s)) return;               /* the leader's progress stands for that of all workers */
+    if (done > total - total / 1000) done = total; /* `done` is a sum of estimates */
     char text[128], time[DURATION_SIZE], left[64] = "";
     double part = (double)done / (double)total, took = clock_seconds() - s->preparing_since;
     snprintf(text, sizeof text, "%s  %.0f%%  %llu rows%s", phase, 100 * part, (unsigned long long)rows,
@@ -224,7 +224,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
     if (s->spec.settings->split_by && (use != USE_VALID || spec.source == &data->train))
         return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows, err);
-    /* Metrics of nothing would look like a success. */
+    /* An empty data set is an error, because metrics of no rows would look like a success. */
     error_set(err, ST_DATA, "%s: no row is left to %s after filtering and splitting (the files have %llu rows)",
               use_name(s, use), use == USE_TRAIN ? "train on" : "evaluate on",
               (unsigned long long)dataset_report(*out)->summary.rows);

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <stdint.h>
 
-#define EPOCHS_ROUNDING 1e-15 /* a few roundings of 2^-53 */
+#define EPOCHS_ROUNDING 1e-15 /* the tolerance for a few roundings of 2^-53 */
 
 /* The number of steps that cover `epochs` epochs, rounded up. */
 static inline uint64_t epochs_steps(double epochs, uint64_t steps_per_epoch)

@@ -26,7 +26,7 @@ struct part {
 /* The rows are in the order of a start, so a part may need those above it. All workers make the
  * collective calls of a moment in this order. */
 static const struct part PARTS[] = {
-    /* The erased ids are here because they say which rows of the files are not counted. */
+    /* The counters' part includes the erased ids, because they say which rows of the files are not counted. */
     {.name = "counters",
      .arrays = STATE_OF_COUNTERS,
      .moment = STATE_BEFORE_DATA,

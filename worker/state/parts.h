@@ -23,7 +23,7 @@ struct run_parts {
     struct train_state *progress;
     const struct calibration *calibration; /* the one that a checkpoint gets */
     struct dwa *dwa;
-    struct stale_state *stale; /* state_start() makes it, and its caller destroys it */
+    struct stale_state *stale; /* state_start() makes the stale state, and its caller destroys it */
     struct skew_profile *skew;
     struct verdicts *verdicts;
     struct renewal *renewal;
@@ -32,20 +32,20 @@ struct run_parts {
 /* A start passes these moments in order. Each says who calls state_start(), and which members of
  * struct run_parts it sets for that. */
 enum state_moment {
-    STATE_BEFORE_DATA,   /* the leader: settings, carried */
-    STATE_BEFORE_INTAKE, /* the leader of a followed job: settings, log */
-    STATE_BEFORE_SHAPE,  /* all workers, collectively, and also for scoring: session */
+    STATE_BEFORE_DATA,   /* the leader starts it, with `settings` and `carried` */
+    STATE_BEFORE_INTAKE, /* the leader of a followed job starts it, with `settings` and `log` */
+    STATE_BEFORE_SHAPE,  /* all workers start it collectively, also for scoring, with `session` */
     STATE_BEFORE_MODEL,  /* as for STATE_BEFORE_SHAPE, once the batch and the lanes are settled */
-    STATE_AFTER_MODEL,   /* each worker: session, plan */
-    STATE_WITH_WEIGHTS,  /* the leader: progress, plan */
-    STATE_BEFORE_STEPS,  /* each worker: session, dwa */
-    STATE_BEFORE_PASSES  /* the leader of a followed job: session, skew, verdicts, renewal */
+    STATE_AFTER_MODEL,   /* each worker starts it, with `session` and `plan` */
+    STATE_WITH_WEIGHTS,  /* the leader starts it, with `progress` and `plan` */
+    STATE_BEFORE_STEPS,  /* each worker starts it, with `session` and `dwa` */
+    STATE_BEFORE_PASSES  /* the leader of a followed job starts it, with `session`, `skew`, `verdicts`, `renewal` */
 };
 
 /* What a run starts from. With neither checkpoint, it starts from scratch. */
 struct state_origin {
     struct ckpt *resumed; /* has the same model; a rollback resumes an older checkpoint */
-    struct ckpt *hot;     /* of a hot start, which counts only if nothing is resumed */
+    struct ckpt *hot;     /* the source of a hot start, which counts only if nothing is resumed */
     bool continues_job;   /* `hot` is a followed job's own, which has a new configuration */
 };
 
@@ -61,14 +61,14 @@ enum status state_store(const struct run_parts *state, struct state_arrays *out,
 struct hot_note {
     const char *name;   /* such as "feature/price", "counter/clicks" or "catalogue" */
     const char *action; /* such as "loaded", "restarted" or "refitted" */
-    const char *reason; /* NULL: there is nothing to say */
+    const char *reason; /* why the action was taken; NULL if there is nothing to say */
     bool warns;         /* the user may not expect this action */
 };
 
 struct state_notes {
     struct hot_note *v; /* [n] */
     size_t n, capacity;
-    struct arena *arena; /* owns the notes and their texts, and remembers a failure */
+    struct arena *arena; /* owns the notes and their texts, and remembers a failed allocation */
 };
 /* Says what a hot start does with each part. It needs `session`, with its model, and `plan`. */
 enum status state_describe(const struct run_parts *state, struct state_origin origin, struct state_notes *out,
@@ -78,7 +78,7 @@ enum status state_describe(const struct run_parts *state, struct state_origin or
 struct state_erasing {
     const struct erasure *ids;
     struct ckpt *ckpt;
-    struct settings *settings;  /* the checkpoint's */
+    struct settings *settings;  /* the checkpoint's settings */
     struct state_arrays arrays; /* the result, which borrows from the checkpoint */
     uint64_t n_groups;          /* the states of counters that were removed */
 };

@@ -11,7 +11,7 @@
 #include "common/net/wire.h"
 
 enum {
-    MAX_NODES = 2 * 32, /* at most two on each level */
+    MAX_NODES = 2 * 32, /* the tree over the lanes gives at most two on each level */
     PIECE = 1024,       /* floats that go through all additions while they are in the cache */
     LINE_FLOATS = 16
 };
@@ -28,9 +28,9 @@ struct dense_sums {
     struct wire_node nodes[MAX_NODES]; /* the maximal subtrees of the lanes before next_lane */
     float *sums[MAX_NODES];
     size_t n_nodes;
-    float **unused; /* a stack, so that the next lane gets a vector that is in the cache */
+    float **unused; /* a stack of free vectors, so that the next lane gets one that is in the cache */
     size_t n_unused;
-    struct addition *additions; /* of the wave at work, in their order */
+    struct addition *additions; /* the additions of the current wave, in their order */
     size_t n_additions;
 };
 

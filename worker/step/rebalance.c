@@ -9,12 +9,12 @@
 
 enum {
     INTERVAL = 1024,             /* steps between checks */
-    GROWTH = 4,                  /* factor between the first checks */
+    GROWTH = 4,                  /* the factor by which the first intervals between checks grow */
     MIN_BYTES_SAVED = 16 * 1024, /* per step; less is not worth a move */
     CHUNK_BYTES = 8 << 20        /* of rows in one message */
 };
 
-static const double MAX_IMBALANCE = 1.2; /* times the mean load */
+static const double MAX_IMBALANCE = 1.2; /* the largest tolerated load, as a multiple of the mean */
 static const double MIN_GAIN = 0.05;
 
 static double load_of(const struct rebalance_loads *l, size_t server, size_t first, size_t end)

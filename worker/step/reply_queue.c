@@ -95,7 +95,7 @@ void reply_queue_push(struct reply_queue *q, const struct wire_step *m, uint64_t
 {
     const struct staleness *s = &q->spec.staleness;
     assert(q->n_sent - q->n_received < q->depth);
-    /* The steps before m->step are computed. */
+    /* The steps before m->step have been computed, so what only they needed is freed. */
     if (q->spec.restored) free_restored(q, m->step);
     client_retire_dense(q->spec.client, staleness_version(m->step, s->network, s->warmup));
     q->ring[q->n_sent++ % q->depth] =
@@ -215,7 +215,7 @@ enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step,
     state->network = bytes ? mem_huge(n, bytes) : mem_zeroed(n, sizeof(float));
     if (!state->network) return mem_error(err, "stale dense parameters", n * bytes);
     state->n_network = n;
-    /* The next steps use these versions one after another. */
+    /* Copies the stale versions of the dense parameters, in the order in which the next steps use them. */
     for (size_t i = 0; i < n; i++)
         memcpy(state->network + i * state->n_params, reply_queue_dense(q, oldest + i + s->network), bytes);
     return ST_OK;

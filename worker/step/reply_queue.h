@@ -14,9 +14,9 @@
 
 /* A reply, with what its message asked for. */
 struct step_reply {
-    uint64_t updates;   /* the version of the parameters in it */
-    uint64_t pull_step; /* the step whose rows it holds, or NO_STEP */
-    bool pushed;        /* its message pushed the gradients of step updates - 1 */
+    uint64_t updates;   /* the version of the parameters in the reply */
+    uint64_t pull_step; /* the step whose embedding rows the reply holds, or NO_STEP */
+    bool pushed;        /* the request pushed the gradients of step updates - 1 */
     struct wire_answer answer;
 };
 

@@ -123,7 +123,7 @@ struct merging {
     struct row_stream *streams;
     size_t n;
     struct key_merge merge;
-    /* What the state's arrays hold so far. */
+    /* The keys and the floats that the state's arrays hold so far. */
     size_t n_keys, n_floats;
     struct arena arena;
 };

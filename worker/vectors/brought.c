@@ -14,7 +14,7 @@
 enum { BATCH_ROWS = 1024 };
 
 struct brought_row {
-    uint64_t key; /* first, for key_order_compare() */
+    uint64_t key; /* must be the first member, for key_order_compare() */
     const float *row;
 };
 
@@ -22,7 +22,7 @@ struct bringing {
     const struct session *session;
     struct client *client;
     const struct table_cfg *cfg;
-    size_t table; /* of the model */
+    size_t table; /* the table's index in the model */
     struct key_set seen;
     struct brought_row *pending;
     size_t n_pending;

@@ -21,7 +21,7 @@
 struct filling {
     const struct vector_fill *fill;
     struct vector_source source;
-    size_t table, dim; /* of the model */
+    size_t table, dim; /* the table's index in the model, and its width */
     bool puts, removes_unlisted;
     struct vector_counts counts;
     struct wire_keys *pulls; /* [tables->n] */

@@ -63,8 +63,8 @@ enum { RESULT, PARTIALS };
 
 struct attending {
     struct sequence is;
-    size_t heads;                   /* of dot products */
-    struct attention_mlp mlp;       /* of the network */
+    size_t heads;                   /* the number of heads of dot-product attention */
+    struct attention_mlp mlp;       /* the scoring network, if the attention uses one */
     const struct model_input *list; /* the feature with `pool: attention`; else NULL */
     size_t input, number;           /* the list's indexes in model.inputs and net.attentions */
 };

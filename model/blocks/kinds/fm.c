@@ -71,8 +71,8 @@ struct fm_vector {
 /* A field that is not a vector itself: numbers or levels. */
 struct fm_numbers {
     size_t col;
-    struct op_matrix v; /* V [its width, d] */
-    size_t at;          /* of its vector in the op's memory */
+    struct op_matrix v; /* the matrix V, [the field's width, d] */
+    size_t at;          /* where the field's vector lies in the op's memory */
 };
 
 struct fm_spec {

@@ -7,15 +7,15 @@
 #include "model/blocks/graph.h"
 
 struct hot_block {
-    size_t output_of; /* the task whose logit its last layer computes, or BLOCK_NONE */
-    bool is_vector;   /* a match reads it, so zeros would be no neutral start */
+    size_t output_of; /* the task whose logit the block's last layer computes, or BLOCK_NONE */
+    bool is_vector;   /* a match reads the block, so zeros would be no neutral start */
     bool is_expert;
 };
 
 struct hot_graph {
     const struct graph *graph; /* borrowed */
     struct hot_block *blocks;  /* [graph->n_blocks], in the caller's arena */
-    struct name_index names;   /* of the blocks that are no features */
+    struct name_index names;   /* finds the blocks that are no features by name */
 };
 
 enum status hot_graph_make(struct arena *a, const struct graph *graph, struct hot_graph *out,

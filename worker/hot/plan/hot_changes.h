@@ -20,8 +20,8 @@
 struct hot_feature {
     struct hot_note note;
     size_t old;        /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
-    bool other_ids;    /* its old embedding rows do not apply */
-    bool other_input;  /* its old weights do not apply */
+    bool other_ids;    /* the feature's old embedding rows do not apply */
+    bool other_input;  /* the feature's old weights do not apply */
     const int *inputs; /* each input's old index, or NULL (fit_carried.inputs) */
 };
 
@@ -29,15 +29,15 @@ struct hot_task {
     struct hot_note note;
     size_t old;        /* index among the checkpoint's tasks; SIZE_MAX: the task is new */
     bool other_labels; /* the labels' definition or scale has changed */
-    bool other_output; /* its output layer does not apply */
+    bool other_output; /* the task's old output layer does not apply */
     bool other_units;  /* its tower does not apply, having computed in the old label's units */
     bool is_converted; /* its output is converted to another unit, and fits the labels as before */
-    double bias_shift; /* added to its output bias */
+    double bias_shift; /* added to the task's output bias */
 };
 
 struct hot_changes {
     const struct schema *now;     /* borrowed */
-    struct schema *then;          /* the checkpoint's */
+    struct schema *then;          /* the checkpoint's schema */
     struct hot_feature *features; /* [now->n_features] */
     struct hot_task *tasks;       /* [n_tasks] */
     struct hot_note reading;      /* a note on changed keys such as data.values */
@@ -46,10 +46,10 @@ struct hot_changes {
      * do; or NULL. */
     const char *dominant_task;
     bool *old_input_stays;           /* [then->n_features] some feature gives the model the same input */
-    struct hot_gradients *gradients; /* hot_gradients.h */
+    struct hot_gradients *gradients; /* how the gradients' sizes change (hot_gradients.h) */
     struct settings *old_settings;
-    struct model *old_model; /* the checkpoint's, which tells what its tensors stand for */
-    struct text_set names;   /* of the features of now, in order */
+    struct model *old_model; /* the checkpoint's model, which tells what its tensors stand for */
+    struct text_set names;   /* the names of the present features, in order */
     struct arena arena;
 };
 
@@ -77,7 +77,7 @@ const struct hot_feature *hot_changes_feature(const struct hot_changes *c, struc
 /* For fit_compute(): the statistics of a task in the checkpoint, under its name there. */
 struct hot_past {
     const struct settings *settings; /* the new run's */
-    struct ckpt *ckpt;               /* with its state read */
+    struct ckpt *ckpt;               /* the earlier run's checkpoint, with its state read */
 };
 const struct named_array *hot_past_task(void *past, const char *name);
 

@@ -10,9 +10,9 @@ struct comparing {
     const struct settings *settings;
     struct ckpt *ckpt;
     struct fit *fit, *old_fit;
-    struct graph *graph; /* the new model's, without the numbers of levels */
+    struct graph *graph; /* the new model's graph, without the numbers of levels */
     struct hot_graph blocks, old_blocks;
-    struct text_set old_names; /* of the features of c->then, in order */
+    struct text_set old_names; /* the names of the checkpoint's features, in order */
     const char *other_reading; /* a changed key of how values are read, or NULL */
     struct error *err;
 };

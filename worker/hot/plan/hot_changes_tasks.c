@@ -150,7 +150,7 @@ static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
     const double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
     const bool is_steady = label_rules_facts(g->fit, k)->n_effective >= STEADY_LABELS;
     const struct label_scale now = fit_label_scale(g->fit, k), then = fit_label_scale(g->old_fit, old);
-    if (!label_scale_is_set(now)) return false; /* it may be a single label */
+    if (!label_scale_is_set(now)) return false; /* the task may have a single label */
     const double spread = label_scale_slope(now), kept = label_scale_slope(then);
     const double distance = fabs(to - from);
     const bool was_all_zero = from == 0 && !label_scale_is_set(then);

@@ -19,9 +19,9 @@ static const double SMALLEST_MEAN = 1e-4;
 enum normaliser { BY_COSINE = 1, BY_NORM_BLOCK = 2, BY_LAYER_NORM = 4 };
 
 struct task_gradient {
-    double size;           /* 1 for a balanced binary label of weight 1 */
+    double size;           /* of the task's gradient; 1 for a balanced binary label of weight 1 */
     bool may_be_larger;    /* the size may be larger by any factor */
-    double gain;           /* the product of its blocks' constant factors */
+    double gain;           /* the product of the constant factors of the task's blocks */
     unsigned normalisers;  /* enum normaliser */
     struct text_set parts; /* the tables and blocks that the task trains */
     /* The task's gradient relative to the same task in the checkpoint. For a task of the checkpoint, this is what
@@ -365,7 +365,7 @@ static void add_old_task(const struct hot_gradients *g, const struct hot_gradien
     struct hot_factor f = t->factor;
     for (size_t k = 0; k < g->now.n_tasks; k++)
         if (g->changes->tasks[k].old == old && trains(&g->now, k, part->name)) f = g->now.tasks[k].factor;
-    if (part->has_task_columns && f.high == 0) return; /* its column no longer learns */
+    if (part->has_task_columns && f.high == 0) return; /* the task's column no longer learns */
     const double square = t->size * t->size;
     sum->then += square;
     sum->low += square * f.low * f.low;

@@ -12,7 +12,7 @@
 #include "worker/hot/plan/hot_changes.h"
 
 struct hot_factor {
-    double low, high;  /* 0 and INFINITY if nothing is known */
+    double low, high;  /* bounds of the factor; 0 and INFINITY if nothing is known */
     const char *cause; /* of the largest change, such as "task watch is removed" */
 };
 #define HOT_SAME_SIZE ((struct hot_factor){1, 1, NULL})

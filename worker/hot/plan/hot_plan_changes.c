@@ -62,7 +62,7 @@ static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *
         if (buckets || c->then->features[j].cfg->bucketize) continue;
         if (declared || is_new || !schema_other_source(c->now, feature, c->then, j)) return true;
     }
-    return !known; /* imported */
+    return !known; /* a table that no known feature has read was imported */
 }
 
 /* Whether the rows of the table's source in the checkpoint still mean something for a feature
@@ -207,7 +207,7 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
         bool weighs_products = is_of(t, &block_fm) || (output && is_tower && graph_starts_as_sum(t->block));
         t->zero |= weighs_products && !hot_is_bias(t->name);
     } else if (t->tensor->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
-        /* Of several terms, one moves. */
+        /* If a logit has several terms, only the bias of one is shifted. */
         if (t->block ? t->block->base_task == task : !hot_is_own(t->name)) t->shift = k->bias_shift;
     }
 }

@@ -6,7 +6,7 @@
 #include "common/base/text/raw_text.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
-enum { NO_PLACE = -1 }; /* in a map from places now to those in the checkpoint */
+enum { NO_PLACE = -1 }; /* marks a place that the checkpoint lacks, in a map from present places */
 
 static const struct hot_feature *feature_named(const struct planning *pl, const char *name)
 {

@@ -25,7 +25,7 @@ struct side_watch {
     bool is_idle;      /* no rows wait for the answer */
     /* The state of the files when the watch last waited for them, and since when it has known that state. */
     uint64_t awaited;
-    double awaited_since; /* when the files reached the state `awaited`, by clock_seconds() */
+    double awaited_since; /* when the watch first saw the state `awaited`, by clock_seconds() */
     struct known_rows known;
     uint64_t prepared;       /* the state of the version of side_watch_prepare() */
     struct key_set left_out; /* the states of the bad uploads that the watch has reported */
