@@ -62,10 +62,11 @@ mkdir damaged
 : >damaged/libmpi.so.40
 expect_error 64 'cannot be loaded on .*damaged/libmpi.so.40' "and a library that does not load, also if rank 0 has a good one" \
     user SLURM_STEP_NUM_TASKS=2 PMIX_RANK=1 LD_LIBRARY_PATH="$work/damaged" "${refused[@]}"
-expect_error 64 'is itself MPI rank' "and the child of a program that uses MPI" "${extra_mpirun[@]}" -n 2 venv/bin/python -c \
+expect_exit 64 "and the child of a program that uses MPI" "${extra_mpirun[@]}" -n 2 venv/bin/python -c \
     'import ctypes, subprocess, sys
 ctypes.CDLL(sys.argv[1], ctypes.RTLD_GLOBAL).MPI_Init(None, None)
 sys.exit(subprocess.call(sys.argv[2:]))' "$extra_library" "${refused[@]}"
+check "  on each rank that mpirun lets finish" grep -q '^error: .*is itself MPI rank' "$err"
 if [[ $("$mpirun_path" --version) == *') 4.'* ]]; then
     # shellcheck disable=SC2016 # the inner shell expands it
     expect_error 64 'cannot use them twice' "and a second command under one mpirun of Open MPI 4" \
