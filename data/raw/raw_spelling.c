@@ -115,6 +115,12 @@ static bool is_usual(const struct source_cfg *source)
     return source->values->decimal == DECIMAL_OPEN && !source->named.given;
 }
 
+/* Whether the row surely has neither a point nor a comma. */
+static bool lacks_signs(const struct raw_row *row)
+{
+    return row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',');
+}
+
 /* Whether the row may have a value that this aspect could change. */
 static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const struct raw_row *row)
 {
@@ -123,8 +129,8 @@ static bool depends_on(const struct raw_spelling *s, enum aspect aspect, const s
             if (spelling_may_order_date(cell_of(row, s->times[k]))) return true;
         return false;
     }
-    if (row->plain && !plain_row_has(row->plain, '.') && !plain_row_has(row->plain, ',')) return false;
     if (is_usual(s->want->source)) return true; /* its probe costs less than looking at every row */
+    if (lacks_signs(row)) return false;
     for (size_t i = 0; i < s->want->n; i++) {
         const struct column_kind *kind = &s->want->kinds[i];
         const bool has_say = column_kind_has_numbers(kind) || ungroups_ids(s->configured);
@@ -209,7 +215,10 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     for (uint64_t n = 0; st == ST_OK && n < rows_to_probe(spec->want->source, aspect, out); n++) {
         st = kind->next(rows, &row, err);
         if (st != ST_OK || !row.fields) break;
-        add_evidence(spec->want, aspect, &row, forms, out);
+        /* Without data.decimal, whole numbers are evidence only between semicolons. */
+        const bool skips = aspect == DECIMALS && is_usual(spec->want->source) && lacks_signs(&row) &&
+                           !is_separated_by(spec->form, rows, ";");
+        if (!skips) add_evidence(spec->want, aspect, &row, forms, out);
     }
     for (size_t i = 0; i < spec->want->n; i++) add_column(&forms[i * N_FORMS], out);
     out->has_semicolons = st == ST_OK && is_separated_by(spec->form, rows, ";");
