@@ -76,7 +76,11 @@ says_need() { # WHAT argument...
 }
 says_need "the checkpoint" eval wide ids.csv
 says_need "the bundle" predict --bundle bundle log.csv -o scores.csv
-says_need "the ONNX graph" verify-export wide --bundle bundle
+if python=$(python_with onnxruntime numpy); then
+    MTPS_PYTHON=$python says_need "the ONNX graph" verify-export wide --bundle bundle
+else
+    skip_cases "no Python has onnxruntime, so no ONNX graph is built (launch/install.sh extended)"
+fi
 awk 'BEGIN { print "item,text"; for (i = 0; i < 80000; i++) printf "%d,x%01000d\n", i, i % 7 }' >side.csv
 expect_exit 0 "(a model with a large side table)" "$MTPS" train job.yaml "${small[@]}" --run-dir joined \
     --set 'data.joins=[{files: side.csv, key: item}]' --set 'features=[user, text]'
