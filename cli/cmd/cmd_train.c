@@ -176,7 +176,7 @@ static const struct cli_syntax command_line = {
         "  mtps train my.yaml --workers 2 --servers 1\n"
         "  mtps train runs/my\n"
         "  mtps train --from runs/my --add-task like=is_like --data 'new/*.csv'\n"
-        "  mtps train my.yaml --from vectors/\n"
+        "  mtps train my.yaml --from vectors/ --run-dir runs/imported\n"
         "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer\n"
         "  mtps train my.yaml --seed 2 --fresh"};
 

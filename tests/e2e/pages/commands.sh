@@ -4,7 +4,8 @@ before() {
     mtps data synth funnel --rows 4000 --eval-rows 1000 -o . >"$out"
     { echo 'name: my' && grep -v '^name:' config.yaml; } >my.yaml
     cp eval.csv new.csv
-    mkdir new
+    mkdir new vectors
+    printf 'id,w0,w1\n1,0.5,-0.25\n2,-0.5,0.25\n' >vectors/id0.csv
     awk '{ print $0 "," (NR == 1 ? "is_like" : NR % 3 == 0) }' eval.csv >new/1.csv
     shorten weights --trials 20 --set data.group=id0 --set 'data.valid={files: [train.csv]}' \
         --set 'ranking={scores: {feed: "click + a * buy"}, params: {a: 1}}'
