@@ -20,7 +20,7 @@ struct dumping {
     struct ckpt_table_args *args;
     bool to_folder;
     struct ckpt *ckpt;
-    struct table_model model;   /* the tables' model; zeroed unless ids are wanted */
+    struct table_model model;   /* the model that owns the tables; zeroed unless ids are wanted */
     struct source_cfg searched; /* the files in which the ids are sought */
     struct sought_ids *tables;  /* [n] */
     size_t n;
@@ -47,7 +47,8 @@ static enum status refuse_table(const struct ckpt *c, const char *name, struct e
     return error_hint(err, ST_NOINPUT, "'mtps ckpt show PATH' lists the tables of a checkpoint");
 }
 
-/* Chooses the tables to dump. Those of ids that await admission, and of copied rows, are dumped only if named. */
+/* Chooses the tables to dump. A table of ids that await admission, or of rows that are copies, is dumped only if
+ * --table names it. */
 static enum status choose_tables(struct dumping *d, struct error *err)
 {
     const char *name = d->args->table;
@@ -139,7 +140,8 @@ static enum status check_ids(const struct dumping *d, const struct table_dump *o
 
 /* ---- the files ---- */
 
-/* Whether an import needs the keys, as it does for crosses and, without the model, for `key: uint64`. */
+/* Whether the dump must have the keys, because hashing an id does not give its key. That is so for feature crosses
+ * and, without the model, for `key: uint64`. */
 static bool needs_keys(const struct keyed_ids *ids)
 {
     for (size_t i = 0; i < ids->n; i++) {
@@ -215,7 +217,7 @@ static enum status write_tables(struct dumping *d, struct error *err)
     return ST_OK;
 }
 
-/* Whether the output is a folder. A name without an ending can only mean one if no table is named. */
+/* Whether the output is a folder. A path without a file extension means a folder only if no table is named. */
 static bool names_folder(const struct ckpt_table_args *a)
 {
     const char *slash = strrchr(a->output, '/');

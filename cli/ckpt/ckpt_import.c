@@ -32,7 +32,8 @@ static bool is_name(const char *name)
     return *name && strlen(name) <= 255;
 }
 
-/* Lists the files to import. --table names the table of a file, or chooses one of a folder. */
+/* Lists the files to import. For one file, --table names its embedding table. For a folder, it chooses one of the
+ * files. */
 static enum status list_files(struct importing *g, struct error *err)
 {
     const char *table = g->args->table;

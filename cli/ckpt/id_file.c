@@ -41,7 +41,7 @@ static enum status next_line(struct reading *r, struct text *record, bool *end)
     return ST_OK;
 }
 
-/* Splits the record into cells, and adds further lines to it while a quote is open. */
+/* Splits a CSV record into cells, and adds further lines to it while a quote is open. */
 static enum status split_record(struct reading *r, struct text *record)
 {
     enum source_line kind;
@@ -60,7 +60,8 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
     return *end ? ST_OK : split_record(r, record);
 }
 
-/* Returns cell i as a text that ends with 0. This writes to the record, which is in the reader's buffer. */
+/* Returns cell i of a CSV record as a text that ends with 0. This writes to the record, which is in the reader's
+ * buffer. */
 static struct text cell(struct reading *r, struct text record, size_t i)
 {
     return raw_split_text(&r->split, &r->split.cells[i], (char *)record.s);

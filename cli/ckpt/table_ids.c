@@ -59,10 +59,10 @@ struct target {
     struct key_set stored; /* the keys of the table's rows */
     bool *is_named;        /* [stored.n] whether the key's id has been found */
     struct keyed_ids *out;
-    struct keyed_ids waiting; /* for their look-up */
+    struct keyed_ids waiting; /* ids whose keys are yet to be looked up in `stored` */
 };
 
-/* A feature whose values may be ids of a target. */
+/* A feature whose values may be the sought ids of an embedding table. */
 struct lead {
     size_t feature;
     struct target *target;
@@ -76,7 +76,7 @@ struct search {
     struct lead *leads;
     size_t n_leads, max_leads;
     size_t n_sought;            /* rows that still lack an id, in the tables being sought */
-    size_t *columns, n_columns; /* the schema's columns that the leads read */
+    size_t *columns, n_columns; /* the schema's columns that the searched features read */
     struct raw_field *fields;   /* [all columns of the schema] */
     struct feature_scratch *scratch;
     struct buffer pair;
@@ -111,7 +111,7 @@ static bool lacks_name(const struct target *t, uint64_t key)
     return at != SET_NONE && !t->is_named[at];
 }
 
-/* Keeps those waiting ids whose rows have none yet. */
+/* Looks up the keys of t->waiting, and keeps each id whose embedding row has no id yet. */
 static enum status settle_waiting(struct target *t, struct error *err)
 {
     struct keyed_ids *waiting = &t->waiting;
@@ -136,7 +136,7 @@ static enum status name_key(void *target, struct text id, uint64_t key, struct e
     return t->waiting.n == AT_ONCE ? settle_waiting(t, err) : ST_OK;
 }
 
-/* Ends the search of some files, which has given `st`. The ids that they have given count also after a failure. */
+/* Ends the search of some files, whose status is `st`. The ids found in them are kept also after a failure. */
 static enum status settle_all(struct search *s, enum status st, struct error *err)
 {
     for (size_t i = 0; i < s->n_targets; i++) TRY(settle_waiting(&s->targets[i], err));
@@ -176,7 +176,7 @@ static enum status add_leads(struct search *s, struct target *t, bool of_counter
     return ST_OK;
 }
 
-/* Finds the id of a cross's key. It has the form "a|b", in which a missing part is empty. */
+/* Finds the id behind the key of a feature cross. It has the form "a|b", in which a missing part is empty. */
 static enum status name_cross(struct search *s, struct lead lead, uint64_t key, struct error *err)
 {
     const struct feature_plan *p = &s->schema->plan->features[lead.feature];
@@ -292,7 +292,7 @@ static enum status search(struct search *s, const struct table_model *m, const s
 
 /* ---- ids in all that a checkpoint descends from ---- */
 
-/* The first table that still lacks ids, or NULL. With a schema, only its tables count. */
+/* Returns the first table that still lacks ids, or NULL. With a schema, only the tables of that schema count. */
 static const struct target *first_lacking(const struct search *s, const struct schema *schema)
 {
     for (const struct target *t = s->targets; t < s->targets + s->n_targets; t++)
@@ -320,8 +320,8 @@ static enum status check_files(const struct table_model *m, struct ckpt *c, stru
     return st;
 }
 
-/* Seeks ids in the imported files of vectors. A task's own table and a wide one have the ids of their source table
- * too. */
+/* Seeks ids in the imported files of vectors. A task's private table and a table of the wide part have the same ids
+ * as the table that they derive from. */
 static enum status search_vectors(struct search *s, const struct table_origin *origin, struct error *err)
 {
     struct table_folder folder = {0};
@@ -345,7 +345,8 @@ static void note_loss(struct search *s, enum status st, const struct error *why)
     if (st != ST_OK && !*s->loss.text) s->loss = *why;
 }
 
-/* Searches what the checkpoint's own run has read, and finds its origin. */
+/* Seeks ids in the data or vectors that the checkpoint's own run has read, and sets *origin to what that run started
+ * from. */
 static void search_run(struct search *s, struct ckpt *c, bool is_searched, struct table_origin *origin)
 {
     struct table_model m;
@@ -367,7 +368,7 @@ static void search_run(struct search *s, struct ckpt *c, bool is_searched, struc
 static enum status search_origins(struct search *s, struct ckpt *c, struct error *err)
 {
     struct table_origin origin;
-    struct text_set seen = {0}; /* the sources visited; one's folder may hold a later run by now */
+    struct text_set seen = {0}; /* checkpoints visited; a later run may reuse a folder */
     search_run(s, c, true, &origin);
     while (first_lacking(s, NULL) && *origin.earlier) {
         struct ckpt *earlier = NULL;

@@ -23,9 +23,10 @@ struct sought_ids {
     struct keyed_ids ids;
 };
 
-/* Adds one id for each row of these n tables whose key occurs in the source, in the order of their first occurrence.
- * Without a source, it searches the model's training data, and then all that the checkpoint descends from
- * (table_origin.h). That gives ST_NOINPUT if ids are missing, and some of those files are gone. */
+/* Finds the id of each row of these n tables by hashing the ids in `source`, and adds them in the order of their
+ * first occurrence. Without a source, it searches the model's training data, and then the data of the runs and
+ * imports that the checkpoint descends from (table_origin.h). That gives ST_NOINPUT if ids are missing, and some of
+ * those files are gone. */
 enum status table_ids_find(const struct table_model *m, const struct source_cfg *source, struct ckpt *c,
                            struct sought_ids *tables, size_t n, struct error *err) MUST_USE;
 

@@ -8,11 +8,12 @@
 #include "cli/job/vectors/table_file.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* The direct sources of a checkpoint's rows. A path is empty if there is no such source. */
+/* The checkpoint and the vectors from which a checkpoint's embedding rows came directly. A path is empty if there is
+ * no such source. */
 struct table_origin {
     char earlier[2 * PATH_MAX]; /* the checkpoint or run directory that the rows came from */
     char vectors[PATH_MAX];     /* the imported file or folder */
-    char table[PATH_MAX];       /* the file's table, if its name does not tell it */
+    char table[PATH_MAX];       /* the table of `vectors`, if the file's name does not tell it */
     bool is_import;             /* the checkpoint itself has trained nothing */
 };
 

@@ -58,13 +58,13 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps calibrate runs/my new.csv -o runs/calibrated"};
 
-/* A model to calibrate: the run's own, or that of its first training (data.holdout). */
+/* A model to calibrate: the run's final one, or that of its first training, which leaves out data.holdout. */
 struct model_copy {
     struct settings *settings;
     char *from, *to; /* the old and the new checkpoint; only the leader gets `to` */
     const char *run_dir;
     unsigned uses;
-    const struct model_copy *stands_for; /* of a first training: the run's own model; else NULL */
+    const struct model_copy *stands_for; /* for a first training: the run's final model; else NULL */
 };
 
 static void model_copy_close(struct model_copy *m)
@@ -98,8 +98,8 @@ static enum status load_settings(const struct scoring_args *a, char **path, stru
     return st;
 }
 
-/* Chooses the data sets to open. The columns are named by data.eval if there is one. A first
- * training reads only what its run does, so given files need no training files. */
+/* Chooses the data sets to open. data.eval gives the names of the columns, if there is one. The model of a first
+ * training (data.holdout) reads only what the final model does, so files on the command line need no training files. */
 static enum status choose_data(struct args *a, struct model_copy *m, struct error *err)
 {
     struct settings *s = m->settings;
@@ -134,8 +134,8 @@ static enum status checkpoints_dir(const char *run_dir, char out[PATH_MAX], stru
 
 /* ---- the new run directory, at the leader ---- */
 
-/* Lists the model's state arrays, with this calibration in place of all that belongs to an earlier one. *out has
- * room for one more array. */
+/* Lists the checkpoint's state arrays, with those of the calibration `c` in place of those of any earlier
+ * calibration. *out has room for one more array. */
 static enum status list_state(struct ckpt *ckpt, const struct calibration *c, struct named_array **out, size_t *n,
                               struct error *err)
 {
@@ -193,7 +193,7 @@ static enum status write_report(const struct job *j, const char *run_dir, const 
     return run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, err);
 }
 
-/* Adds the members that the result of a training has for data.eval. Returns false without memory. */
+/* Adds the metrics on data.eval to the JSON result, as a training reports them. Returns false without memory. */
 static bool add_eval(json_t *result, const struct settings *s, const struct metric_result *on_eval)
 {
     json_t *tasks = json_object();
@@ -295,8 +295,8 @@ static enum status calibrate_counterpart(struct args *a, struct job *j, const ch
     return calibrate(a, j, m, err);
 }
 
-/* Calibrates the first training too, since only that can score the rows of data.holdout. The run's own model is
- * complete by now, so a failure is only a warning. */
+/* Also calibrates the model of the run's first training, the only one that has not learnt the rows of data.holdout.
+ * The final model is complete by now, so a failure is only a warning. */
 static enum status add_first_training(struct args *a, struct job *j, struct model_copy *m, struct error *err)
 {
     const struct model_copy *own = m->stands_for;

@@ -97,7 +97,7 @@ static const struct cli_syntax command_line = {
 
 struct forgetting {
     const struct args *args;
-    bool is_other; /* not the named run, but one of its series, or a pretraining */
+    bool is_other; /* not the named run, but a sibling retraining or a pretraining */
     struct erasure_model model;
     uint64_t *hashes;
     size_t n, capacity;
@@ -293,8 +293,8 @@ static enum status add_to_folder(const struct forgetting *f, const char *folder,
     return erasures_write(folder, e, err);
 }
 
-/* Records the erasure in the folder where the run publishes. That would otherwise learn of it only with the run's
- * next version, and the run may be lost before. */
+/* Records the erasure in the folder where the run publishes versions. The folder would otherwise get it only with
+ * the run's next version, and the run may be lost before that. */
 static void tell_folder(const struct forgetting *f)
 {
     char folder[PATH_MAX];
@@ -453,7 +453,7 @@ static enum status run(struct forgetting *f, struct error *err)
 
 static enum status forget_one(struct args *a, const char *run_dir, bool is_other, struct error *err)
 {
-    /* If the named run is damaged, the first whole one takes its place. */
+    /* If the named run is damaged, the first intact run takes its place. */
     struct forgetting f = {.args = a, .is_other = is_other && a->has_erased};
     a->request.run_dir = run_dir;
     enum status st = run(&f, err);
@@ -465,7 +465,8 @@ static enum status forget_one(struct args *a, const char *run_dir, bool is_other
 }
 
 /* Erases the ids from one run and from its pretraining, which is a run of its own and is never followed. Every run
- * of a series needs this: after a rollback or with --force, a retraining may go on from any of them. */
+ * of a series of retrainings needs this: after a rollback or with --force, the next retraining may start from any of
+ * them. */
 static enum status forget_in(void *args, const char *run_dir, bool is_other, struct error *err)
 {
     struct args *a = args;

@@ -45,7 +45,7 @@ static const struct cli_syntax command_line = {
 /* The latest log line of each kind, or NULL. */
 struct latest_lines {
     json_t *train, *valid, *eval, *attempt;
-    json_t *pass, *learnt, *aside; /* of a followed log: the last pass, and the last learnt and set aside */
+    json_t *pass, *learnt, *aside; /* a followed job's last pass, last learnt one, and last set aside */
     json_t *version;               /* any line that names the published version */
 };
 
@@ -217,7 +217,7 @@ static void show_text(const char *dir, const json_t *status, const struct latest
     show_metrics(latest->eval, "eval");
 }
 
-/* Prints the status as JSON, with the latest lines as the logs have them. A kind without a line is null. */
+/* Prints the job's status as JSON, with the latest log line of each kind, or null for a kind that has none. */
 static enum status show_json(json_t *status, const struct latest_lines *latest, uint64_t checkpoint, struct error *err)
 {
     json_t *doc =

@@ -1,4 +1,5 @@
-/* What `mtps train` would decide for a cell, above all its batch, which is a part of its name. */
+/* Finds what `mtps train` would decide for a cell, above all the batch size, which becomes a part of the cell's
+ * name. */
 #include <stdio.h>
 
 #include "cli/compare/compare_planner.h"
@@ -15,7 +16,7 @@ static enum status decide(struct planner *p, const struct compare_cell *cell, bo
     struct run_start start = {.skips_test_files = true};
     TRY((whole ? settings_load : settings_load_to_measure)(cell->file, cell->sets, cell->n_sets, &s, p->err));
     struct job j = decide_alone(s, 1);
-    log_setup("", 0, LOG_ERROR); /* each run says the same in its own log */
+    log_setup("", 0, LOG_ERROR); /* each run will log these decisions itself */
     enum status st = from_rows_settle(s, false, p->err);
     if (st == ST_OK) st = decide_origin(s, &start, p->err);
     if (st == ST_OK) st = assemble_check(s, p->err);
@@ -45,7 +46,8 @@ enum status planner_decide_start(struct planner *p, const struct compare_cell *c
     return decide(p, cell, true, true, out);
 }
 
-/* The cell names its batch, so a period that has counted base batches must now count steps. */
+/* Sets the cell's interval `key` in actual steps. It has counted base batches so far, which ends once the cell sets
+ * its batch size explicitly. */
 static enum status settle_period(struct planner *p, struct compare_cell *cell, const char *key, struct every_cfg every,
                                  struct run_shape shape)
 {

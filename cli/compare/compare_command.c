@@ -6,8 +6,9 @@
 #include "common/config/shape.h"
 #include "model/assemble/describe.h"
 
-/* The file may be that of a served job, so only the command line makes a trial publish. Trials would take a mirror
- * from that job, and from each other. The cell's own keys begin at `first`. */
+/* Adds the --set assignments of one run, with those of its cell from index `first` on. The configuration may be that
+ * of a job in production. So a run publishes only if the command line says so, and has no mirror, which it would
+ * take over from that job and from the other runs. */
 static void put_sets(const struct compare *c, const struct compare_run *r, size_t first, size_t threads,
                      struct key_changes *sets)
 {

@@ -4,12 +4,13 @@
 
 #include "cli/compare/compare.h"
 
-/* Writes the run's cell.yaml, and appends the arguments of `mtps train` to `words`. `threads` applies unless the cell
- * has its own. The run trains from that file, or for a start from its command line (compare_starts.h). */
+/* Writes the run's cell.yaml, and appends the arguments of `mtps train` to `words`. `threads` applies unless the
+ * cell has its own. The run trains from that file, or with `compare --from`, from the command line of its start
+ * (compare_starts.h). */
 enum status compare_command_train(struct compare *c, const struct compare_run *r, size_t threads,
                                   struct key_changes *words, struct error *err) MUST_USE;
 
-/* Appends one word. NULL stands for a failed allocation. */
+/* Appends one word to a command line. NULL stands for a failed allocation. */
 static inline void compare_command_add(struct key_changes *words, const char *word)
 {
     key_changes_add(words, &word, 1);

@@ -79,7 +79,8 @@ double halving_score(const struct compare *c, size_t cell, uint64_t step)
 
 /* ---- rounds ---- */
 
-/* The last validated step. After a resume it may lie beyond the current round. */
+/* Returns the last step at which the run was validated. After a resume it may lie beyond the current round of
+ * halving. */
 static uint64_t trained_steps(const struct compare_run *r)
 {
     size_t n = json_array_size(r->valid_lines);
@@ -186,7 +187,7 @@ static void drop(struct compare *c, size_t cell)
     }
 }
 
-/* The number of better cells. In a tie the earlier cell is better. */
+/* Returns the number of cells whose score beats that of `cell`. In a tie, the lower index wins. */
 static size_t rank_of(const double *score, size_t n, size_t cell)
 {
     size_t rank = 0;

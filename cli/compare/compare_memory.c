@@ -7,7 +7,7 @@ static uint64_t available(const struct runs_memory *m)
     return now < m->at_start ? now : m->at_start;
 }
 
-/* The last quarter is for the page cache, and for growth between two measurements. */
+/* A quarter of the available memory is left for the page cache, and for the runs' growth between two measurements. */
 uint64_t runs_memory_limit(const struct runs_memory *m)
 {
     if (m->at_start == 0) return UINT64_MAX;

@@ -9,15 +9,15 @@
 /* The measured memory of a comparison's runs and of the machine, in bytes. */
 struct runs_memory {
     uint64_t at_start, free;  /* memory available before the first run (0: unknown), and now */
-    uint64_t working, paused; /* memory that the working and the paused runs hold now */
+    uint64_t working, paused; /* memory that running and paused trainings hold now */
     uint64_t largest;         /* the most that any run has held so far */
 };
 
-/* Returns the bytes that the working runs may hold together. */
+/* Returns the bytes that the running trainings of a comparison may hold together. */
 uint64_t runs_memory_limit(const struct runs_memory *m);
-/* Returns how many runs as large as the largest fit into memory, from 1 to `most`. */
+/* Returns how many runs fit into memory at once, from 1 to `most`, if each is as large as the largest so far. */
 size_t runs_memory_jobs(const struct runs_memory *m, size_t most);
-/* The milliseconds in which runs on so many cores cannot use up the free memory. */
+/* Returns a time in milliseconds that is too short for runs on `cores` cores to use up the free memory. */
 int runs_memory_safe_ms(const struct runs_memory *m, size_t cores);
 
 #endif

@@ -22,7 +22,7 @@ static bool fits_a_task(size_t metric, const struct settings *s)
 
 enum status compare_metric_expect(const char *name, const struct settings *s, struct error *err)
 {
-    /* Retrieval and named scores have further metrics, which no table lists. */
+    /* Retrieval and named scores have further metrics, whose names are in no list, so any name is accepted. */
     if (!name || s->retrieve || s->ranking.scores.n) return ST_OK;
     const size_t metric = metric_find(name);
     if (metric == SIZE_MAX || !fits_a_task(metric, s)) {

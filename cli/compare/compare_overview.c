@@ -37,8 +37,8 @@ static bool has_starts(const struct compare *c)
     return c->args->from.source != NULL;
 }
 
-/* Every cell of a task's column ends with the place of a mark, so that the digits line up. Likewise, a table of starts
- * keeps the place of an error that is NaN. */
+/* Adds x to the printed table, followed by ±*error, if given, and the mark. A blank mark, or an error that is NaN,
+ * still takes its width, so that the digits of a column line up. */
 static void add_number(struct text_table *table, const struct task_verdict *t, double x, const double *error, char mark)
 {
     const double size = fabs(t->cells[t->best].sample.mean);

@@ -6,8 +6,8 @@
 
 #include "cli/compare/compare.h"
 
-/* Prints a table for each set of rows in c->on. The first set decides, so its table comes last,
- * with the verdict below it. Without a finished run, nothing is printed. */
+/* Prints a table for each set of rows in c->on, such as the test rows. The first set decides the verdict, so its
+ * table comes last, with the verdict below it. Without a finished run, nothing is printed. */
 enum status compare_overview(const struct compare *c, FILE *out, struct error *err) MUST_USE;
 
 #endif

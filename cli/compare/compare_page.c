@@ -5,7 +5,8 @@
 #include "cli/compare/compare_verdict.h"
 #include "cli/compare/compare_write.h"
 
-/* Keeps only the members that the page draws. It shows the gates of the last line alone. */
+/* Returns a line of a run's metrics with only the members that the page draws. `gates` keeps the gates, which the
+ * page shows for the last line alone. */
 static json_t *short_line(const json_t *line, bool gates)
 {
     static const char *const keys[] = {"kind", "step", "loss", "tasks", "gates"};
@@ -32,7 +33,7 @@ static json_t *lines_of(const struct compare_run *r)
     return out;
 }
 
-/* {"text": …, "tasks": [{"task": …, "metric": …, "worse": [CELL…]}…]} */
+/* Returns the verdict as {"text": …, "tasks": [{"task": …, "metric": …, "worse": [CELL…]}…]}. */
 static json_t *verdict_json(const struct compare *c, const struct compare_verdict *v)
 {
     json_t *tasks = json_array();

@@ -9,19 +9,20 @@
 #include "common/store/sha256.h"
 #include "worker/session/session.h"
 
-/* The state of planning. It keeps the current cell's data open, since the next cell often has the same. */
+/* The state of planning a comparison. It keeps the current cell's data open, since the next cell often has the same
+ * data. */
 struct planner {
     struct compare *c;
     struct vary *vary;       /* [c->n_keys] */
-    struct key_changes sets; /* of every cell */
+    struct key_changes sets; /* the assignments that every cell gets */
     struct compare_start *starts;
     size_t n_starts;
-    bool varies_start; /* their labels are the values of the first key */
-    bool adds_holdout; /* because the starts have no other test rows */
+    bool varies_start; /* the labels of `starts` are the values of the first varied key */
+    bool adds_holdout; /* data.holdout was added, as --from had no other test rows */
     struct settings *owner;
     struct session *session;
     char signature[SHA256_HEX];
-    size_t target; /* the first cell's parameters; with --equal-params, the first with widths */
+    size_t target; /* dense parameters of the first cell; with --equal-params, of the first with widths */
     bool told_of_levels;
     struct error *err;
 };
@@ -31,22 +32,24 @@ struct length {
     struct run_shape shape;
     uint64_t steps, epoch_steps;
     size_t params, n_loaded; /* dense parameters; loaded tables and tensors. Only planner_decide_start() sets them. */
-    double learnt_share;     /* of the training rows, those that the source has learnt; likewise */
+    double learnt_share;     /* share of training rows that the old model has learnt; set with `params` */
 };
 
 enum status planner_add_set(struct planner *p, struct compare_cell *cell, const char *text) MUST_USE;
 enum status planner_load_cell(struct planner *p, const struct compare_cell *cell, struct settings **out) MUST_USE;
-/* Gives the planner the data of the cell. */
+/* Opens the data of the cell in the planner. */
 enum status planner_open_data(struct planner *p, const struct compare_cell *cell) MUST_USE;
-/* Decides the whole training of a start up to its first step, and fails as that would. */
+/* Makes all decisions that a cell of `compare --from` would make before its first step, and fails as its training
+ * would. */
 enum status planner_decide_start(struct planner *p, const struct compare_cell *cell, struct length *out) MUST_USE;
 bool planner_may_skip_rows(const struct settings *s);
-/* Decides the batch and the steps of a cell that trains on other rows than the shared session has. With `whole`,
- * data.holdout takes no rows away. A checkpoint that does not fit is left for its runs to report, and *out then
- * stays. */
+/* Decides the batch and the steps of a cell that trains on other rows than those open in the planner. With `whole`,
+ * data.holdout takes no rows away. If the checkpoint of a hot start does not fit, *out stays unchanged, and the
+ * cell's runs will report that. */
 enum status planner_decide_length(struct planner *p, const struct compare_cell *cell, bool whole,
                                   struct length *out) MUST_USE;
-/* Makes a batch size that `auto` raises or lowers a setting of the cell, so that its name and its steps show it. */
+/* If `auto` raises or lowers the batch size, makes that size a setting of the cell, so that the cell's name and
+ * steps show it. */
 enum status planner_settle_batch(struct planner *p, struct compare_cell *cell, const struct settings *s) MUST_USE;
 
 #endif

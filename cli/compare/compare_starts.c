@@ -11,7 +11,7 @@
 #define TEST_SHARE "20%"
 #define ON_BOTH " on old+new"
 
-static const double MOST_REPEATED = 0.1; /* of the new rows, so many may be in the old files too */
+static const double MOST_REPEATED = 0.1; /* the share of the new rows that may be in the old files too */
 static const char *const usual_loads[] = {"none", "embeddings", "embeddings+experts", "all"};
 enum { N_USUAL = sizeof usual_loads / sizeof *usual_loads, N_ON_BOTH = 2 };
 
@@ -33,7 +33,7 @@ static enum status derive(struct planner *p, const struct compare_start *start, 
 {
     struct key_changes typed = {.arena = p->c->arena, .failed = start->keys.failed};
     struct common_args args = {.config = cell->file, .verbosity = p->c->args->log_level < LOG_INFO ? -1 : 0};
-    key_changes_put(&typed, "follow.publish", "null"); /* no trial publishes; this avoids the warning */
+    key_changes_put(&typed, "follow.publish", "null"); /* compared runs do not publish; this avoids the warning */
     key_changes_add(&typed, cell->sets, cell->n_sets);
     key_changes_add(&typed, start->keys.v, start->keys.n);
     TRY(key_changes_use(&typed, &args, p->err));
@@ -55,7 +55,7 @@ enum status starts_apply(struct planner *p, const char *label, struct compare_ce
     return derive(p, start, false, cell);
 }
 
-/* Gives the start's cell without any varied value. The cell borrows the start. */
+/* Gives the cell that trains from `start` without any value of --vary. The cell borrows the start. */
 static enum status plain_cell(struct planner *p, const struct compare_start *start, bool tells,
                               struct compare_cell *out)
 {
@@ -64,7 +64,7 @@ static enum status plain_cell(struct planner *p, const struct compare_start *sta
     return derive(p, start, tells, out);
 }
 
-/* Gives the settings of the whole run, which keep data.holdout. */
+/* Loads the settings of the first start as a whole run, with data.holdout not yet split off. */
 static enum status load_first(struct planner *p, struct settings **out)
 {
     const struct compare_start first = first_start(p);
@@ -82,7 +82,8 @@ static bool types(const struct planner *p, const char *key)
     return false;
 }
 
-/* The source's test files may be older than the added task. */
+/* Whether the old run's test files can be kept, which may be gone or predate the added task. If not, it warns and
+ * unsets data.eval. */
 static bool keeps_test_files(struct planner *p, const struct settings *s)
 {
     const struct data_cfg *d = &s->data;
@@ -97,7 +98,8 @@ static bool keeps_test_files(struct planner *p, const struct settings *s)
     return false;
 }
 
-/* A part of the training rows that data.valid splits off would not do: it changes with the seed and with the rows. */
+/* Adds data.holdout to all cells if they have no other test rows. A part of the training rows that data.valid splits
+ * off would not do: it changes with the seed and with the rows. */
 static void choose_test_rows(struct planner *p, const struct settings *s)
 {
     const struct compare_args *args = p->c->args;
@@ -109,7 +111,8 @@ static void choose_test_rows(struct planner *p, const struct settings *s)
     p->adds_holdout = true;
 }
 
-/* Opening the data comes first, so that a fault of the rows gets its own message. */
+/* Checks the data.holdout that the comparison has added. The data are opened first, so that a fault of the rows gets
+ * its own message. */
 static enum status check_holdout(struct planner *p)
 {
     const struct compare_start first = first_start(p);
@@ -144,7 +147,8 @@ struct trial {
     struct length decided;
 };
 
-/* Fails as the start's training would before its first step. It leaves the start's data open. */
+/* Tries one way to start from the old model, and fails as its training would before the first step. It leaves the
+ * data of that training open. */
 static enum status try_start(struct planner *p, const struct compare_start *start, struct trial *out)
 {
     struct compare_cell cell;
@@ -155,7 +159,8 @@ static enum status try_start(struct planner *p, const struct compare_start *star
     return planner_decide_start(p, &cell, &out->decided);
 }
 
-/* Takes the outcome of try_start() for a start that nobody has asked for by name. */
+/* Logs that a start, which the user has not asked for by name, is left out of the comparison after the failure `st`.
+ * Only a lack of memory or a stop remains an error. */
 static enum status leave_out(struct planner *p, const char *label, enum status st)
 {
     if (st == ST_NOMEM || st == ST_STOPPED) return st;
@@ -164,7 +169,8 @@ static enum status leave_out(struct planner *p, const char *label, enum status s
     return ST_OK;
 }
 
-/* Each of these loads what the one before does, so an equal number of parts means the same start. */
+/* Adds a start for each usual value of --load that training accepts. Each value loads all that the one before does,
+ * so one that loads no more tables and tensors is a duplicate, and is skipped. */
 static enum status list_usual(struct planner *p)
 {
     size_t n_loaded = SIZE_MAX;
@@ -182,12 +188,13 @@ static enum status list_usual(struct planner *p)
 
 /* ---- the old and the new rows together ---- */
 
-/* The keys for such a start. Its test rows stay those that the open data of the new rows have. */
+/* The settings for a start that trains on the old and the new rows together. Its test rows stay those of the starts
+ * on the new rows alone. */
 struct both_rows {
     struct old_rows old;
     struct key_changes keys;
     struct key_changes without_holdout; /* further keys, for a data.holdout that would choose old rows too */
-    const char *obstacle;               /* or NULL */
+    const char *obstacle;               /* why such a start is impossible, or NULL */
 };
 
 static const char *without(struct arena *arena, const char *where, const char *tested)
@@ -202,7 +209,8 @@ static struct source_cfg old_source(const struct both_rows *b, const struct sour
     return old;
 }
 
-/* Fixes the files and the resolved condition of data.eval or data.valid, and keeps their rows out of the training. */
+/* Pins the files and the resolved condition of data.eval or data.valid (`source`), and keeps its rows out of a
+ * training on old and new rows. */
 static void keep_source(struct both_rows *b, const struct source_cfg *train, const struct source_cfg *source)
 {
     struct arena *arena = b->keys.arena;
@@ -217,7 +225,8 @@ static void keep_source(struct both_rows *b, const struct source_cfg *train, con
         b->old.where = without(arena, b->old.where, where);
 }
 
-/* `first` are the settings of the first training, whose data.eval has the held-out rows. */
+/* Keeps the same held-out test rows for a training on old and new rows. `first` are the settings of the first
+ * training, whose data.eval has those rows. */
 static enum status keep_holdout(struct planner *p, const struct settings *first, struct both_rows *b)
 {
     struct key_changes *keys = &b->without_holdout;
@@ -233,7 +242,8 @@ static enum status keep_holdout(struct planner *p, const struct settings *first,
     return st;
 }
 
-/* The open data are those of the first start. */
+/* Finds the old run's rows, and the keys that train on them and the new rows together. The planner must have the
+ * data of the first start open. */
 static enum status find_both_rows(struct planner *p, const struct trial *first, struct both_rows *b)
 {
     const struct settings *open = p->owner;
@@ -277,7 +287,8 @@ static enum status try_on_both(struct planner *p, const struct both_rows *b, uin
     return error_set(p->err, ST_USAGE, "it would be measured on other rows");
 }
 
-/* Only a hot start checks the labels of the old rows. If they would ruin it, they would mislead the other start too. */
+/* Adds a cold start and a hot start on the old and new rows together. Only the hot start checks the labels of the
+ * old rows. Labels that would ruin it would mislead the cold start too, so both are left out then. */
 static enum status list_on_both(struct planner *p, const struct both_rows *b, uint64_t n_tested)
 {
     struct compare_start cold = start_of(p, "none"), hot = start_of(p, "all");
@@ -296,7 +307,8 @@ static enum status list_on_both(struct planner *p, const struct both_rows *b, ui
 
 /* ---- all starts ---- */
 
-/* What training refuses by default is a fault of the command, and no reason to leave one start out. */
+/* Lists all starts that training accepts. If it refuses the default start, the command is at fault, so that is an
+ * error. */
 static enum status list_all(struct planner *p)
 {
     const struct compare_start first = first_start(p);

@@ -7,14 +7,15 @@
 #include "common/base/containers/buffer.h"
 
 enum {
-    MOST_NAMED = 4,  /* names in a sentence's list; the table has the others */
+    MOST_NAMED = 4,  /* the most names that a sentence lists; the table has all */
     ENOUGH_SEEDS = 5 /* with fewer seeds, a t test misses even large differences */
 };
 static const double significance_level = 0.05;
 
 /* ---- judging ---- */
 
-/* Training is deterministic, so one model under two names agrees in every digit. */
+/* Whether two cells have exactly equal metrics. Training is deterministic, so one model under two names agrees in
+ * every digit. */
 static bool have_same_results(const struct compare *c, enum compare_on on, size_t a, size_t b)
 {
     for (size_t k = 0; k < c->n_seeds; k++)
@@ -22,8 +23,8 @@ static bool have_same_results(const struct compare *c, enum compare_on on, size_
     return true;
 }
 
-/* Gives the number of different models. Those that halving has dropped count too, because
- * they could have won. */
+/* Sets model[i] to the first cell with the results of cell i, and returns the number of different models. Cells that
+ * successive halving has dropped count too, because they could have won. */
 static size_t find_models(const struct compare *c, enum compare_on on, size_t *model)
 {
     size_t n = 0;
@@ -48,7 +49,8 @@ static enum status judge_task(const struct compare *c, enum compare_on on, const
     while (t->best + 1 < c->n_cells && !t->cells[t->best].best) t->best++;
     for (size_t i = 0; i < c->n_cells; i++) {
         struct paired test = paired_test(x + i * c->n_seeds, x + t->best * c->n_seeds, c->n_seeds);
-        /* After failed runs, a cell with a worse mean may lead on the seeds that both have. */
+        /* The sign is checked because, after failed runs, a cell with a worse mean may lead on the seeds that both
+         * cells have. */
         t->worse[i] = test.diff < 0 && test.p * (double)n_tests < significance_level;
         if (i == t->best || model[i] != i || !t->cells[i].sample.n) continue;
         t->n_rivals++;
@@ -72,7 +74,8 @@ static bool rows_differ(const struct compare *c, enum compare_on on, const struc
     return false;
 }
 
-/* The sum of the shares by which the cell falls short of each task's best mean. Lacking a task counts as the whole. */
+/* Returns the sum over the tasks of the relative gap between the cell's mean and the best mean. A task that the cell
+ * lacks adds 1. */
 static double shortfall(const struct compare_verdict *v, size_t cell)
 {
     double sum = 0;
@@ -87,7 +90,7 @@ static double shortfall(const struct compare_verdict *v, size_t cell)
     return sum;
 }
 
-/* The winner's first seed stands for it, since its best one would owe that to the test rows. */
+/* Returns a run of the best cell. It takes the first seed, since choosing the best seed would overfit the test rows. */
 static const struct compare_run *choose_winner(const struct compare *c, const struct compare_verdict *v)
 {
     const struct compare_run *winner = NULL;

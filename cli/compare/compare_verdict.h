@@ -15,8 +15,8 @@ struct task_verdict {
     struct cell_metric *cells; /* [n_cells] */
     bool *worse;               /* [n_cells] the cell is significantly worse than the best */
     size_t best;               /* the first cell with the best mean */
-    size_t n_rivals;           /* rivals that are worse than the best; at most n_rivals */
-    size_t n_worse;            /* at most n_rivals */
+    size_t n_rivals;           /* the cells that were tested against the best one */
+    size_t n_worse;            /* those of them that are significantly worse */
 };
 
 /* The verdicts of all tasks on one set of rows. The comparison owns all its memory. */
@@ -24,12 +24,12 @@ struct compare_verdict {
     struct task_verdict *tasks;
     size_t n_tasks;
     size_t *model;    /* [n_cells] the first cell with exactly the same results, or itself */
-    bool rows_differ; /* the cells were not all measured on as many rows */
+    bool rows_differ; /* the cells were measured on different numbers of rows */
     /* A run of the cell whose means are nearest to the best ones, over all tasks. NULL if no run has finished. */
     const struct compare_run *winner;
 };
 
-/* Judges the finished runs on these rows. */
+/* Finds each task's best cell, and those significantly worse, from the finished runs' metrics on the rows `on`. */
 enum status compare_judge(const struct compare *c, enum compare_on on, struct compare_verdict *out,
                           struct error *err) MUST_USE;
 

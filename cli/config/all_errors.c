@@ -35,7 +35,8 @@ static size_t place_length(const char *text)
     return end && end > text && strchr("0123456789", end[-1]) ? (size_t)(end - text) + 1 : 0;
 }
 
-/* Whether an error has this text or its place. Checks differ in their words for one mistake. */
+/* Whether a listed error has this text, or its FILE:LINE:COLUMN. Two checks may report one mistake in different
+ * words. */
 static bool is_listed(const struct problems *p, const char *text)
 {
     for (const struct error *e = p->errors; e < p->errors + p->n; e++) {
@@ -87,8 +88,8 @@ static enum status note_absent(struct error_search *x)
     return problems_note(&x->problems, ST_USAGE, NULL, &x->why);
 }
 
-/* Marks the errors that follow from the misspelt name of a feature or a task: other keys may have its right
- * spelling, which loading has then refused with this cause. */
+/* Marks the errors that follow from the misspelt name of a feature or a task. Other keys may refer to it by the
+ * right spelling, and loading has refused those with `cause`. */
 static void excuse_references(struct error_search *x, enum error_cause cause, const char *name)
 {
     const char *meant = nearest_word(name, x->columns.names, x->columns.n);
@@ -119,7 +120,7 @@ static enum status parse_only(const struct text_cfg *text, const struct raw_colu
     return ST_OK;
 }
 
-/* Whether loading has already refused the expression, for an unquoted date. */
+/* Whether loading has already refused the expression because it has an unquoted date. */
 static bool is_refused(const struct text_cfg *text)
 {
     return unquoted_date_refuse(text->text, text->at, NULL) != ST_OK;
@@ -212,8 +213,8 @@ static enum status check_against_data(struct error_search *x)
     TRY(check_files(x, "train", &d->train));
     TRY(check_files(x, "valid", &d->valid.source));
     if (!open_keys_share(s)) TRY(check_files(x, "eval", &d->eval));
-    /* A sparse format has no header, and any name may still come. A followed job may have set the
-     * file aside whose header would be read. */
+    /* Reads the columns of data.train, with two exceptions. A sparse format has no header, so any name may still
+     * come. A followed job may have set aside the file whose header would be read. */
     if (!s->follow.enabled && can_read(x, "train", &d->train) && !source_is_sparse(d->train.format) &&
         raw_columns_read(d, &d->train, &x->columns, &x->why) != ST_OK)
         x->columns = (struct raw_columns){0};
@@ -243,7 +244,7 @@ static void tell(struct error_search *x, struct error *err)
     struct problems *p = &x->problems;
     if (may_repeat_filter(x, err)) *err = p->errors[0];
     bool is_known = is_listed(p, err->text);
-    /* If the search has found only one error, an `err` without a place may be that error in other words. */
+    /* If the search has found only one error, an `err` without a line number may be that error in other words. */
     if (p->n == 1 && (is_known || !place_length(err->text))) return;
     for (size_t i = p->n; i-- > 0;)
         if (x->follows[i] && p->n > 1) p->errors[i] = p->errors[--p->n];

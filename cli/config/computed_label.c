@@ -12,8 +12,8 @@ static enum status add_input(struct guess *g, const struct raw_columns *columns,
     return error_set(err, ST_USAGE, "the values of '%s' cannot be sampled", name);
 }
 
-/* Adds the columns that an expression reads to the guess. A label that can only be 0 or 1 adds none, because it
- * needs no sample. */
+/* Adds the columns that an expression reads to those that `g` will sample. A label that can only be 0 or 1 adds
+ * none, because it needs no sample. */
 static enum status add_inputs(struct guess *g, const struct raw_columns *columns, const struct text_cfg *text,
                               bool is_label, struct error *err)
 {
@@ -26,8 +26,8 @@ static enum status add_inputs(struct guess *g, const struct raw_columns *columns
     return st;
 }
 
-/* Profiles the label in the place of its first input, in the rows that have a label. The guess stays without
- * columns if the label needs no sample. */
+/* Collects statistics of the label's values, and stores them as those of the first column that it reads. Rows
+ * without a label are skipped. `g` stays without columns if the label needs no sample. */
 static enum status read_labels(struct guess *g, const struct raw_columns *columns, const struct task_cfg *t,
                                struct row_sample *sample, struct error *err)
 {

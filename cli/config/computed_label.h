@@ -1,4 +1,4 @@
-/* For a task without a written loss, finds out whether its label's expression gives an amount, as `watch_ms / 1000`
+/* For a task without a written loss, finds out whether its label's expression gives a quantity, as `watch_ms / 1000`
  * does. A few values outside 0 to 1 leave the task binary, because training skips their rows as bad rows. */
 #ifndef MTPS_CLI_CONFIG_COMPUTED_LABEL_H
 #define MTPS_CLI_CONFIG_COMPUTED_LABEL_H
@@ -6,9 +6,9 @@
 #include "cli/init/guess_impl.h"
 #include "data/raw/raw.h"
 
-/* Samples the values of the task's label. `g` is an empty guess with the run's data, and `sample` says how to read
- * them. For an amount, *out is a column of `g` with the label's text and values. *out is NULL for a binary label,
- * for a label that reads a counter, and for an invalid expression, which training will report. */
+/* Samples the values of the task's label. `g` has the run's data and no columns yet, and `sample` says how to read
+ * the rows. For a regression label, *out is a column of `g` with the label's text and values. *out is NULL for a
+ * binary label, for a label that reads a counter, and for an invalid expression, which training will report. */
 enum status computed_label_sample(struct guess *g, const struct raw_columns *columns, const struct task_cfg *t,
                                   struct row_sample sample, const struct guess_column **out,
                                   struct error *err) MUST_USE;

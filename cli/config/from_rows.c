@@ -34,15 +34,15 @@ struct settling {
     struct settings *s;
     struct raw_columns columns;
     struct schema *schema;
-    struct guess *guess;                /* the profiles of the columns that the open keys need */
+    struct guess *guess;                /* statistics of the columns whose settings must be inferred */
     struct varied_columns varied;       /* the columns whose hash chooses the test rows, if any */
     struct buffer names[N_PLAIN_KINDS]; /* the first features of each kind */
     size_t n_names[N_PLAIN_KINDS];
     bool tells, reads_streams;
 };
 
-/* Returns the column's entry in columns->owner. A name that is no column counts as a counter, since it has no values
- * to sample either. */
+/* Returns what provides the column, as its value in columns->owner. A name that is no column counts as a counter,
+ * since it has no values to sample either. */
 static int owner_of(const struct raw_columns *columns, const char *name)
 {
     for (size_t i = 0; i < columns->n; i++)
@@ -76,7 +76,7 @@ static bool is_same(const char *a, const char *b)
     return a && b && !strcmp(a, b);
 }
 
-/* Whether another key uses the column as an id. */
+/* Whether some other setting uses the column as an id. */
 static bool identifies(const struct settings *s, const char *name)
 {
     for (size_t j = 0; j < s->data.n_joins; j++)
@@ -159,8 +159,8 @@ static enum status settle_loss(const struct settling *x, const struct task_cfg *
 
 /* ---- a share of the rows ---- */
 
-/* Whether the test split keeps the rows of one data.group together. A list must stay whole. A user must not, or the
- * test rows would have only unknown users. */
+/* Whether the test split keeps the rows of one data.group together. A list of shown items must stay whole. A user's
+ * rows must not, or the test rows would have only unknown users. */
 static bool splits_by_group(const struct settings *s)
 {
     const char *group = s->data.group.text;
@@ -332,7 +332,7 @@ static enum status look_at_rows(struct settling *x, struct error *err)
     if (!can_read(x)) return settle_unread(x, err);
     enum status st = read_sample(x, err);
     if (st == ST_OK) return note_findings(x, err);
-    /* A followed folder may be empty so far, or begin with a file that the job will skip. */
+    /* The folder of a followed job may be empty so far, or begin with a file that the job will skip. */
     if (st != ST_NOMEM && x->s->follow.enabled) return settle_unread(x, err);
     /* A command that has failed must not run again, and standard input cannot be read again. */
     if (x->reads_streams && !x->columns.n) return st;
@@ -437,9 +437,9 @@ static enum status settle(struct settling *x, struct error *err)
     return st == ST_OK ? settings_inherit(x->s, NULL, INHERIT_RUN, err) : st;
 }
 
-/* Sets data.decimal to the comma if the training files use one. The model then also reads requests and short files,
- * whose values may not show the sign, as it has learnt them. Whatever reads the data next reports a file that cannot
- * be read. */
+/* Sets data.decimal to the comma if the training files use one. The model then reads numbers in that way also in
+ * requests and small files, whose values may not reveal it. A file that cannot be read is left for the next reader
+ * to report. */
 static enum status settle_decimal(struct settings *s, bool tells, struct error *err)
 {
     struct error why;

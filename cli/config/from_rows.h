@@ -1,18 +1,18 @@
-/* Settles the keys that a short file leaves open (common/config/load/open_keys.h), by a sample
- * of the rows of data.train. The headers decide on vector features (vector_features.h there). */
+/* Infers the keys that a short file leaves open (common/config/load/open_keys.h) from a sample of the rows of
+ * data.train. The data files' headers decide on vector features (vector_features.h in that folder). */
 #ifndef MTPS_CLI_CONFIG_FROM_ROWS_H
 #define MTPS_CLI_CONFIG_FROM_ROWS_H
 
 #include "common/config/settings.h"
 
-/* Settles the open keys of settings that were just loaded. It reads only a few rows if they have no other open key
- * than data.decimal. With `tells`, it logs what it has found and where it is unsure, but leaves the losses of
- * numeric labels to open_keys_tell_losses(). A missing file or column leaves the keys open, and is reported by
- * whatever reads the data next. */
+/* Infers the keys that a short file leaves open, in settings that were just loaded. It reads only a few rows if
+ * data.decimal is the only such key. With `tells`, it logs what it has found and where it is unsure, but leaves the
+ * losses of numeric labels to open_keys_tell_losses(). A missing file or column leaves the keys open, and is
+ * reported by whatever reads the data next. */
 enum status from_rows_settle(struct settings *s, bool tells, struct error *err) MUST_USE;
 
-/* Settles what from_rows_settle() has left open because the rows come from a command or from standard input. Only the
- * process that will read those rows calls it, and keeps their text for training. */
+/* Infers the keys that from_rows_settle() has left open because the rows come from a command or from standard input.
+ * Only the process that will read those rows calls it, and keeps their text for training. */
 enum status from_rows_settle_streams(struct settings *s, bool tells, struct error *err) MUST_USE;
 
 /* Whether the first file of a followed job, which may come after its start, has the column of a vector feature that
@@ -20,7 +20,8 @@ enum status from_rows_settle_streams(struct settings *s, bool tells, struct erro
 bool from_rows_has_own_vectors(const struct settings *s, const char *path);
 enum status from_rows_settle_vectors(struct settings *s, const char *path, struct error *err) MUST_USE;
 
-/* Logs what from_rows_settle() finds for the file, for a command that settles many variants of it in silence. */
+/* Logs what from_rows_settle() infers for a configuration file. It is for a command that loads many variants of the
+ * file without logging. */
 void from_rows_tell(const char *file, const char *const *sets, size_t n_sets);
 
 /* Whether a sample of the source has a row that passes its `where`. With a task, that row must have a label other

@@ -12,8 +12,8 @@ enum status idle_keys_warn(struct settings *s, bool retrains, struct error *err)
 /* Logs, as details, the ineffective keys that deserve no warning. */
 enum status idle_keys_log(const struct settings *s, struct error *err) MUST_USE;
 
-/* Logs the keys that a rule skips (common/config/rules/rules.h), if a file sets them. Those of the command line get
- * a warning instead. */
+/* Logs the keys of the configuration file that a rule (common/config/rules/rules.h) makes the job ignore. Such keys
+ * on the command line get a warning instead. */
 enum status idle_keys_log_skipped(const struct settings *s, struct error *err) MUST_USE;
 
 /* Warns, on the first rank, of keys on the command line that a scoring command does not read. The command scores
@@ -21,8 +21,8 @@ enum status idle_keys_log_skipped(const struct settings *s, struct error *err) M
 enum status idle_keys_warn_in_scoring(const struct settings *s, const struct common_args *args, const char *source,
                                       const char **files, size_t n_files, struct error *err) MUST_USE;
 
-/* The first rank warns of typed keys that --test and --publish of `mtps retrain` replace. The settings
- * never have these keys. */
+/* Warns, on the first rank, of keys on the command line that --test and --publish of `mtps retrain` replace. The
+ * loaded settings never have these keys. */
 void idle_keys_warn_in_retraining(const struct common_args *args);
 
 #endif

@@ -15,7 +15,8 @@
 
 enum {
     LONGEST_NAME = H5_NAME_LIMIT - sizeof "tensor/",
-    /* The longest tensor name that is always safe. The optimiser's state and a hot start's rates add prefixes to it. */
+    /* The longest tensor name that is always safe in a checkpoint. The optimiser's state and a hot start's learning
+     * rates are stored under it with a prefix. */
     LONGEST_SAFE_NAME = H5_NAME_LIMIT - 32,
     MANY_TENSORS = 65536,
     /* Estimates for a bundle's header. They are generous, since its contents depend on the data and on the export's

@@ -170,8 +170,8 @@ static enum status define(struct view *v, const struct settings *s, struct buffe
     TRY(view_open(v, s, err));
     TRY(graph_preset_features(&v->arena, &v->spec, &features, err));
     TRY(preset_define(&v->arena, &s->model, s->tasks, s->n_tasks, &features, &d, err));
-    /* A written block must lead to an output, so those that the graph has dropped are left out.
-     * So are those of the retrieval task, which keeps its own keys. */
+    /* Leaves out the blocks that lead to no output, which a written definition must not have. Those of the retrieval
+     * task are left out too, since it keeps its own keys. */
     size_t n = 0;
     for (size_t i = 0; i < d.n_blocks; i++)
         if (v->graph->is_entry_used[i] && (i < d.retrieval.first || i >= d.retrieval.end)) d.blocks[n++] = d.blocks[i];

@@ -50,7 +50,7 @@ static struct plain_reading read_number(struct guess *g, const struct guess_colu
                                       guess_print(g, "its cells hold %zu numbers each", c->width), NULL};
     if (p->whole == p->numbers && p->tally.n <= PLAIN_BUCKETS)
         return as_id("it has so few whole numbers that each can have an embedding");
-    /* Training would skip the rows with words. */
+    /* As a numeric feature, the column would make training skip the rows in which it has words. */
     if (10 * p->unreadable > p->values) {
         struct plain_reading r = as_id("it has many words among its numbers");
         r.warning =
@@ -71,8 +71,8 @@ static struct plain_reading read_number(struct guess *g, const struct guess_colu
     return r;
 }
 
-/* Whether the numbers fill their range as ids do, with a standard deviation near 0.29 of it. Amounts have thin
- * tails. */
+/* Whether the numbers fill their range evenly, as ids do, with a standard deviation near 0.29 of it. Quantities have
+ * thin tails. */
 static bool is_spread_like_ids(const struct guess_profile *p)
 {
     const double least = 0.2 * (p->high - p->low);
@@ -85,7 +85,7 @@ static bool is_spread_like_ids(const struct guess_profile *p)
     return squares > least * least * n;
 }
 
-/* Whether reading the column as an id may be a mistake. An amount does little harm as an id if each of its values
+/* Whether reading the column as an id may be a mistake. A quantity does little harm as an id if each of its values
  * has enough rows. */
 static bool is_doubtful_id(const struct guess_column *c)
 {
@@ -108,7 +108,7 @@ static char possible_separator(const struct guess_column *c)
     for (size_t i = 0; i < LIST_SEPARATORS && !c->time && !(guess_hints(c->name) & (HINT_USER | HINT_ITEM)); i++) {
         const struct list_profile *l = &c->profile->lists[i];
         const char separator = list_separators[i];
-        if (10 * l->plain < 9 * l->pieces) continue; /* the pieces are no plain items, as in the interval (0,10] */
+        if (10 * l->plain < 9 * l->pieces) continue; /* the pieces are no list items, as in the interval (0,10] */
         bool has_items = separator == ' ' ? guess_few(l->pieces - l->digits, l->pieces)
                                           : separator == '|' || (separator != '#' && 2 * l->spaced < l->rows);
         if (has_items && 20 * l->rows > c->profile->present) return separator;
@@ -190,7 +190,7 @@ static uint64_t count_beyond_probabilities(const struct guess_profile *p)
     return n;
 }
 
-/* Returns a warning for labels such as 1 and 2, or 0 and 9.99, which may be classes or amounts; NULL for other
+/* Returns a warning for labels such as 1 and 2, or 0 and 9.99, which may be classes or quantities; NULL for other
  * labels. */
 static const char *two_values_warning(struct guess *g, const struct guess_column *c, const char *task)
 {
@@ -202,8 +202,8 @@ static const char *two_values_warning(struct guess *g, const struct guess_column
                        c->name, p->low, p->high, task, c->name, (p->low + p->high) / 2, task);
 }
 
-/* Whether the label is non-negative and exceeds any rating. This rule must stay: unlike a draft, a short file is
- * guessed at every start, released ones got log_mse for any large amount, and scripts read the metrics of that loss. */
+/* Whether the label is non-negative and exceeds any rating, which gives it the loss log_mse. This rule must not
+ * change: a short file's losses are inferred anew at every start, and users' scripts read the metrics of that loss. */
 static bool is_large_amount(const struct guess_profile *p)
 {
     enum { LARGEST_RATING = 10 };

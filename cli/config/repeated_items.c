@@ -12,7 +12,7 @@ enum { MOST_ROWS = 500000 };
 enum { USER, ITEM, TIME, N_COLUMNS };
 
 struct counting {
-    struct key_set pairs, events; /* hashes of a user and an item, and of those with a time */
+    struct key_set pairs, events; /* hashes of (user, item), and of (user, item, time) */
     bool has_time;
     uint64_t n_rows;
 };

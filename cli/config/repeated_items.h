@@ -4,7 +4,7 @@
 
 #include "common/config/settings.h"
 
-/* From this share of repeats on, lists keep the seen items, as in a draft. */
+/* If at least this share of rows repeats a user's item, feeds keep the seen items. Drafts use the same limit. */
 #define REPEATED_ITEMS_OFTEN 0.1
 
 /* Gives the share of the first positive training rows whose user has had the item at another time. It is 0 if the

@@ -28,7 +28,7 @@ static enum status check_job(const struct settings *s, const struct rule_facts *
     if (!s->data.train.files.n)
         return error_set(err, ST_USAGE, "data.train is not set: list its files in the configuration");
     TRY(rules_check(RULES_TRAINING, s, facts, err));
-    /* The compiler would refuse this balance only after the data have been prepared. */
+    /* Compiling the model would refuse pcgrad or mgda only after the data have been prepared, so it is tried now. */
     bool has_surgery = s->model.balance.kind == BALANCE_PCGRAD || s->model.balance.kind == BALANCE_MGDA;
     return has_surgery ? assemble_try_named(s, err) : ST_OK;
 }
@@ -79,7 +79,7 @@ static enum status check_hot_patterns(const struct settings *s, const struct mod
         .tables = t->tables->name, .dims = t->tables->dim, .n_tables = t->tables->n, .graph = model_graph(t->model)};
     m.tensors = model_tensors(t->model, &m.n_tensors);
     struct settings view = *s;
-    /* `exclude` may name what only the checkpoint has. */
+    /* hot_start.exclude may name parts that only the checkpoint has, so it is not checked. */
     if (s->hot_start.from || s->pretrain.settings) view.hot_start.exclude.n = 0;
     struct hot_plan *plan;
     TRY(hot_plan_make(&view, &m, NULL, NULL, &plan, err));
@@ -87,8 +87,8 @@ static enum status check_hot_patterns(const struct settings *s, const struct mod
     return ST_OK;
 }
 
-/* Whether the run may publish. The folder of versions is often named by `train --publish` alone, so the keys that
- * can be wrong are checked without it too. */
+/* Whether the run may publish versions. Their folder is often named only by `train --publish`, so the keys for
+ * publishing are checked without one too. */
 static bool may_publish(const struct settings *s)
 {
     return s->follow.publish || s->publish.project || s->publish.shared.n;
@@ -100,7 +100,7 @@ static enum status check_model(const struct schema *schema, const struct raw_col
     const struct settings *s = schema->settings;
     TRY(check_items(schema, t->tables, err));
     TRY(train_check_table_memory(s, t->tables, err));
-    /* A hot start keeps the features that it loads. */
+    /* A hot start keeps the features that it loads, so only other runs get these checks of features. */
     if (!s->hot_start.from && !s->pretrain.settings) {
         TRY(own_label_check_columns(schema, t->tables->graph, err));
         TRY(counter_check_sampling(schema, NULL, err));
@@ -130,7 +130,7 @@ static bool is_listed(const struct node *list, const char *name)
     return false;
 }
 
-/* An id feature with a similar name that the list lacks, or NULL. */
+/* Returns an id feature whose name is similar to `name`, and which the list `written` lacks; or NULL. */
 static const char *intended_feature(const struct schema *schema, const struct node *written, const char *name)
 {
     for (size_t i = 0; i < schema->n_features; i++) {

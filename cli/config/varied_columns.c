@@ -48,7 +48,8 @@ static enum status add_first_rows(struct candidate *all, size_t n, const struct 
     return ST_OK;
 }
 
-/* Takes columns until they tell most rows apart. One with two values may be a label, which must not decide. */
+/* Chooses the columns to hash, until they tell most rows apart. One with two values may be a label, which must not
+ * decide whether a row is a test row. */
 static struct varied_columns choose(struct candidate *all, size_t n, const char *const *names)
 {
     struct varied_columns taken = {0};

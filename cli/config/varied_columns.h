@@ -12,8 +12,8 @@
 enum { VARIED_MOST_COLUMNS = 6 };
 
 struct varied_columns {
-    const char *names[VARIED_MOST_COLUMNS]; /* [n] borrowed; the most varied comes first */
-    size_t n; /* 0 if the rows are too alike for a split by these columns to get its share */
+    const char *names[VARIED_MOST_COLUMNS]; /* [n] borrowed; the one with the most distinct values first */
+    size_t n;                               /* 0 if the rows are too alike for a hash to split off the wanted share */
 };
 
 /* Chooses the columns to hash among `columns`, which are those of data.train. */

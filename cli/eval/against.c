@@ -37,7 +37,7 @@ struct comparison {
     struct arena arena;
 };
 
-/* Makes all members of the team agree on one status. Collective. */
+/* Makes all comparing workers agree on one status. Collective. */
 static enum status agree(const struct comparison *c, enum status mine, struct error *err)
 {
     return mine == ST_PEER ? mine : team_agree(c->team, mine, err);
@@ -55,8 +55,8 @@ static size_t find_served_task(const struct comparison *c, size_t task)
     return served->outputs.tasks[k].kind == own->outputs.tasks[task].kind ? k : SIZE_MAX;
 }
 
-/* Pairs both models' recalls by user, on all targets and on the old ones. The served model finds no new item, so all
- * its hits are among the old targets. */
+/* Pairs the two models' recalls by user, on all target items and on those that the served model knows (`old`). It
+ * finds no new item, so all its hits are among the latter. */
 static void pair_users(const struct user_outcomes *own, const struct user_outcomes *other, struct loss_pair *all,
                        struct loss_pair *old)
 {
@@ -168,8 +168,8 @@ static enum status score_slices(const struct comparison *c, struct side *s, stru
     return st;
 }
 
-/* Scores the test rows with one model; the candidate must come first. Rows are paired slice by slice, so both models
- * must have the same slices. */
+/* Scores the test rows with one model; the candidate must come first. The two models' scores are paired by position,
+ * so both must divide the files into the same slices. */
 static enum status score_rows_of(struct comparison *c, struct side *s, struct error *err)
 {
     const struct from_bundle_spec *spec = &s->spec;
@@ -199,7 +199,8 @@ static enum status plan_sample(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* Makes the served model count the new one's files. Its own may be gone, and its command must not run. */
+/* Makes the served model compute its counters from the candidate's data files. Its own files may be gone, and its
+ * data command must not run. */
 static void count_todays_files(struct comparison *c)
 {
     const struct data_cfg *today = &c->candidate.spec.settings->data;
@@ -208,7 +209,8 @@ static void count_todays_files(struct comparison *c)
     c->served_settings->data.eval_counters = today->eval_counters;
 }
 
-/* Makes a default bundle count the files in place of using its states. Returns whether that is a change. */
+/* Makes a bundle that was exported with the defaults compute its counters from the data files, in place of using
+ * their stored states. Returns whether that is a change. */
 static bool count_from_files(struct comparison *c, struct side *s)
 {
     if (!s->spec.as_requests || !like_its_run_recounts(s->spec.model)) return false;
@@ -217,7 +219,7 @@ static bool count_from_files(struct comparison *c, struct side *s)
     return true;
 }
 
-/* Whether the model's counters take in the test rows one by one. Stored states do not, which is a handicap. */
+/* Whether the model's counters are updated by each test row. Stored counter states are not, which is a handicap. */
 static bool has_fresh_counters(const struct side *s)
 {
     const struct schema_plan *plan = s->spec.model->schema->plan;
@@ -230,7 +232,8 @@ static bool has_fresh_counters(const struct side *s)
 static enum status score_side(struct comparison *c, struct side *s, const char *whose, struct error *err)
 {
     enum status st = score_rows_of(c, s, err);
-    /* With `continued`, a copy of a training row would be counted twice, and so see its own label. */
+    /* With `eval_counters: continued`, a test row that repeats a training row would be counted twice, and so see its
+     * own label. */
     const bool counts_copies = c->candidate.spec.settings->data.eval_counters == EVAL_COUNTERS_CONTINUED;
     if (st == ST_OK && is_covered(s) && !counts_copies && count_from_files(c, s)) st = score_rows_of(c, s, err);
     if (st != ST_OK) return error_wrap(err, st, "the %s model", whose);
@@ -257,8 +260,8 @@ static bool is_same_table(const struct side_table *a, const struct side_table *b
            (!a->n_bytes || !memcmp(a->bytes, b->bytes, a->n_bytes)) && is_same_table(a->newer, b->newer);
 }
 
-/* Whether the two models' side tables may differ. Vectors are stored among the weights, so only the files can tell
- * whether they are up to date. */
+/* Whether the two models' side tables may differ. Tables of vectors are stored among the weights, so only their
+ * files can tell whether they are up to date. */
 static bool may_have_other_tables(const struct mtps_model *own, const struct mtps_model *served)
 {
     const size_t n = served->settings->data.n_joins;
@@ -338,7 +341,8 @@ static enum status check_judged(const struct comparison *c, struct error *err)
     return error_hint(err, ST_DATA, "test on more rows, and check that guard.ignore leaves a task");
 }
 
-/* Whether the served bundle has no states and would count the test from zero, unlike the new model. */
+/* Whether the served bundle has no stored counter states, so that its counters would start at zero on the test rows,
+ * unlike the candidate's. */
 static bool would_start_at_zero(const struct comparison *c)
 {
     const struct data_cfg *today = &c->candidate.spec.settings->data;
@@ -357,7 +361,8 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* Drops the label signals: later tests use the bundle's counter states, and would fall short of them. */
+    /* Forgets how well the labels were predicted: later tests use the bundle's stored counter states, and would fall
+     * short of this one. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
@@ -365,8 +370,8 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     return team_self(c->team) ? ST_OK : check_judged(c, err);
 }
 
-/* Measures a model when none is served. It is better than none, so it gets no verdicts. Its test labels may still be
- * doubted, and have a signal. */
+/* Measures a model when none is served. It is better than none, so its tasks get no verdicts. It is still checked
+ * whether the test labels fit its predictions, and how well it predicts them. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;
@@ -377,7 +382,8 @@ static enum status measure_first(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* Finds out whether the folder or store has no version. One that cannot be listed must not pass for empty. */
+/* Finds out whether the folder or address has no published version. One that cannot be listed must not pass for
+ * empty. */
 static enum status find_if_empty(const char *place, bool *out, struct error *err)
 {
     if (!address_is(place)) {

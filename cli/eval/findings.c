@@ -7,7 +7,7 @@
 #include "common/base/log.h"
 #include "data/feature/expr/expr.h"
 
-/* Returns the task's verdict, which is the stricter one of its two comparisons. */
+/* Returns the task's verdict: the stricter one of those with the models as served, and with the same side tables. */
 static enum judge_verdict verdict_of(const struct task_finding *f, double tolerance)
 {
     const enum judge_verdict own = judge_verdict(finding_evidence(f), f->has_served, tolerance);
@@ -32,8 +32,8 @@ static bool share_column(const struct text_cfg *a, const struct text_cfg *b)
     return shares;
 }
 
-/* Whether a counter other than a list reads a column of the label. A list that lacks a day is only a little stale,
- * but a count or a mean shifts every score. */
+/* Whether a counter other than a history reads a column of the label. A history that lacks a day is only a little
+ * stale, but a count or a mean shifts every score. */
 static bool is_counted(const struct data_cfg *d, const struct text_cfg *label)
 {
     for (const struct counter_cfg *c = d->counters; c < d->counters + d->n_counters; c++)

@@ -12,7 +12,7 @@ struct task_finding {
     char metric[48];               /* the metric's name; "" if the task was not measured */
     bool has_served;               /* the served model has the task; a new one is compared with a constant */
     struct task_evidence evidence; /* the results of both models, as they are served */
-    struct label_signal signal;    /* the label signal, with the models as they are served */
+    struct label_signal signal;    /* how well the labels are predicted, with the models as served */
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;
     struct task_evidence scaled;
@@ -22,7 +22,8 @@ struct task_finding {
     struct task_evidence same_tables;
 };
 
-/* Returns the evidence that decides the first comparison: the scaled one if labels are still to arrive. */
+/* Returns the results that decide the comparison of the models as served: the scaled ones if labels are still to
+ * arrive. */
 static inline const struct task_evidence *finding_evidence(const struct task_finding *f)
 {
     return f->arrived > 0 ? &f->scaled : &f->evidence;
@@ -39,9 +40,10 @@ json_t *findings_result(const struct settings *s, const struct task_finding *fin
                         const struct compared_rows *rows);
 
 bool findings_are_worse(const json_t *result);
-/* A task that counters count, and whose test labels are far from the new model's predictions; or NULL. */
+/* Returns a task whose label feeds a counter, and whose test labels are far from the new model's predictions; or
+ * NULL. */
 const char *findings_doubted_task(const json_t *result);
-/* Append and print the result as text: a line for each task, and one for a sample. */
+/* Append and print the result as text: a line for each task, and one more if only a sample of the rows was compared. */
 void findings_describe(const json_t *result, const char *served, struct buffer *out);
 void findings_print(const json_t *result, const char *served);
 

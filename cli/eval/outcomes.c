@@ -90,8 +90,8 @@ static enum status open_time(struct testing *s, struct error *err)
     return ST_OK;
 }
 
-/* Returns the row's time. It is NaN for a position that starts again with each user, which says nothing about what a
- * model knows. */
+/* Returns the row's time. It is NaN if the time column is only a position within each user's rows, which does not
+ * tell whether a model knows the row. */
 static double time_of(const struct slice_work *w, const struct text *cells)
 {
     const struct testing *s = w->testing;
@@ -188,7 +188,7 @@ static enum status score_slices(struct testing *s, struct error *err)
     out->slices = mem_zeroed(s->slices->n, sizeof *out->slices);
     if (!out->slices) return mem_error(err, WHAT, s->slices->n * sizeof *out->slices);
     out->n_slices = s->slices->n;
-    /* A retraining scores all rows only of a small test. */
+    /* This work is accounted as capped if all rows are scored, since a retraining does that only with a small test. */
     const enum cpu_growth before = cpu_account_mark(s->limits.rows == ROWS_ALL ? CPU_CAPPED : CPU_DIVIDED);
     const enum status st = parallel_for(s->slices->n_threads, out->n_slices, score_slice, s, err);
     cpu_account_mark(before);
@@ -220,7 +220,7 @@ static enum status score_own_rows(struct testing *s, struct bad_rows *bad, struc
     return st;
 }
 
-/* Passes through all slices in the order of the files. */
+/* Sums over all slices of the test files, which are added in the files' order. */
 struct tally {
     struct test_counts rows;
     struct label_census census;
@@ -357,7 +357,7 @@ static enum status ask_all(struct asking *a, struct user_outcomes *out, struct e
     return ST_OK;
 }
 
-/* Adds another member's hits to the outcomes. Every member has the same users, but only the hits of its own queries. */
+/* Adds another worker's hits to the outcomes. Every worker has the same users, but only the hits of its own queries. */
 static enum status add_hits(void *outcomes, size_t from, struct text bytes, struct error *err)
 {
     struct user_outcomes *out = outcomes;

@@ -1,8 +1,7 @@
-/* What a bundle achieves on test rows when they are sent to it as requests. The results stay apart by
- * row or by user, so that those of two bundles can be paired.
+/* What a bundle achieves on test rows when they are sent to it as requests. The results stay apart by row or by
+ * user, so that those of two bundles can be paired.
  *
- * The members of a team share the work. Each keeps the outcomes of its own rows, and the leader gets
- * those of all users. */
+ * Several workers share the work. Each keeps the outcomes of its own rows, and the leader gets those of all users. */
 #ifndef MTPS_CLI_EVAL_OUTCOMES_H
 #define MTPS_CLI_EVAL_OUTCOMES_H
 
@@ -15,20 +14,22 @@ size_t outcomes_threads(const struct settings *s);
 
 struct test_counts {
     size_t all;
-    /* `covered` counts the rows up to the end of the log that the bundle's counters cover, and `early` those up to
-     * its newest learnt row. */
+    /* `covered` counts the test rows that the bundle's counters already include, by their time. `early` counts those
+     * that are no later than the newest row that it has learnt. */
     size_t covered, early;
 };
 
 struct slice_outcomes {
-    /* [rows.all, n_ranking_tasks] A row that cannot be read keeps its place, with a label and a score of NaN. */
+    /* [rows.all, n_ranking_tasks] The label and score of each test row and task. Both are NaN for a row that cannot
+     * be read. */
     struct row_outcome {
         float label, weight, duration, score;
     } * v;
     size_t capacity;
     struct test_counts rows;
     struct slice_end end;
-    /* [n_drawn] the rows, if they are a sample that was drawn with this bundle's labels */
+    /* [n_drawn] The position of each sampled row, and how many rows it stands for, if a sample was drawn by this
+     * bundle's labels. */
     struct drawn_row {
         uint64_t place, stands_for;
     } * drawn;
@@ -37,11 +38,11 @@ struct slice_outcomes {
 };
 
 struct row_outcomes {
-    struct slice_outcomes *slices; /* [n_slices] this team member's slices */
+    struct slice_outcomes *slices; /* [n_slices] one for each of this worker's slices of the files */
     size_t n_slices, n_tasks;
-    struct test_counts rows;    /* the row counts of the whole team */
-    struct label_census census; /* label counts of all members, after ROWS_NONE */
-    struct stale_counter stale; /* the stale counter that the members have met */
+    struct test_counts rows;    /* the row counts of all workers */
+    struct label_census census; /* label counts of all workers, after ROWS_NONE */
+    struct stale_counter stale; /* a stale counter that some worker has met */
     /* The files cannot be read in ranges, so there is no result. */
     bool needs_whole_files;
 };
@@ -49,19 +50,19 @@ struct row_outcomes {
 enum scored_rows {
     ROWS_ALL,
     ROWS_NONE,  /* no row is scored; the labels are only counted */
-    ROWS_DRAWN, /* a sample, which needs slices with fixed ranges */
+    ROWS_DRAWN, /* a sample; it needs test_slices.has_fixed_ranges */
     ROWS_PAIRED /* the sample that was drawn for another bundle, whose labels may differ */
 };
 struct scored_limits {
     /* Both times may be NaN. */
-    double log_end;   /* no later row counts as covered or early */
+    double log_end;   /* no later row counts in test_counts.covered or .early */
     double old_until; /* the rows up to this time lose their labels */
     enum scored_rows rows;
     const struct label_census *census; /* the label counts, for ROWS_DRAWN */
-    const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, in the same slices */
+    const struct row_outcomes *other;  /* for ROWS_PAIRED: the other bundle's outcomes, sliced alike */
 };
-/* Scores the test rows with the bundle. Collective. *out is zeroed, or has earlier outcomes. Close it also after a
- * failure. */
+/* Scores the test rows with the bundle. Collective. *out must be zeroed, or come from an earlier call. Close it also
+ * after a failure. */
 enum status outcomes_of_rows(const struct from_bundle_spec *spec, const struct test_slices *slices,
                              struct scored_limits limits, struct row_outcomes *out, struct error *err) MUST_USE;
 void outcomes_close(struct row_outcomes *o);
@@ -70,7 +71,7 @@ struct user_outcomes {
     struct user_outcome {
         uint64_t user; /* the hash of the user's id */
         size_t hits, targets;
-        size_t old_hits, old_targets; /* without the new items, in the lists and the targets */
+        size_t old_hits, old_targets; /* the counts without items that the served model lacks */
     } * v;                            /* [n] the outcomes, sorted by user */
     size_t n;
     const struct item_index *items; /* the model's index of items */
@@ -80,8 +81,8 @@ struct lists_test {
     size_t task, top_k;
     const struct item_index *served; /* tells which items are new (list_new_items.h); NULL: none is */
 };
-/* Measures lists on the positive rows of a retrieval task, as served.recall does. The caller frees
- * out->v, also after a failure. */
+/* Measures, for each user, how many of the positive test rows of a retrieval task the bundle retrieves, as
+ * served.recall does. The caller frees out->v, also after a failure. */
 enum status outcomes_of_users(const struct from_bundle_spec *spec, const struct team *team, struct lists_test test,
                               struct user_outcomes *out, struct error *err) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Lets the judge (worker/judge/judge.h) visit the outcomes of two bundles, which the threads of a
- * team hold in slices. */
+/* Passes two bundles' scores and labels to the judge (worker/judge/judge.h). The workers' threads hold them in
+ * slices. */
 #ifndef MTPS_CLI_EVAL_PAIRED_LOSSES_H
 #define MTPS_CLI_EVAL_PAIRED_LOSSES_H
 
@@ -14,7 +14,7 @@ struct paired_task {
     const struct factors *candidate_factors, *served_factors;
 };
 
-/* Sums both models' losses into j->evidence, on every member. Collective. Both are held to the candidate's labels. */
+/* Sums both models' losses into j->evidence, on every worker. Collective. Both losses use the candidate's labels. */
 enum status paired_losses_sum(const struct paired_task *task, const struct test_slices *slices, struct judging *j,
                               struct error *err) MUST_USE;
 

@@ -8,7 +8,7 @@
 /* Several ranges for each thread let the threads end at about the same time. */
 enum { RANGES_OF_THREAD = 8, LEAST_RANGE_BYTES = 64 << 10, FIXED_RANGES = 512 };
 
-/* What each member tells the others about the files that it has listed. */
+/* What each worker tells the others about the test files that it has listed. */
 struct listing {
     uint64_t threads, bytes, hash;
     bool differs;
@@ -42,7 +42,7 @@ static enum status list_ranges(struct test_slices *s, const struct source_cfg *s
     return out->differs ? test_slices_changed(err) : ST_OK;
 }
 
-/* Cuts each range into parts of about one thread's share of the bytes, and keeps this member's parts. */
+/* Cuts each file range into slices of about one thread's share of the bytes, and keeps this worker's slices. */
 static enum status take_own(struct test_slices *s, const struct listing *l, struct error *err)
 {
     double before = 0;

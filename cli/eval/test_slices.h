@@ -1,4 +1,4 @@
-/* Divides the test files of a comparison among all threads of a team. */
+/* Divides the test files of a comparison of two bundles among the threads of all workers. */
 #ifndef MTPS_CLI_EVAL_TEST_SLICES_H
 #define MTPS_CLI_EVAL_TEST_SLICES_H
 
@@ -6,11 +6,11 @@
 
 struct test_slices {
     const struct team *team;
-    size_t n_threads;      /* the threads of this team member */
-    bool has_fixed_ranges; /* ranges do not depend on the threads, so a row keeps its place on any layout */
+    size_t n_threads;      /* the threads of this worker */
+    bool has_fixed_ranges; /* file ranges are the same on any layout, and so are the rows' positions */
     bool are_whole_files;  /* no file is split into ranges */
-    struct raw_ranges all; /* the file ranges of the whole team */
-    /* [n] This member's slices, which follow those of the member before it. */
+    struct raw_ranges all; /* the file ranges of all workers */
+    /* [n] This worker's slices of the files, which follow those of the worker before it. */
     struct row_slice *v;
     size_t n, capacity;
 };
@@ -20,7 +20,7 @@ struct test_slices {
 enum status test_slices_list(struct test_slices *s, const struct source_cfg *source, struct error *err) MUST_USE;
 void test_slices_close(struct test_slices *s);
 
-/* The error for members that have read different files. */
+/* Sets the error for workers that have read different test files. */
 enum status test_slices_changed(struct error *err);
 
 #endif

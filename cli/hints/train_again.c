@@ -26,7 +26,7 @@ struct train_again train_again_fresh(const char *typed)
     return advise("add --fresh", typed, " --fresh");
 }
 
-/* Another --runs would train again too, but would lose the runs that rollbacks need. */
+/* Advises a new seed, and not another --runs: that would train again too, but lose the runs that rollbacks need. */
 struct train_again train_again_with_seed(const char *typed, uint64_t seed, bool is_hot)
 {
     char option[32];

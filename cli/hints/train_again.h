@@ -11,15 +11,15 @@ struct train_again {
 };
 
 /* Advises to train again with --fresh. In all three functions, `typed` is the user's command from shell_put_typed().
- * The advice only names the change if that is NULL, as when a launcher has started the job, or too long for a line
- * of the log. */
+ * If it is NULL, as when a launcher has started the job, or too long for a line of the log, the advice names only
+ * the change. */
 struct train_again train_again_fresh(const char *typed);
 /* Advises to run `mtps retrain` with another seed than the present `seed`. */
 struct train_again train_again_with_seed(const char *typed, uint64_t seed, bool is_hot);
 /* Advises to run `mtps compare` in another folder than the present `out`. */
 struct train_again train_again_elsewhere(const char *typed, const char *out);
 
-/* Appends the command without --hot. */
+/* Appends the user's `mtps retrain` command to `typed`, without --hot. */
 void train_again_put_retrain(struct buffer *typed, int argc, char **argv);
 
 #endif

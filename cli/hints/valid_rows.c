@@ -48,8 +48,8 @@ static bool has_new_rows(const struct settings *s, struct ckpt *source)
     return st == ST_OK && !o.is_uncertain && (!n_learnt || o.rows >= n_learnt + LEAST_NEW_ROWS);
 }
 
-/* Whether a hot start from this path leaves rows to validate on. With `sha256`, the path must
- * also lead to that very checkpoint. */
+/* Whether a hot start from this path leaves unlearnt rows to validate on. With `sha256`, the checkpoint at the path
+ * must also have that hash. */
 static bool can_start_from(const char *path, const char *sha256, const struct settings *s)
 {
     struct ckpt *source;
@@ -111,8 +111,8 @@ static bool can_read_again(const struct settings *s)
     return true;
 }
 
-/* Gives the place of the model that the run began from, if a copy of the run can begin there too.
- * --fresh may have moved that model, and its run may have trained on. */
+/* Gives the path of the model that the run was hot-started from, if a copy of the run can start from it too. --fresh
+ * may have moved that model, and its own run may have trained further. */
 static bool find_source(const char *run, const struct settings *s, char out[PATH_MAX])
 {
     char file[PATH_MAX], moved[PATH_MAX];
@@ -146,7 +146,7 @@ static void put_training(struct buffer *b, const char *config, const char *run_d
     /* A hot start with one continued epoch and no test rows would learn its validation rows too. */
     if (s->hot_start.from && s->train.continued_epochs == 1 && !s->data.eval.files.n)
         buffer_puts(b, " --set train.continued_epochs=null");
-    /* The copy must not write where the run does. */
+    /* The new run must not write to the old run's mirror or folder of versions. */
     if (s->checkpoint.mirror) buffer_puts(b, " --set checkpoint.mirror=null");
     if (s->follow.publish) buffer_puts(b, " --set follow.publish=null");
     buffer_puts(b, " --run-dir");

@@ -7,11 +7,12 @@
 #include "cli/options.h"
 #include "common/config/settings.h"
 
-/* Whether a training can validate on a part of its rows that no source of a hot start has learnt. */
+/* Whether a training can set aside some of its rows for validation, which the old model of a hot start must not have
+ * learnt. */
 bool valid_rows_can_be_held_out(const struct settings *s);
 
-/* Hints at a command that gives a comparison, which trains its own models, validation rows. `typed` is from
- * shell_put_typed(). `is_held_out` says whether valid_rows_can_be_held_out() holds for all variants. */
+/* Hints at an `mtps compare` command that has validation rows. `typed` is from shell_put_typed(). `is_held_out` says
+ * whether valid_rows_can_be_held_out() holds for all variants. */
 enum status valid_rows_hint_comparison(const char *typed, const struct settings *s, bool is_held_out,
                                        struct error *err);
 
@@ -22,9 +23,9 @@ struct model_command {
     const char *model; /* the path on the command line */
 };
 
-/* Hints at a command that first trains a copy of the run, because the model at `checkpoint` has learnt all training
- * rows. The hint that *err has must say how to name other rows. It stays alone if the run cannot be repeated, or if
- * the source of its hot start has learnt the rows. */
+/* Hints at a command that first trains a copy of the run with validation rows, because the model at `checkpoint` has
+ * learnt all training rows. *err must already have a hint on how to name other rows. Nothing is added if the run
+ * cannot be repeated, or if the old model of its hot start has learnt the rows. */
 enum status valid_rows_hint_training(const struct model_command *c, const char *checkpoint, const struct settings *s,
                                      struct error *err);
 

@@ -1,5 +1,5 @@
-/* Helpers that all stages share: texts owned by the guess, lookups, and names as
- * expressions write them. */
+/* Helpers that all stages of `mtps init` share: texts owned by a struct guess, lookups, and names as expressions
+ * write them. */
 #include <assert.h>
 #include <ctype.h>
 #include <math.h>
@@ -42,7 +42,7 @@ struct guess_column *guess_find(const struct guess *g, const char *name)
         uint32_t i = text_set_find(&g->index, (struct text){name, strlen(name)});
         return i == SET_NONE ? NULL : &g->columns[i];
     }
-    /* Importers make columns without an index. */
+    /* Searches linearly, because the importers make columns without an index of their names. */
     for (size_t i = 0; i < g->n_columns; i++)
         if (!strcmp(g->columns[i].name, name)) return &g->columns[i];
     return NULL;
@@ -166,7 +166,7 @@ size_t guess_threads(uint64_t rows)
     return rows < FEWEST_ROWS ? 1 : usable_cores();
 }
 
-/* An integer that has the order of the number. Adding 0 turns -0 into 0. */
+/* Returns an integer that sorts as the value's number does. Adding 0 turns -0 into 0. */
 static uint64_t rank_of(const struct tally_value *v)
 {
     const double x = v->number + 0.0;

@@ -10,7 +10,7 @@ bool guess_is_dropped(const struct guess *g, const char *name)
     return guess_contains(g->dropped.v, g->dropped.n, name);
 }
 
-/* The option that asks for the column as an id or in a role, or NULL. */
+/* Returns the option of `mtps init` that names the column as an id, or as the user, the item or the like; or NULL. */
 static const char *option_that_uses(const struct guess_request *q, const char *name)
 {
     const struct {

@@ -1,5 +1,5 @@
-/* The columns of --drop. They are hidden before any stage looks at the rows, so they become no
- * feature, counter, role or detected label. A named label or a join may still read one. */
+/* The columns of --drop. They are hidden before any stage looks at the rows, so they become no feature, counter or
+ * detected label, and are not taken for the user, item or time. A named label or a join may still read one. */
 #ifndef MTPS_CLI_INIT_COLUMNS_DROPPED_COLUMNS_H
 #define MTPS_CLI_INIT_COLUMNS_DROPPED_COLUMNS_H
 
@@ -9,7 +9,7 @@
 
 struct raw_columns;
 
-/* Sets g->dropped and g->hidden. ST_USAGE if another option gives such a column a use. */
+/* Takes the columns of --drop into g->dropped and g->hidden. ST_USAGE if another option uses one of them. */
 enum status dropped_columns_take(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 /* Gives ST_USAGE unless all dropped columns are among the known ones. */
 enum status dropped_columns_check(const struct guess *g, const struct raw_columns *known, struct error *err) MUST_USE;

@@ -50,7 +50,7 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 
-/* Checks the cells of one row. The block counts the bad rows, and holds the column and the text of each bad cell. */
+/* Checks the cells of one row. `b` counts the bad rows, and gets the column and the text of each bad cell. */
 static enum status check_row(void *arg, const struct raw_row *row, struct row_block *b, UNUSED struct error *err)
 {
     const struct checker *k = arg;

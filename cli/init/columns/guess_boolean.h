@@ -14,9 +14,9 @@ enum { BOOLEAN_TEXT = 64 };
  * lowers Latin, Greek and Cyrillic letters. Returns false if the text is too long or not
  * UTF-8. */
 bool boolean_fold(struct text t, char out[BOOLEAN_TEXT]);
-/* The meaning of a folded text by itself. */
+/* Returns whether a text from boolean_fold() by itself means yes, no, or neither. */
 enum boolean boolean_of(const char *folded);
-/* Which of two folded texts means yes: 0 for a, 1 for b, or 2 if that is unclear. */
+/* Returns which of two texts from boolean_fold() means yes: 0 for a, 1 for b, or 2 if that is unclear. */
 size_t boolean_of_pair(const char *a, const char *b);
 
 #endif

@@ -53,7 +53,7 @@ static bool has_ids_of_three_digits(const struct guess_column *c, unsigned hints
     if (!p->triples || !guess_few(p->cells - p->triples, p->cells)) return false;
     if (hints & HINT_SEVERAL && !(hints & HINT_NUMBER)) return true;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM | HINT_ROW)) return false;
-    if (p->zero_led && !p->no_numbers) return false; /* only later parts begin with 0 */
+    if (p->zero_led && !p->no_numbers) return false; /* only digits after a comma begin with 0 */
     return l->most >= 3 && ((l->fewest < l->most && p->cells > SHOWN_TEXTS) || (p->cells >= MANY && !p->zero_led));
 }
 
@@ -70,7 +70,8 @@ enum comma_meaning commas_meaning(const struct guess_column *c)
     if (guess_few(all->lists[LIST_COMMA].rows, all->present)) return COMMAS_NONE;
     if (!guess_few(p->no_numbers, p->cells) && (!has_zero_led || 20 * p->no_numbers > p->cells)) return COMMAS_LIST;
     if (has_zero_led || all->usual_low < 0) return COMMAS_NUMBER;
-    /* Varied parts without a leading 0 are a list: a tenth of varied fractions would begin with 0. */
+    /* Varied digits around the commas, and never a leading 0, mean a list: a tenth of decimal fractions would begin
+     * with 0. */
     if (count_bits(p->tails) >= 50 && count_bits(p->heads) >= 30) return COMMAS_LIST;
     if (hints & (HINT_NUMBER | HINT_AMOUNT | HINT_USER | HINT_ITEM)) return COMMAS_NUMBER;
     /* No program writes both 12,60 and 12,6 as numbers. */

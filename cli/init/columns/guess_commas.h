@@ -14,7 +14,7 @@ struct comma_profile {
     uint64_t point_zero;            /* cells such as 12,0 */
     uint64_t triples;               /* cells whose parts all have three digits: 101,205,330 */
     uint64_t widths[4];             /* cells whose last part has 1, 2, 3 and more digits */
-    unsigned __int128 heads, tails; /* a bit for the first two digits of the first and last part */
+    unsigned __int128 heads, tails; /* bit sets of the two leading digits before the first and after the last comma */
 };
 
 enum comma_meaning { COMMAS_NONE, COMMAS_LIST, COMMAS_NUMBER, COMMAS_UNCLEAR };

@@ -76,7 +76,7 @@ static const char *find_example(const struct guess_profile *p)
 const char *guess_currency_warning(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
-    /* If only a few values have a sign, the column is numeric, and their rows are reported as bad. */
+    /* If only a few values have a currency sign, the column is numeric, and their rows are reported as bad. */
     if (c->said || c->kind == GUESS_NUMBER || guess_few(p->signed_numbers, p->values) ||
         2 * (p->signed_numbers + p->numbers) <= p->values - p->tokens)
         return NULL;

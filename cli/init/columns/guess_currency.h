@@ -8,7 +8,8 @@
 /* Whether the text is such as $12, -$1,299.00, 12 %, 12,50 € or USD 12. */
 bool guess_has_currency(struct text t);
 
-/* The warning for a column of numbers that is not read as one because of such texts, or NULL. */
+/* Returns the warning for a column that is not read as numeric because its values have a currency or percent sign;
+ * or NULL. */
 const char *guess_currency_warning(struct guess *g, const struct guess_column *c);
 
 #endif

@@ -83,7 +83,7 @@ static void add_train(const struct guess_profile *p, struct label_values *all)
     for (size_t i = 0; i < SHOWN_TEXTS && p->texts[i]; i++) add_text(all, raw_text_of(p->texts[i]), false);
 }
 
-/* Whether the text is a stray one among two classes, and not just another spelling. */
+/* Whether the text is a stray value in a label with the classes `two`, and not just another spelling of one. */
 static bool is_stray(const struct guess_profile *p, const size_t two[2], const char *text)
 {
     char folded[BOOLEAN_TEXT], usual[BOOLEAN_TEXT];
@@ -95,7 +95,8 @@ static bool is_stray(const struct guess_profile *p, const size_t two[2], const c
     return boolean_of(folded) == BOOLEAN_UNKNOWN;
 }
 
-/* Adds the training values as add_train() does, but without stray ones, which it returns as a list of constants. */
+/* Adds the label's values in the training files as add_train() does, but only those of its two classes. Returns the
+ * stray values as a list of constants. */
 static const char *add_classes(struct guess *g, const struct guess_profile *p, struct label_values *all)
 {
     size_t two[2];
@@ -144,8 +145,8 @@ static void lower(const char *text, char out[BOOLEAN_TEXT])
     out[n] = '\0';
 }
 
-/* Adds values as the files write them if they have other capitals than A to Z, surrounding spaces or a final period.
- * The lower() of expressions does not fold those. */
+/* Adds label values as the files write them, if they have capitals beyond A to Z, surrounding spaces or a final
+ * period. The lower() of expressions does not normalize those. */
 static void add_spellings(struct label_values *all, bool *yes)
 {
     size_t n = all->n;

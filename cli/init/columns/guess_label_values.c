@@ -7,7 +7,7 @@
 
 struct label_reader {
     const struct guess *g;
-    /* The labels, then whether each is present, then whether the row is a training row. */
+    /* The expressions for the labels, then for whether each is present, then for whether the row is a training row. */
     struct row_expressions y;
     row_take_fn *take;
     void *arg;

@@ -25,7 +25,7 @@ static const double MOST_UNLISTED = 0.02;
 /* Cells that are not read as vectors, but look like them. */
 enum odd_form { ODD_NONE, ODD_ABRIDGED, ODD_BINARY, ODD_WRAPPED, ODD_ENCODED, ODD_WHOLE, ODD_COMMAS, N_ODD_FORMS };
 
-/* What the column holds, and how to save it instead. */
+/* For each unreadable form of vectors: what the column holds, and how to save it instead. */
 static const char *const odd_advice[N_ODD_FORMS] = {
     [ODD_ABRIDGED] = "vectors with \"...\" in place of most numbers, as NumPy and PyTorch print long arrays; "
                      "save them as Parquet or with tolist()",
@@ -40,10 +40,11 @@ static const char *const odd_advice[N_ODD_FORMS] = {
     [ODD_COMMAS] = "fractions with a decimal comma, which are not read as a vector; "
                    "save them with decimal points"};
 
-/* Boyer and Moore's majority vote. A cell that is no vector has the width 0. */
+/* Finds the usual width of a column's vectors by Boyer and Moore's majority vote. A cell that is no vector has the
+ * width 0. */
 struct width_vote {
     size_t width, lead, cells;
-    size_t odd[N_ODD_FORMS];         /* the number of cells in each odd form */
+    size_t odd[N_ODD_FORMS];         /* the number of cells in each unreadable form of vectors */
     size_t last_bytes, last_numbers; /* the bytes and the count of numbers in the previous cell */
 };
 
@@ -109,8 +110,8 @@ static size_t count_comma_fractions(struct text cell)
     return n;
 }
 
-/* Looks for fractions among few other words. The name of a call is no such word, but a list of
- * weighted ids has one for each weight. */
+/* Recognises a printed vector as fractions among few other words. A function's name, as in tensor(...), does not
+ * count as a word. A list of weighted ids is no vector, since it has a word for each fraction. */
 static enum odd_form form_of_words(struct text cell)
 {
     size_t fractions = 0, others = 0;
@@ -341,8 +342,8 @@ struct guess_vector_size guess_vector_size(const struct guess *g, const struct g
     return size;
 }
 
-/* Returns the name of the feature that reads the vector, which without a list is also that of its table. Vectors
- * after the first are numbered. */
+/* Returns the name of the feature that reads the vector. Without a history `list`, that is also the name of its
+ * table. Vectors after the first are numbered. */
 static const char *name_of(struct guess *g, const struct guess_vector *v, const char *list)
 {
     /* A ranking draft has vector features (data/feature/vector_tables.h). */

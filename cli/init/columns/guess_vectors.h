@@ -1,5 +1,5 @@
-/* The columns of side tables that hold a pretrained vector for each key. The draft stores them as
- * tables (tables.NAME.vectors). They are no columns of the guess, so no sample of rows loads them. */
+/* The columns of side tables that hold a pretrained vector for each key. The draft stores them as tables
+ * (tables.NAME.vectors). They are not among g->columns, so no sample of rows loads them. */
 #ifndef MTPS_CLI_INIT_COLUMNS_GUESS_VECTORS_H
 #define MTPS_CLI_INIT_COLUMNS_GUESS_VECTORS_H
 
@@ -15,7 +15,7 @@ struct guess_vector {
     size_t width;
     double rows;      /* the side table's rows, estimated */
     double unlisted;  /* the share of a feed's rows whose key the side table lacks */
-    const char *mean; /* the latest draft's feature that pools the vectors, or NULL */
+    const char *mean; /* the feature that averages the vectors in the latest draft, or NULL */
     struct guess_vector *next;
 };
 
@@ -32,8 +32,8 @@ struct guess_vector_size {
     double rows;
 };
 struct guess_vector_size guess_vector_size(const struct guess *g, const struct guess_column *key);
-/* The names of the features that read this column's vectors: their means over a list, or
- * with NULL those of the row's own value. */
+/* Returns the names of the features that read the vectors joined on the column `key`. They average the vectors over
+ * the history `list`, or if that is NULL, take those of the row's own id. */
 struct list_cfg guess_vector_names(struct guess *g, const struct guess_column *key, const char *list);
 
 /* Append the vectors' entries to `features` and to `tables`. A feed reads only the vectors of its items. */
@@ -44,7 +44,7 @@ void guess_vectors_write_tables(struct guess *g, struct buffer *b);
  * the training's time. Returns the block that stands for all features, or NULL if none is needed. */
 const char *guess_vectors_write_blocks(struct guess *g, struct buffer *b);
 void guess_vectors_tell(const struct guess *g);
-/* Whether a feed's side table has over twice as many items as its inspected rows. */
+/* Whether a feed's side table of vectors has over twice as many items as the inspected rows of the log. */
 bool guess_vectors_are_mostly_unviewed(const struct guess *g);
 
 #endif

@@ -256,7 +256,8 @@ static enum interest interest_of_view(const char *kind)
 
 enum interest interest_of(const char *kind)
 {
-    /* The first list with a word of the kind decides, so that remove_from_cart is no cart. */
+    /* The words for each level of interest. The first list with a word of the event's name decides, so that
+     * remove_from_cart does not count as a cart event. */
     static const struct {
         const char *const *words;
         enum interest interest;

@@ -24,9 +24,10 @@ enum name_match {
 /* How well a column's name fits the role. A name may fit several: order_number. */
 enum name_match name_says(const char *name, enum column_role role);
 bool name_tells_role(const char *name);
-/* Whether some column of the log itself has a name of the role. */
+/* Whether some column of the log, and not of a side table, has a usual name for the role, such as user_id for the
+ * user. */
 bool guess_has_name_of(const struct guess *g, enum column_role role);
-/* Whether it is the name of the place at which an item was shown. */
+/* Whether the name is that of a column with the position at which an item was shown. */
 bool name_tells_place(const char *name);
 /* Whether the name speaks of later events, as from_end and next_page do. */
 bool name_tells_future(const char *name);
@@ -38,7 +39,7 @@ bool name_tells_creation(const char *name);
 bool name_tells_time_of_event(const char *name);
 /* Whether it is the name of a week, a month or a longer period, such as week_no. */
 bool name_tells_period(const char *name);
-/* Whether the name speaks of what the user did with a list, as read_time and next_page do. */
+/* Whether the name speaks of what the user did with a list of shown items, as read_time and next_page do. */
 bool name_tells_reaction(const char *name);
 /* Whether the name is that of a flag for items that the user had before. */
 bool name_tells_repeat(const char *name);
@@ -49,10 +50,10 @@ bool name_tells_context(const char *name);
 /* How a column may tell that an event went badly. */
 enum verdict {
     VERDICT_NONE,
-    VERDICT_RATING,   /* fails by a low value or a no: stars, thumbs, success */
-    VERDICT_QUANTITY, /* fails by a negative number */
-    VERDICT_STATUS,   /* fails by a word for its status */
-    VERDICT_FAILED    /* fails by a yes or a time: is_returned, cancelled_at */
+    VERDICT_RATING,   /* a low value or a no is a failure: stars, thumbs, success */
+    VERDICT_QUANTITY, /* a negative number is a failure */
+    VERDICT_STATUS,   /* some words of status mean a failure */
+    VERDICT_FAILED    /* a yes or a time is a failure: is_returned, cancelled_at */
 };
 
 enum verdict name_tells_verdict(const char *name);
@@ -87,7 +88,7 @@ enum interest interest_of(const char *kind);
 /* Whether the name is that of a list of shown items, or of the items that were chosen from it. */
 bool name_tells_shown(const char *name);
 bool name_tells_chosen(const char *name);
-/* Whether the name is that of a statistic, a price or a category, which are known beforehand. */
+/* Whether the name is that of a statistic, a price or a category, which are known before the user reacts. */
 bool name_tells_known(const char *name);
 /* Whether some word of the name is an action, and none makes it a statistic or a category. */
 bool name_tells_deed(const char *name);

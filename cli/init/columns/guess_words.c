@@ -12,7 +12,7 @@ static enum letter kind_of(char c)
     return isalpha((unsigned char)c) ? LETTER : OTHER;
 }
 
-/* Does a word begin at c, behind `before`? */
+/* Whether a new word of a name begins at the character c, which follows `before`. */
 static bool begins(char before, char c)
 {
     if (kind_of(c) == DIGIT) return kind_of(before) != DIGIT;

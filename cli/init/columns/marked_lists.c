@@ -7,8 +7,8 @@
 
 enum { FEWEST_LISTS = 4 };
 
-/* The separators that are tried. One is weak if single ids, dates, addresses or prose have it too. It then separates
- * only items such as 17 and v17. A doubled mark comes before the single one. */
+/* The list separators that are tried. One is weak if single ids, dates, addresses or prose have it too, and then
+ * separates only items such as 17 and v17. A doubled separator comes before the single one. */
 static const struct mark {
     const char *text;
     bool is_weak;
@@ -50,8 +50,9 @@ static size_t count_items(const char *cell, const struct mark *m)
     }
 }
 
-/* Whether the mark separates the items of lists. A key that joins several ids has a few parts, and the same number
- * in every cell. Ranges, sizes and names such as 18~24, 800*600 and H&M have two parts, beside cells that have one. */
+/* Whether the separator `m` makes the column's cells lists. Two cases are no lists. A compound key has a few parts,
+ * and the same number in every cell. Ranges, sizes and names such as 18~24, 800*600 and H&M have two parts, beside
+ * cells that have one. */
 static bool separates_items(const struct guess_profile *p, const struct mark *m)
 {
     size_t n_cells = 0, n_lists = 0, n_long = 0, n_others = 0, fewest = SIZE_MAX, most = 0;

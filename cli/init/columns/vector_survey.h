@@ -13,7 +13,7 @@ struct vector_survey {
 
     /* The results of the survey begin here. After a bad vector, all but first_bad are 0. */
     char first_bad[512]; /* FILE:ROW of a cell that a table of vectors refuses, or "" */
-    double scale_ratio;  /* a large standard deviation of an element over a small one */
+    double scale_ratio;  /* ratio of a large to a small standard deviation among the elements */
     double unlisted;     /* the share of the log's rows whose key the side table lacks */
 };
 

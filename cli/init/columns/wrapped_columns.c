@@ -1,4 +1,5 @@
-/* Unwraps the likely columns on trial, and then takes back those that are better left as lists. */
+/* Tentatively unwraps the columns that seem to hold lists of one value, and then takes back those that are better
+ * left as lists. */
 #include "cli/init/columns/wrapped_columns.h"
 
 #include <ctype.h>
@@ -27,7 +28,7 @@ static bool starts_with_list(const struct guess_profile *p)
     return p->texts[0] && is_bracketed(p->texts[0], strlen(p->texts[0]));
 }
 
-/* Whether the column has wrapped times. ["2026-01-05 21:10:00"] looks like an id with the weight 00. */
+/* Whether the column has times in lists of one. ["2026-01-05 21:10:00"] looks like an id with the weight 00. */
 static bool has_times(const struct guess_profile *p)
 {
     static const struct values_cfg values = {.reading = READ_NORMALIZED};
@@ -81,7 +82,7 @@ static bool has_word(const char *text, const char *word)
     return false;
 }
 
-/* Whether the request gives the column a role that a list cannot have. */
+/* Whether an option of `mtps init` gives the column a use that a list cannot have. */
 static bool has_role(const struct unwrapping *u, const char *name)
 {
     const struct guess_request *q = u->q;
@@ -112,8 +113,8 @@ static enum status add_feature(struct unwrapping *u, struct source_cfg *source, 
     return ST_OK;
 }
 
-/* Adds the columns that may be wrapped, and returns whether it has found one. A side table that matches no row may
- * have wrapped keys. */
+/* Adds the columns whose values may be lists of one, and returns whether it has found any. If a side table matches
+ * no row, its keys may be such lists. */
 static bool add_candidates(struct unwrapping *u)
 {
     struct guess *g = u->g;
@@ -132,7 +133,8 @@ static bool add_candidates(struct unwrapping *u)
     return has_added;
 }
 
-/* Stops unwrapping lists of ids if most columns are plain. They are then real lists, which may grow in later files. */
+/* Stops unwrapping lists of one id if most other columns have bare values. They are then real lists, which may grow
+ * in later files. */
 static bool keep_lists_of_ids(struct unwrapping *u)
 {
     struct guess *g = u->g;
@@ -164,8 +166,8 @@ static enum status note_longer(void *arg, const struct raw_row *row, UNUSED stru
     return ST_OK;
 }
 
-/* Searches all rows for lists of more than one value. One would be a bad row, so a sample is not enough. Later
- * stages report faulty files. */
+/* Searches all rows for lists of more than one value in the columns to unwrap. Such a list would make a bad row, so
+ * a sample is not enough. Later stages report faulty files. */
 static enum status find_longer(struct unwrapping *u, const struct source_cfg *source, struct error *err)
 {
     struct data_cfg data = u->g->data;

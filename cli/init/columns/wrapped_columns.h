@@ -5,11 +5,11 @@
 
 #include "cli/init/guess_impl.h"
 
-/* Finds the wrapped columns, makes the sources unwrap them, and renews the profiles. It reads no row unless the
- * profiles show such a column. */
+/* Finds the columns whose values are lists of one, makes the readers unwrap them, and renews their statistics. It
+ * reads no row unless the statistics show such a column. */
 enum status wrapped_columns_find(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
-/* Whether the draft must ask for unwrapping. */
+/* Whether the draft must ask for values to be unwrapped from lists of one. */
 bool wrapped_columns_exist(const struct guess *g);
 
 /* Whether most lists of a column that stays a list hold one number with a fraction. */

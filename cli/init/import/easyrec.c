@@ -155,7 +155,7 @@ static void import_loss(struct guess_task *t, struct proto *m)
     proto_get(losses, "binary_cross_entropy");
 }
 
-/* The expression that weighs examples inside and outside the task's space, or NULL. */
+/* Returns the expression that weighs examples inside and outside EasyRec's "task space" of the tower, or NULL. */
 static const char *task_space_weight(struct easyrec *e, struct proto *tower)
 {
     const char *label = proto_text(tower, "task_space_indicator_label");
@@ -198,7 +198,7 @@ static void import_weights(struct easyrec *e)
     }
 }
 
-/* The tower's label. Without a label_name, it is the entry of label_fields at the tower's place. */
+/* Returns the tower's label. Without a label_name, it is the entry of label_fields with the tower's index, `place`. */
 static const char *label_of(struct easyrec *e, struct proto *tower, size_t place)
 {
     struct proto *field = proto_get(e->data, "label_fields");
@@ -206,8 +206,7 @@ static const char *label_of(struct easyrec *e, struct proto *tower, size_t place
     return easyrec_either(proto_text(tower, "label_name"), field ? field->text : NULL);
 }
 
-/* Adds the two tasks of ESMM. The draft's funnel begins with the click, but the conversion has the first place in
- * EasyRec. */
+/* Adds the two tasks of ESMM. The draft's funnel begins with the click, but EasyRec puts the conversion first. */
 static enum status add_tasks_of_esmm(struct easyrec *e, struct error *err)
 {
     struct proto *towers[] = {proto_get(e->kind, "ctr_tower"), proto_get(e->kind, "cvr_tower")};

@@ -32,7 +32,7 @@ enum status easyrec_draft(const char *file, const struct guess_request *q, struc
 /* ---- private to easyrec*.c ---- */
 
 enum { EASYREC_TASKS = 64 };
-/* The last of plan.blocks, which the first layers of the model read. */
+/* The name of the last block in plan.blocks, which the first layers of the model read. */
 #define EASYREC_INPUT "all_inputs"
 
 struct easyrec {
@@ -40,7 +40,7 @@ struct easyrec {
     struct proto *root, *data, *model; /* the file, data_config and model_config */
     struct proto *kind;                /* the message of the model type, such as deepfm {...} */
     struct proto *sides[2];            /* feature groups of the user and item towers, or NULL */
-    size_t which;                      /* index of the known model, or SIZE_MAX */
+    size_t which;                      /* index among the importer's known models, or SIZE_MAX */
     bool torch;                        /* The file is for TorchEasyRec. */
     bool is_encoded;                   /* The file's fg_mode is FG_NONE. */
     bool has_data;                     /* The training files can be sampled. */
@@ -70,7 +70,7 @@ double easyrec_real(struct proto *m, const char *name, double otherwise);
 const char *easyrec_either(const char *text, const char *other);
 /* Whether a feature group or an attention map below m names the feature. */
 bool easyrec_names(struct proto *m, const char *name);
-/* Whether the field has this text, ignoring case. Only then is it marked as used. */
+/* Whether the field `name` of m has this text, ignoring case. Only then does it count as imported. */
 bool easyrec_is(struct proto *m, const char *name, const char *text);
 /* The number of fields of m with this name. */
 size_t easyrec_repeats(struct proto *m, const char *name);
@@ -85,7 +85,7 @@ void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const cha
 bool easyrec_takes_blocks(const struct easyrec *e);
 bool easyrec_has_fm(const struct easyrec *e);
 
-/* The first network at or below m, or NULL. The next functions take NULL too. */
+/* Returns the first network (a message with hidden_units) at or below m, or NULL. The next functions take NULL too. */
 struct proto *easyrec_network(struct proto *m);
 /* Returns the network's layers as "512, 256", or NULL. */
 const char *easyrec_layers(struct easyrec *e, struct proto *net);

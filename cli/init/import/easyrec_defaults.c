@@ -14,7 +14,7 @@ static const struct schema_default {
     const char *name, *value;
     const char *beside; /* a field that the message must have, or NULL */
 } defaults[] = {
-    /* Both projects share these defaults, because each schema has its own names for the messages. */
+    /* One list has the defaults of EasyRec and TorchEasyRec, because each schema has its own names for the messages. */
     {OF_BOTH, "*.optimizer_config.adagrad_optimizer", "initial_accumulator_value", "0.1", NULL},
     {OF_BOTH, "*.optimizer_config.ftrl_optimizer", "initial_accumulator_value", "0.1", NULL},
     {OF_BOTH, "*.optimizer_config.adam*w_optimizer", "weight_decay", "1e-6", NULL},
@@ -30,7 +30,7 @@ static const struct schema_default {
     {OF_TORCH, "model_config.dssm*", "temperature", "1", "user_tower"},
     {OF_TORCH, "model_config.deepfm", "wide_embedding_dim", "4", NULL},
     {OF_TORCH, "model_config.wide_and_deep", "wide_embedding_dim", "4", NULL},
-    /* The next three defaults matter only in a network that has changed the setting beside them. */
+    /* The next three defaults matter only in a network that has the field in their `beside`. */
     {OF_EASYREC, "*mlp", "final_activation", "relu", "activation"},
     {OF_EASYREC, "*mlp", "use_final_bn", "true", "use_bn"},
     {OF_EASYREC, "*mlp", "use_bias", "false", "use_bn"},

@@ -199,8 +199,8 @@ static void put_list(struct easyrec *e, const struct easyrec_feature *f)
         import_lose(e->g, "value_dim of", f->name, "the draft reads all values of a sequence's item as one id");
 }
 
-/* Returns the feature's embedding dimension. A factorization machine needs one for all, and the first plain id gives
- * it. */
+/* Returns the feature's embedding dimension. A factorization machine needs the same one for all features, and takes
+ * that of the first plain id. */
 static const char *dim_of(struct easyrec *e, const struct easyrec_feature *f)
 {
     const char *own = easyrec_count(f->own, "embedding_dim");
@@ -217,7 +217,8 @@ static const char *dim_of(struct easyrec *e, const struct easyrec_feature *f)
 
 static void put_table(struct easyrec *e, const struct easyrec_feature *f)
 {
-    /* The quantile buckets of a list would mean other numbers in another feature. */
+    /* Quantile buckets are fitted for each feature, so those of a list would mean other numbers than those of
+     * another feature. */
     bool is_fitted = f->form == IMPORT_BUCKETS && f->stage != INPUT_ENCODED && has_several_values(e, f);
     const char *table = is_fitted ? NULL : proto_text(f->own, "embedding_name");
     const char *dim = dim_of(e, f);

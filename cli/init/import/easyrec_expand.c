@@ -32,7 +32,7 @@ static bool parse_range(const char *name, struct name_range *r)
     return *at == ']' && r->first <= r->last;
 }
 
-/* If the field is a range, or its member `inner` is, repeats the field once for each name. */
+/* If the field, or its member `inner`, is a range of names such as F[1-13], repeats the field once for each name. */
 static enum status expand_field(struct easyrec *e, struct proto *field, const char *inner, struct error *err)
 {
     struct proto *scalar = inner ? proto_peek(field, inner) : field;
@@ -49,7 +49,7 @@ static enum status expand_field(struct easyrec *e, struct proto *field, const ch
     }
 }
 
-/* Expands the fields of this name at any depth below m. */
+/* Expands ranges such as F[1-13] in the fields of this name, at any depth below m. */
 static enum status expand_below(struct easyrec *e, struct proto *m, const char *name, const char *inner,
                                 struct error *err)
 {

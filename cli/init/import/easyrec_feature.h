@@ -1,4 +1,4 @@
-/* A feature of EasyRec or TorchEasyRec, between reading its message and writing its entry. */
+/* A feature of EasyRec or TorchEasyRec, between reading its message and writing its entry in the draft. */
 #ifndef MTPS_CLI_INIT_IMPORT_EASYREC_FEATURE_H
 #define MTPS_CLI_INIT_IMPORT_EASYREC_FEATURE_H
 
@@ -25,21 +25,21 @@ struct easyrec_feature {
     /* easyrec_sequences() sets this and the following members. */
     bool has_encoder, is_target, is_in_block;
     const char *pool;                      /* the YAML of the key `pool`, or NULL for the feature's own */
-    const struct easyrec_feature *partner; /* the target whose table a sequence shares */
+    const struct easyrec_feature *partner; /* the attention target whose table a sequence shares */
     size_t max_len;                        /* the greatest length of a sequence; 0: no limit */
 };
 
-/* Sets the stage and the column of each feature. It looks at the training files if they are
- * there. The column becomes NULL if they lack a feature that mtps cannot compute. */
+/* Sets the input_stage and the column of each feature. It looks at the training files if they are there. The column
+ * becomes NULL if they lack a feature that mtps cannot compute. */
 enum status easyrec_inputs(struct easyrec *e, struct error *err) MUST_USE;
 /* Decides how each sequence is pooled, and sets plan.blocks. */
 void easyrec_sequences(struct easyrec *e);
-/* Sets e->g->features. */
+/* Writes the draft's entries under `features:` into e->g->features. */
 void easyrec_entries(struct easyrec *e);
 
 /* Whether the type's name has this word, as "raw" in RawFeature and sequence_raw_feature. */
 bool easyrec_type_has(const struct easyrec_feature *f, const char *word);
-/* Returns the column without its side. TorchEasyRec writes a column as "user:age". */
+/* Returns the column without its prefix. TorchEasyRec writes a column as "user:age". */
 const char *easyrec_without_side(const char *expression);
 /* The number of values of one example or item, if it is written and above 1; or NULL. */
 const char *easyrec_width(const struct easyrec_feature *f);

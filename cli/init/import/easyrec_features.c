@@ -158,8 +158,8 @@ static const char *why_omitted(struct easyrec *e, const struct easyrec_feature *
     return NULL;
 }
 
-/* Marks the fields of feature generation as used, since they have done their work when a generated column was
- * written. */
+/* Marks the feature's fields for TorchEasyRec's feature generation as imported, since the data already have the
+ * generated column. */
 static void mark_generation(const struct easyrec_feature *f)
 {
     static const char *const names[] = {"expression",

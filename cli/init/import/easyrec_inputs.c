@@ -13,7 +13,8 @@
 
 enum { SAMPLED_ROWS = 1000, SAMPLED_LABELS = 20000 };
 
-/* Returns the stage of the inputs that the file declares. The older field fg_encoded overrides fg_mode. */
+/* Returns how far the data are preprocessed, as the imported file declares it. The older field fg_encoded overrides
+ * fg_mode. */
 static enum input_stage written_stage(struct easyrec *e)
 {
     if (!e->torch || easyrec_is(e->data, "fg_encoded", "false")) return INPUT_RAW;
@@ -86,7 +87,7 @@ struct encoded_column {
     size_t n_boundaries;
     const char *raw_separator; /* a separator that only raw data have; NULL if none is written */
     bool has_raw_separator;
-    /* The count of all numbers in the column, and of those that name no bucket. */
+    /* The count of all numbers in the column, and of those that are no valid bucket index. */
     uint64_t n_numbers, n_foreign;
 };
 
@@ -95,7 +96,7 @@ struct encoded_columns {
     size_t n;
 };
 
-/* Counts the cell's number, and whether it names no bucket. The first number of a list stands for the list. */
+/* Counts the cell's number, and whether it is no valid bucket index. The first number of a list stands for the list. */
 static void count_number(struct encoded_column *c, struct text cell)
 {
     char text[64];

@@ -83,7 +83,7 @@ bool easyrec_has_fm(const struct easyrec *e)
     return !strcmp(type_of_model(e), "fm") || !strcmp(type_of_model(e), "deepfm");
 }
 
-/* Cross layers and the sides of two towers read only features. */
+/* Whether the draft's model can read blocks. Cross layers and the towers of a two-tower model read only features. */
 bool easyrec_takes_blocks(const struct easyrec *e)
 {
     return strcmp(type_of_model(e), "fm") != 0 && strcmp(type_of_model(e), "two_tower") != 0 &&
@@ -92,7 +92,7 @@ bool easyrec_takes_blocks(const struct easyrec *e)
 
 /* ---- layers ---- */
 
-/* The network below the first of m's fields that has one. The names end with NULL. */
+/* Returns the network below the first of m's fields `names` that has one. The names end with NULL. */
 static struct proto *network_in(struct proto *m, const char *const *names)
 {
     struct proto *net = NULL;
@@ -223,7 +223,7 @@ static void connect_blocks(struct easyrec *e)
 
 /* ---- wide part and cross layers ---- */
 
-/* Lists, as "a, b", the draft's features that the group names and `others` does not. */
+/* Lists, as "a, b", the draft's features that are in the feature group `group` and not in `others`. */
 static const char *names_of(struct easyrec *e, struct proto *group, struct proto *others)
 {
     struct buffer b = {0};
@@ -267,7 +267,8 @@ static void import_cross(struct easyrec *e, const char *model)
 
 /* ---- two towers ---- */
 
-/* Imports one tower of a two-tower model. The guess is a plain model until these entries are added. */
+/* Imports one tower of a two-tower model. The draft is an ordinary ranking model until the towers' entries are
+ * added. */
 static enum status import_side(struct easyrec *e, const char *side, struct proto *group, struct proto *others,
                                const char **out, struct error *err)
 {
@@ -301,7 +302,8 @@ static enum status import_two_tower(struct easyrec *e, struct error *err)
 
 /* ---- the model ---- */
 
-/* Marks the layers of a backbone that the draft's type has too. The others are listed as lost. */
+/* Marks the layers of an EasyRec backbone that the draft's model type has too as imported. The others are reported
+ * as lost. */
 static void mark_kept_layers(struct easyrec *e, const char *type)
 {
     proto_agree(e->model, "class_name", "MLP");
@@ -310,8 +312,8 @@ static void mark_kept_layers(struct easyrec *e, const char *type)
     if (!strcmp(type, "fm") || !strcmp(type, "deepfm")) proto_agree(e->model, "class_name", "FM");
 }
 
-/* Checks whether the draft's networks, which read all features, read more than a deep group does. A feature that
- * belongs to the attention of a sequence does not count. */
+/* Checks whether the draft's networks, which read all features, read more than a DEEP feature group of the original
+ * does. A feature that belongs to the attention of a sequence does not count. */
 static void check_groups(struct easyrec *e)
 {
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g)) {

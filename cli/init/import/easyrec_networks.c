@@ -5,7 +5,7 @@
 #include "cli/init/import/easyrec.h"
 #include "common/base/text/number.h"
 
-/* final_dnn and its kin follow the sum of the model's parts, and mtps has no layers there. */
+/* Skips final_dnn and similar networks. They follow the sum of the model's parts, and mtps has no layers there. */
 struct proto *easyrec_network(struct proto *m)
 {
     struct proto *net = proto_peek(m, "hidden_units") ? m : NULL;
@@ -51,7 +51,7 @@ const char *easyrec_activation(struct proto *net)
     return NULL;
 }
 
-/* Returns the network's dropout. The first layer's rate holds for all layers, and other rates stay unread. */
+/* Returns the network's dropout. The first layer's rate holds for all layers, and other rates are not imported. */
 static double dropout_of(struct proto *net)
 {
     const struct proto *f = proto_peek(net, "dropout_ratio");

@@ -76,7 +76,7 @@ static const char *key_of(struct proto *group, const char *name)
     return NULL;
 }
 
-/* The id that is of the same kind as the items of the sequence, or NULL. */
+/* Returns the attention target whose id is of the same kind as the items of the sequence `list`, or NULL. */
 static struct easyrec_feature *partner_of(const struct sequence_group *s, const struct easyrec_feature *list)
 {
     const char *name = list->member ? list->member : key_of(s->own, list->name);
@@ -166,8 +166,8 @@ static void attend_together(struct easyrec *e, struct sequence_group *s, struct 
 
 /* ---- groups ---- */
 
-/* Whether the group's sequences need a block of their own. Among paired members of a sequence_feature, a further
- * list of ids is simply pooled. */
+/* Whether the group's sequences need a block of their own, instead of `pool: attention`. If members of a
+ * sequence_feature have attention targets, a further list of ids without one is simply pooled. */
 static bool needs_block(const struct sequence_group *s)
 {
     if (s->kind != ENCODER_DIN) return s->kind == ENCODER_DOT;

@@ -150,7 +150,7 @@ static void import_exponential(struct easyrec *e, struct proto *train, struct pr
     double every = setting(train, m, "decay_steps", setting(train, m, "decay_size", 0));
     double factor = setting(train, m, "decay_factor", 1);
     double least = setting(train, m, "min_learning_rate", 0) / strtod(rate_of(optimizer), NULL);
-    /* Without a rate of its own, a burn-in keeps the base rate. */
+    /* Without a learning rate of its own, a burn-in keeps the base learning rate. */
     bool rises = setting(train, m, "burnin_learning_rate", 0) > 0;
     set_warmup(e, setting(train, m, rises ? "burnin_steps" : "warmup_size", 0));
     if (rises) import_lose(e->g, "train_config", "burnin_learning_rate", "the draft warms up from 0");
@@ -180,8 +180,8 @@ static void import_cosine(struct easyrec *e, struct proto *train, struct proto *
     e->g->plan.schedule = "cosine: {}";
 }
 
-/* Imports the schedule, of which mtps has one. The last optimizer that has one decides, because the dense parameters
- * come last in EasyRec. */
+/* Imports the learning rate schedule. mtps has only one, and takes that of the last optimizer with a schedule,
+ * because the dense parameters come last in EasyRec. */
 static void import_schedule(struct easyrec *e, struct proto *train)
 {
     static const char *const units[] = {"by_epoch", NULL};

@@ -6,7 +6,7 @@
 #include "cli/init/write/guess_text.h"
 #include "common/base/log.h"
 
-/* More parts than fit into this many bytes begin another message, because the log cuts long ones. */
+/* The most bytes of lost parts that one warning lists, because the log cuts long messages. */
 enum { MESSAGE_BYTES = 500 };
 
 static const char MINOR[] = "minor";

@@ -14,20 +14,21 @@
 #define IMPORT_BLOCKS_OF(name)                                                                                         \
     "; `mtps config definition configs/blocks/" name ".yaml` prints the model.blocks to adapt"
 
-/* Lists a part as not imported, as guess_unsupported() does, and remembers it for import_tell_lost(). The name may
- * be NULL. */
+/* Lists a part of the imported model that the draft lacks, as guess_unsupported() does, and remembers it for
+ * import_tell_lost(). The name may be NULL. */
 void import_lose(struct guess *g, const char *what, const char *name, const char *why);
 
-/* Reports a setting that the importer has not read. It is lost, with two exceptions. If its
- * reason begins with "not needed", mtps does that by itself, and only the draft lists it. If it
- * has a minor_name, it hardly bears on the model, and the terminal shows only that name. */
+/* Reports a setting that the importer has not read, in the draft and as a warning on the terminal. If `why` begins
+ * with "not needed", mtps does that by itself, and only the draft lists it. With a minor_name, it hardly bears on
+ * the model, and the terminal shows only that name. */
 void import_unread(struct guess *g, const char *what, const char *why, const char *minor_name);
 
-/* Says that the network `key` of the draft has layers that the file does not give, and returns them.
- * It says nothing of NULL or "", which stand for no layers. */
+/* Tells the user that the `layers` of the draft's network `key` are assumed, since the imported file does not give
+ * them, and returns them. It says nothing of NULL or "", which stand for no layers. */
 const char *import_assume_layers(struct guess *g, const char *key, const char *layers);
 
-/* Logs a warning for each reason, with all parts that it applies to, and then the minor names. */
+/* Warns of the parts of the imported model that the draft lacks, grouped by reason, and then names the minor
+ * settings that it lacks. */
 void import_tell_lost(const struct guess *g);
 
 #endif

@@ -1,5 +1,5 @@
-/* Corrects the inputs that were guessed from a log with those that the file declares. A team may
- * have its own reader, so a column is left out only if the log has every declared input. */
+/* Corrects the inputs that were guessed from a log with those that the PaddleRec configuration declares. Its authors
+ * may have their own reader, so a column is left out only if the log has every declared input. */
 #include <string.h>
 
 #include "cli/init/guess_impl.h"

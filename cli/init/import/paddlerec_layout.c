@@ -16,7 +16,7 @@
 
 struct reader_layout {
     const char *key;       /* a key of hyper_parameters that identifies the reader */
-    const char *delimiter; /* NULL for slot text */
+    const char *delimiter; /* NULL for PaddleRec's slot:value text */
     const char *columns;   /* in file order; name*50 means name1 to name50 */
     const char *label;
     const char *features; /* YAML; $name*50$ joins those columns into one list */

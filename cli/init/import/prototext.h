@@ -45,8 +45,7 @@ struct proto *proto_repeat(struct arena *a, struct proto *field);
 
 /* Marks everything below m as used. */
 void proto_mark(struct proto *m);
-/* Marks the scalars below m that have this name and this text: they repeat a value that
- * was imported. */
+/* Marks the scalars below m that have this name and this text as used, since they repeat a value that was imported. */
 void proto_agree(struct proto *m, const char *name, const char *text);
 
 #endif

@@ -19,12 +19,13 @@ enum { HISTORY_ITEMS = 20, MOST_CATEGORY_VALUES = 100 };
 
 /* ---- periods ---- */
 
-/* The time scales of the counters, in seconds. `brief` and `longer` are half-lives, and `memory` is a gap. */
+/* The time scales of the counters, in seconds. `brief` and `longer` are half-lives, and `memory` is the idle time
+ * after which a user or item is forgotten. */
 struct periods {
     double brief, longer, memory;
 };
 
-/* The nearest period that reads well. */
+/* Rounds a duration to the nearest one that reads well. */
 static double rounded(double seconds)
 {
     static const int usual[] = {20 * MINUTE, 30 * MINUTE, HOUR,    2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR,
@@ -34,12 +35,13 @@ static double rounded(double seconds)
     return usual[i];
 }
 
-/* Chooses the counters' time scales. An item's demand changes several times within its life. Lasting items live at
- * least as long as the log. */
+/* Chooses the counters' time scales. An item's demand changes several times within its life. Items that do not
+ * expire are taken to live at least as long as the log. */
 static struct periods periods_of(const struct guess *g)
 {
     double life = fmin(g->survey->lifetime, fmax(g->survey->span, 2 * DAY));
-    /* With dates alone, the latest known rows are a day old. Otherwise a server's are some minutes old. */
+    /* If the log has only dates, the latest rows that a counter knows are a day old. Otherwise they are some minutes
+     * old in serving. */
     double least = g->impressions->time->time == TIME_DATE ? DAY : 20 * MINUTE;
     return (struct periods){.brief = rounded(fmax(life / 6, least)),
                             .longer = rounded(fmax(life, 6 * least)),
@@ -112,7 +114,7 @@ static const char *lasting(struct counter_draft *d)
     return guess_print(d->g, "gap: %s", duration(d->g, d->periods.memory));
 }
 
-/* The keys of a `sum` or `mean` of the task's label. */
+/* Returns the settings of a counter that gives the `sum` or `mean` of the task's label. */
 static const char *of_label(struct counter_draft *d, const char *kind, const struct guess_task *t, const char *period)
 {
     struct guess *g = d->g;
@@ -120,7 +122,8 @@ static const char *of_label(struct counter_draft *d, const char *kind, const str
     return guess_print(g, "%s: %s%s, %s, delay: %s", kind, scalar(g, t->label), where, period, d->delay);
 }
 
-/* Adds a count. Large ones are divided by a typical one, so that a busy log has the inputs of a quiet one. */
+/* Adds a counter of a count. A large count is divided by `typical`, so that a busy log gives the model the inputs of
+ * a quiet one. */
 static void add_count(struct counter_draft *d, const char *name, const char *keys, double typical)
 {
     if (typical < 2)
@@ -129,7 +132,8 @@ static void add_count(struct counter_draft *d, const char *name, const char *key
         add(d, name, keys, "log((1 + ", guess_print(d->g, ") / %.0f)", typical));
 }
 
-/* Adds a counter of the label's rate. Its prior weighs as much as the rows that have one positive. */
+/* Adds a counter of the label's rate. Its prior weighs as much as the number of rows in which one positive is
+ * expected. */
 static void add_rate(struct counter_draft *d, const char *name, const struct guess_task *t, const char *period)
 {
     struct guess *g = d->g;
@@ -163,7 +167,7 @@ static const struct guess_task *main_task(const struct guess *g)
     return best;
 }
 
-/* Adds the rates of the main task, which has the plain name, and of a few other tasks. */
+/* Adds counters of the label rates of a few tasks. That of main_task() is called just `name`. */
 static void add_rates(struct counter_draft *d, const char *name, const char *period)
 {
     struct guess *g = d->g;
@@ -187,7 +191,7 @@ static void add_item_counters(struct counter_draft *d, const struct guess_task *
     add_count(d, "item_shown", fading(d, p->longer), typical);
     add_count(d, "item_shown_lately", fading(d, p->brief), typical * p->brief / p->longer);
     add_seconds(d, "item_pause", "seconds");
-    /* For a lasting item, the next two counters would only tell the age of the log. */
+    /* For items that do not expire, the next two counters would only tell the age of the log. */
     if (!isfinite(d->g->survey->lifetime)) return;
     add_count(d, "item_shown_ever", lasting(d), typical);
     add_seconds(d, "item_age", "age");
@@ -225,8 +229,8 @@ static void add_user_counters(struct counter_draft *d, const struct guess_task *
     }
 }
 
-/* Adds counters of each label's rate. A shared embedding mostly learns the frequent labels, but a rate serves its
- * own. */
+/* Adds counters of each label's rate. A shared embedding mostly learns the frequent labels, whereas each rate helps
+ * its own label. */
 static void add_label_rates(struct counter_draft *d)
 {
     const struct guess *g = d->g;
@@ -275,22 +279,22 @@ unsigned drafted_counters_allowed(const struct guess *g)
     if (!g->survey) return 0;
     const struct guess_column *user = g->impressions->user;
     unsigned sets = !has_lists(g) && user && main_task(g) ? DRAFTED_RATES | DRAFTED_HISTORY : 0;
-    /* Embeddings learn lasting items, and need no refreshing. Only lists can show that counters
-     * order such items better, and do not merely tell good moments from bad ones. */
+    /* Embeddings learn long-lived items and, unlike counters, need no refreshing. Only a log with lists of shown
+     * items can show that counters rank such items better, and do not merely tell good moments from bad ones. */
     if (!has_lists(g) && !g->survey->is_short_lived) return sets;
     sets |= DRAFTED_ITEM;
     if (g->survey->repeats >= 0.02) sets |= DRAFTED_PAIR;
-    /* The user's counters would include the earlier rows of the same list, and so reveal a row's
-     * position, or that it has the time of its click. */
+    /* If the rows of one shown list differ in time, the user's counters would include its earlier rows. They would
+     * so reveal a row's position, or that it has the time of its click. */
     if (g->impressions->spans_times || g->impressions->may_be_torn) return sets;
-    /* If a list is all rows of a user, the user's rate reveals the earlier labels of that list. */
+    /* If all rows of a user form one list, the user's label rate reveals the earlier labels of that list. */
     if (has_lists(g) && user && user != g->impressions->list && main_task(g)) sets |= DRAFTED_USER | DRAFTED_HISTORY;
     return sets;
 }
 
 unsigned drafted_counters_by_rule(const struct guess *g)
 {
-    /* With few repeats, nearly every row would add states for its user and item. */
+    /* If users rarely see an item again, nearly every row would add a counter state for its pair of user and item. */
     unsigned pair = g->survey && g->survey->repeats >= 0.2 ? DRAFTED_PAIR : 0;
     return drafted_counters_allowed(g) & (DRAFTED_ITEM | DRAFTED_USER | pair);
 }
@@ -376,14 +380,15 @@ void drafted_counters_write_features(struct guess *g, struct buffer *b)
     }
 }
 
-/* What a request must say about an item beside its id, or NULL. The survey reads only ids, so it
- * cannot tell what a number or a list describes. */
+/* Returns what a request must say about an item beside its id, or NULL. The survey of the log reads only id columns,
+ * so it cannot tell whether a number or a list describes the item. */
 static const char *candidate_needs(struct guess *g)
 {
     const char *known = NULL, *possible = NULL;
     for (size_t i = 0; i < g->n_own; i++) {
         const struct guess_column *c = &g->columns[i];
-        /* With one row for each list, the other cells are the same for all its items. */
+        /* If the log has one row for each list of shown items, the other cells are the same for all items of the
+         * list. */
         if (c == g->impressions->position || (g->data.train.items.given && c->kind != GUESS_ID)) continue;
         if (c->kind == GUESS_ID && g->survey->columns[i].is_of_item && (c->unsure || guess_is_embedded(g, c)))
             known = guess_append(g, known, ", ", c->name);

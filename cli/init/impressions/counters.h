@@ -1,8 +1,8 @@
 /* The counters in the draft for a log of impressions, and the features that read them.
  *
- * The draft must also serve a followed job. So each counter has a gap or a half-life, which lets
- * idle groups be forgotten, and each feature has a fixed scale, because statistics from the first
- * minutes of a log would not fit later counts. */
+ * The draft must also serve a followed job. So each counter has a `gap` or a half-life, which lets idle users and
+ * items be forgotten, and each feature has a fixed scale, because statistics from the first minutes of a log would
+ * not fit later counts. */
 #ifndef MTPS_CLI_INIT_IMPRESSIONS_COUNTERS_H
 #define MTPS_CLI_INIT_IMPRESSIONS_COUNTERS_H
 

@@ -49,8 +49,8 @@ static bool is_rating(const struct guess_task *t)
 
 double list_weights_factor_of_amount(const struct guess *g, const struct guess_task *t)
 {
-    /* Training does not scale a rating down, so its factor is divided by this number. A larger factor would harm a
-     * rare click. */
+    /* The divisor of the loss weight of a rating, whose label training does not scale down. A larger weight would
+     * harm a rare click task. */
     enum { RATING_DIVISOR = 17 };
     const double gain = 1 + g->plan.list_weight;
     if (t->loss == LOSS_BCE) return 1;

@@ -1,5 +1,5 @@
-/* The weights of the loss within lists in a draft. A strong weight orders best, but makes the
- * probabilities too extreme. So only a task with rows enough for a calibration gets it. */
+/* The weights in a draft of the listwise loss, which compares the items that were shown together. A strong weight
+ * ranks best, but makes the probabilities too extreme. So only a task with enough rows for a calibration gets it. */
 #ifndef MTPS_CLI_INIT_IMPRESSIONS_LIST_WEIGHTS_H
 #define MTPS_CLI_INIT_IMPRESSIONS_LIST_WEIGHTS_H
 
@@ -7,15 +7,16 @@
 
 enum { LIST_WEIGHT_WEAK = 3, LIST_WEIGHT_STRONG = 50 };
 
-/* The largest weight that any task may have, for guess_plan.list_weight. 0: the log allows none. */
+/* Returns the largest weight of the listwise loss that any task may have, for guess_plan.list_weight. 0: the log
+ * allows none. */
 double list_weights_by_rule(const struct guess *g);
-/* The task's weight under g->plan. */
+/* Returns the weight of the task's listwise loss under g->plan. */
 double list_weights_of_task(const struct guess *g, const struct guess_task *t);
-/* Returns the factor of a regression task's `weight`, and 1 for other tasks. It has no loss within lists, and the
- * factor lets its gradients keep up with those of the binary tasks. */
+/* Returns the factor for a regression task's `weight`, and 1 for other tasks. A regression has no listwise loss, and
+ * the factor lets its gradients keep up with those of the binary tasks. */
 double list_weights_factor_of_amount(const struct guess *g, const struct guess_task *t);
 
-/* The share of the lists that g->plan needs for calibration, which may be 0. */
+/* Returns the share of the log's lists of shown items that g->plan holds out for calibration, which may be 0. */
 double list_weights_calibration_share(const struct guess *g);
 /* Appends `calibration:`, if g->plan has one. */
 void list_weights_write_calibration(const struct guess *g, struct buffer *b);

@@ -4,19 +4,20 @@
 
 #include "cli/init/guess.h"
 
-/* The columns that have roles in a log of impressions, which has an item, lists or positions. A role that it lacks
- * is NULL. */
+/* The columns that tell the user, item, time, shown list and position in a log of impressions. The log has at least
+ * an item, lists or positions. A column that it lacks is NULL. */
 struct guess_impressions {
     const struct guess_column *user, *item;
     const struct guess_column *time;     /* g->when, if it can be data.time */
     const struct guess_column *list;     /* the id of the rows that were shown together */
     const struct guess_column *position; /* the column with the item's position in its list */
-    /* g->group tells the lists apart: it is `list`, or else an expression of the user and the time. */
+    /* The log has lists of items shown together. g->group tells them apart: it is `list`, or else an expression of
+     * the user and the time. */
     bool has_lists;
-    bool contiguous;       /* the rows of a list are neighbours in the files */
-    bool spans_times;      /* the rows of some list differ in their time */
-    bool may_be_torn;      /* lists have no id, and rows that stand alone may belong to one */
-    double mean_length;    /* the mean rows of a list; 0 without lists */
+    bool contiguous;       /* the rows of each shown list are neighbours in the files */
+    bool spans_times;      /* the rows of some shown list differ in their time */
+    bool may_be_torn;      /* shown lists have no id, and a lone row may belong to one */
+    double mean_length;    /* the mean rows of a shown list; 0 without lists */
     double user_rows;      /* the rows of a typical row's user; 0 without users or items */
     const char *list_text; /* with lists: an expression for each list's id as a text, never missing */
     bool is_user_unsure, is_position_unsure;
@@ -27,8 +28,9 @@ static inline bool has_lists(const struct guess *g)
     return g->impressions && g->impressions->has_lists;
 }
 
-/* Sets g->group and g->when for any rows with labels, and drops leaks and the ids of visits. For a log of
- * impressions it also sets g->impressions and g->survey. ST_USAGE if an option does not fit. */
+/* Finds the columns that group and order any rows with labels (g->group and g->when), and drops columns that leak a
+ * label or identify a visit. For a log of impressions it also sets g->impressions and g->survey. ST_USAGE if an
+ * option does not fit. */
 enum status impressions_read(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
 /* Append data.time and data.user, append the position's entry of `features`, and log the roles. All three need
