@@ -16,7 +16,7 @@ struct task_verdict {
     bool *worse;               /* [n_cells] the cell is significantly worse than the best */
     size_t best;               /* the first cell with the best mean */
     size_t n_rivals;           /* the cells that were tested against the best one */
-    size_t n_worse;            /* those of them that are significantly worse */
+    size_t n_worse;            /* the tested cells that are significantly worse than the best */
 };
 
 /* The verdicts of all tasks on one set of rows. The comparison owns all its memory. */

@@ -361,8 +361,8 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
     TRY(agree(c, check_same_rows(c, err), err));
     for (size_t k = 0; k < s->n_ranking_tasks; k++)
         TRY(compare_scores(c, k, find_served_task(c, k), &c->findings[k], err));
-    /* Forgets how well the labels were predicted: later tests use the bundle's stored counter states, and would fall
-     * short of this one. */
+    /* Forgets how well the models order the labels: later tests use the bundle's stored counter states, and would
+     * fall short of this one. */
     for (size_t k = 0; follows_served && k < s->n_ranking_tasks; k++) c->findings[k].signal = (struct label_signal){0};
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         TRY(agree(c, compare_lists(c, k, &c->findings[k], err), err));
@@ -371,7 +371,7 @@ static enum status compare_tasks(struct comparison *c, struct error *err)
 }
 
 /* Measures a model when none is served. It is better than none, so its tasks get no verdicts. It is still checked
- * whether the test labels fit its predictions, and how well it predicts them. */
+ * whether the test labels fit its predictions, and how well it orders them. */
 static enum status measure_first(struct comparison *c, struct error *err)
 {
     const struct settings *s = c->candidate.spec.settings;

@@ -34,7 +34,8 @@ struct against_spec {
     const char *served;      /* a folder or an address of versions */
     unsigned open_flags;     /* for mtps_open() of the newest served version */
     const struct team *team; /* the workers that share the scoring; the result does not depend on them */
-    /* NULL, or [FACTS_TASKS]. On the leader, it gets how well the candidate bundle predicts each task's test labels. */
+    /* NULL, or [FACTS_TASKS]. On the leader, it gets how well each model orders the test labels of each of the
+     * candidate's tasks. */
     struct label_signal *signals;
 };
 

@@ -12,7 +12,7 @@ struct task_finding {
     char metric[48];               /* the metric's name; "" if the task was not measured */
     bool has_served;               /* the served model has the task; a new one is compared with a constant */
     struct task_evidence evidence; /* the results of both models, as they are served */
-    struct label_signal signal;    /* how well the labels are predicted, with the models as served */
+    struct label_signal signal;    /* how well each model, as served, orders the labels */
     /* If only this share of the labels has arrived, `scaled` has predictions that are scaled by it. Otherwise 0. */
     double arrived;
     struct task_evidence scaled;

@@ -26,7 +26,7 @@ void binding_move_threads(const cpu_set_t *cores);
 /* Whether a command line starts mtps through a tool that binds it. It cuts the line into words. */
 bool binding_is_in_command(char *line);
 
-/* What a rank knows of its place. All sets hold processors that it is allowed to use. */
+/* What a rank knows of the cores that it runs on. All sets hold processors that it is allowed to use. */
 struct binding_place {
     long n_ranks, rank_on_host;
     cpu_set_t given;

@@ -61,7 +61,7 @@ enum status decide_origin(struct settings *s, struct run_start *start, struct er
     return s->holdout ? holdout_check_resume(s, resume, err) : ST_OK;
 }
 
-/* Loads the state that the checkpoint carries, since counters need it before any row is read. */
+/* Loads the counters' states and erased ids from the checkpoint, since counters need them before any row is read. */
 static enum status open_origin(struct job *j, struct run_start *start, struct carried **carried, struct error *err)
 {
     struct settings *s = j->settings;
@@ -113,8 +113,8 @@ static bool reads_remote(const struct data_cfg *data)
     return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
 }
 
-/* Whether the run has written its result; one that was killed after its last step has none yet. A result that leaves
- * out a new file would look like that of all files. */
+/* Whether the run has written its result. One that was killed after its last step has none yet. Once it has one, new
+ * files are refused, since the result would seem to cover them. */
 static bool has_result(const struct settings *s, const struct run_start *start)
 {
     if (!start->then.is_finished || s->split_by || s->made_of) return false;
@@ -124,8 +124,8 @@ static bool has_result(const struct settings *s, const struct run_start *start)
     return has;
 }
 
-/* Opens, at the leader, the checkpoint with the digest of the run's files. Until the run has one, that is its first
- * training's. */
+/* Opens, at the leader, the checkpoint that tells which data files the run has read. Until the run has a checkpoint,
+ * that is the one of its first training (data.holdout). */
 static enum status open_checkpoint(const struct settings *s, struct run_start *start, struct ckpt **of_first,
                                    struct error *err)
 {
@@ -176,13 +176,14 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     ckpt_close(of_first);
-    /* A first training that cannot resume says why itself, since its settings may be the cause. */
+    /* Falls back to all listed files if a first training (data.holdout) does not match its old ones. It then reports
+     * the mismatch itself, since its settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
     return opens_all ? open_listed(j, start, err) : st;
 }
 
-/* Gives every rank the checkpoint that a first training should start from in place of the hot start's own, which
- * has learnt its test rows (mem_free). It is NULL if that has not, or if there is no other. */
+/* For a first training (data.holdout) whose hot start's checkpoint has learnt the test rows: gives every rank the
+ * path of another checkpoint to start from (mem_free). It is NULL if none is needed, or there is none. */
 static enum status choose_counterpart(struct job *j, const struct hot_start *hot, char **path, struct error *err)
 {
     bool is_known = false;
@@ -247,7 +248,8 @@ static enum status shape_resumed_run(struct job *j, const struct run_start *star
     if (start->asks_for_auto)
         TRY(start->run ? shape_set(s, shape_of(start->run), err) : job_shape_choose_again(j, err));
     if (start->then.is_finished && !shape_equal(shape_of(s), start->then.shape)) {
-        /* The run may still have steps to take when a training before its own has none. */
+        /* Only the run itself is refused as finished. It may still have steps to take when its pretraining or first
+         * training has none. */
         if (!s->split_by && !s->made_of) return refuse_finished(s, start->then.shape, err);
         TRY(shape_set(s, start->then.shape, err));
     }
@@ -281,8 +283,8 @@ static enum status choose_shape(struct job *j, const struct run_start *start, st
     return ST_OK;
 }
 
-/* Rescales an interval in steps, so that it keeps its length in rows. It must not change the model, so it cannot
- * keep the batch small. */
+/* Rescales an interval in steps to an automatically raised batch size, so that it keeps its length in rows. Such an
+ * interval must not change the model, so it cannot keep the batch small. */
 static void rescale_period(const struct settings *s, const char *key, struct every_cfg *every)
 {
     const uint64_t written = every->steps;
@@ -312,7 +314,7 @@ enum status decide_steps(struct job *j, struct run_start *start, struct error *e
 
 /* ---- the model ---- */
 
-/* The name of an old regression whose labels now have another scale, or NULL. */
+/* Returns the name of a regression task of the old model whose labels now have another scale, or NULL. */
 static const char *rescaled_task(const struct session *session)
 {
     const struct settings *s = session->spec.settings;
@@ -348,7 +350,7 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
     TRY(train_check_table_memory(s, j->session->tables, err));
     if (start->ckpt) return session_after_model(j->session, start->ckpt, NULL, err);
     TRY(train_check_interactions(j->session->schema, err));
-    /* A preview may come before the checkpoint, as before a pretraining. */
+    /* A dry run may come before the hot start's checkpoint exists, as before a pretraining. */
     const bool lacks_source = (s->pretrain.settings || s->hot_start.from) && !start->hot.ckpt;
     return s->hot_start.given && !lacks_source ? resume_plan_hot(&origin, err) : ST_OK;
 }
@@ -356,7 +358,7 @@ static enum status start_model(struct job *j, struct run_start *start, struct er
 enum status decide_model(struct job *j, struct run_start *start, struct error *err)
 {
     enum status st = job_make_model(j, start->ckpt, err);
-    /* The run has built this model from all rows, so the split is at fault. */
+    /* The whole run has built this model from all rows, so the failure of its first training is due to the holdout. */
     if (st == ST_DATA && start->run)
         decisions_put(j->settings, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "%s", err->text);
     TRY(st);

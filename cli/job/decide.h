@@ -20,28 +20,28 @@
 struct run_start {
     /* The caller sets this group of members. */
     char *resume;               /* the checkpoint to go on from (mem_free), on all ranks after decide_origin() */
-    const struct settings *run; /* in a first training of data.holdout: the decided run */
+    const struct settings *run; /* in a first training of data.holdout: the whole run's decided settings */
     bool run_resumes;
-    bool in_place;         /* the caller has locked the run directory, so a first training there counts */
-    bool needs_all_files;  /* a new file is a mismatch, also for a stopped run */
+    bool in_place;         /* the caller has locked the run directory, so a first training in it is heeded */
+    bool needs_all_files;  /* a new data file is a mismatch, also for a stopped run */
     bool checks_hashes;    /* verify the hot start's checkpoint in advance */
     bool skips_test_files; /* test files decide nothing, and a preview may not have them yet */
-    /* At the leader: a run whose erasures a new one keeps, or NULL (worker/counters/inherit.h). */
+    /* At the leader: a run whose erased ids a new run inherits, or NULL (worker/counters/inherit.h). */
     const char *erasures_from;
     double known_until;
-    const char *published_in; /* a folder of versions whose erasures the run keeps too; NULL: that of follow.publish */
-    bool awaits_old_rows;     /* later runs will have more old rows of erased ids (struct carried) */
-    bool is_pretraining;      /* no list of old rows has a pretraining's rows */
-    /* Options of `mtps retrain` for the counted files (worker/counters/counted_files.h). `keeps_settings` is set at
-     * the leader. */
+    const char *published_in; /* a folder of versions whose erased ids the run inherits too; NULL: follow.publish */
+    bool awaits_old_rows;     /* later runs will have more rows of erased ids from before the erasure */
+    bool is_pretraining;      /* a pretraining, whose rows are in no list of erased ids' rows */
+    /* Options of `mtps retrain` for the list of files that the counters have read (worker/counters/counted_files.h).
+     * `keeps_settings` is set at the leader. */
     bool lists_counted_files, keeps_settings;
     struct stale_check stale; /* the check for changed inputs, if the run has finished */
 
     struct hot_start hot;
     struct ckpt *ckpt; /* the opened checkpoint at `resume`; on workers */
     /* Only the leader has the remaining members. */
-    struct resume_facts then; /* the facts of the checkpoint at `resume` */
-    bool asks_for_auto;       /* the settings ask for auto in place of the checkpoint's batch */
+    struct resume_facts then; /* what the checkpoint at `resume` says of its run */
+    bool asks_for_auto;       /* the settings ask for `auto` in place of the checkpoint's batch size */
     struct counted_files counted;
 };
 void decide_close(struct run_start *start);
@@ -60,7 +60,8 @@ static inline struct job decide_alone(struct settings *s, size_t workers)
     return (struct job){.settings = s, .leader = true, .planned_workers = workers, .crew = {.n_workers = 1}};
 }
 
-/* Gives the share of a decided job's training rows that the source of its hot start has learnt. The job is alone. */
+/* Gives the share of the training rows that the old model of a hot start has learnt. The job comes from
+ * decide_alone(), and has made its decisions. */
 enum status decide_learnt_share(const struct job *j, double *out, struct error *err) MUST_USE;
 
 #endif

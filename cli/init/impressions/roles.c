@@ -39,11 +39,12 @@ static void take_lists(struct log_reading *l, struct guess_impressions *m)
     if (!m->list && visitor) parts = guess_append(g, text_of(g, visitor->column), ", \"/\", ", parts);
     m->list_text = guess_print(g, "concat(%s)", parts);
     g->group = m->list ? m->list->name : m->list_text;
-    /* With --group, all rows of a user may be one list. */
+    /* The id of a shown list is no feature, unless it is the user: with --group, all rows of a user may be one list. */
     if (m->list && list != l->user.c) guess_leave_out(list->column, "the id of a list, which does not come again");
     for (size_t k = 0; k < list->keys.n && !m->list && !g->data.train.items.given; k++)
         m->may_be_torn |= list->values[k].rows == 1;
-    /* The labels cannot reveal an outcome that all rows of a list share, so its name must. */
+    /* Drops columns that tell the user's reaction to a whole shown list. Comparing them with the labels would not
+     * reveal such a leak, so their names must. */
     LOG_COLUMNS (c, l)
         if (c->column->kind < GUESS_LABEL && c->column->said != SAID_TOKEN && !log_has_role(l, c) &&
             name_tells_reaction(c->column->name) && log_decides(l, list, c))
@@ -63,8 +64,8 @@ static void take_visitors(struct log_reading *l)
         l->g->group = c->column->name;
 }
 
-/* Returns 1 if the column's ids come in runs of rows, else 0. Runs may be lists, or only show how the files are
- * sorted. */
+/* Returns 1 if the rows of each id in the column are consecutive, else 0. Such rows may be lists of shown items, or
+ * only show how the files are sorted. */
 static double as_runs(struct log_reading *l, const struct event_column *c)
 {
     return c->column->kind == GUESS_ID && c->keys.n > EVENT_TEXTS && 2 * c->keys.n < c->present &&

@@ -20,8 +20,8 @@ struct list_column {
     const char *name;
     size_t separators[LIST_SEPARATORS]; /* the cells that contain each separator */
     size_t bracketed;                   /* the number of cells in brackets */
-    /* Counts of the column's items, from its last comparison with a list. */
-    size_t items, shown, flags, marked; /* all; in the compared list; 0 or 1; like N1-0 */
+    /* Counts of the column's items, from its last comparison with a column that may hold the shown items. */
+    size_t items, shown, flags, marked; /* all; in the compared column; 0 or 1; like N1-0 */
 };
 
 struct list_sample {
@@ -148,7 +148,8 @@ static bool is_part_of(const struct list_column *c, const struct list_column *li
     return c->items < list->items && c->flags < c->items && 10 * c->shown >= 8 * c->items;
 }
 
-/* Whether the column is reason enough to read the log item by item. */
+/* Whether column c clearly holds the items chosen from those in `list`, which is reason enough to read the log as
+ * one row for each item. */
 static bool is_label_of(const struct list_sample *s, const struct list_column *c, const struct list_column *list)
 {
     if (c->items < FEWEST_ITEMS || !is_part_of(c, list)) return false;
@@ -214,8 +215,8 @@ static bool has_column(const struct list_sample *s, const char *name)
     return guess_is_dropped(s->g, name);
 }
 
-/* Returns the name for the item's column. A side table whose key the rows lack describes the items, so that key is a
- * candidate. */
+/* Returns a name for the column that gets each shown item. A side table whose key is no column of the log describes
+ * the items, so that key is a candidate. */
 static const char *name_of_item(const struct list_sample *s, const struct list_column *list)
 {
     const struct data_cfg *data = &s->g->data;
@@ -240,7 +241,7 @@ static enum status take_lists(struct list_sample *s, const struct list_column *l
     TRY(compare(s, list, err));
     SAMPLE_COLUMNS (c, s) {
         if (c == list || !strcmp(c->name, items.name)) continue;
-        /* A rare label may have no item in the first rows. */
+        /* The chosen items of a rare label may be empty in all of the first rows. */
         bool is_rare = !c->items && (is_asked(s->q, c) || name_tells_chosen(c->name));
         if (is_rare || is_part_of(c, list)) chosen[items.in.n++] = c->name;
         if (is_label_of(s, c, list)) labels.v[labels.n++] = c->name;

@@ -1,4 +1,4 @@
-/* A log with one row for each list, whose cells hold the shown items and the chosen ones. */
+/* Detects a log with one row for each list of shown items, whose cells hold the shown items and the chosen ones. */
 #ifndef MTPS_CLI_INIT_IMPRESSIONS_SHOWN_LISTS_H
 #define MTPS_CLI_INIT_IMPRESSIONS_SHOWN_LISTS_H
 
@@ -12,7 +12,7 @@ enum status shown_lists_find(struct guess *g, struct guess_request *q, struct er
 /* Drops the lists of chosen items that are no labels. It runs after guess_tasks(). */
 void shown_lists_drop_unused(struct guess *g);
 
-/* Appends the key `items` to the mapping of a source, if that has one. */
+/* Appends the key `items` to the YAML mapping of a data source, if the source has that setting. */
 void shown_lists_write(const struct items_cfg *items, struct buffer *b);
 
 #endif

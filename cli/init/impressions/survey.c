@@ -48,8 +48,8 @@ static struct surveyed_column survey_column(const struct log_reading *l, struct 
     return s;
 }
 
-/* Surveys id column i. The table is grouped by the item already, so a copy with its own marks changes nothing
- * shared. */
+/* Surveys id column i, on any thread. The table of events is already grouped by item, so a shallow copy with its own
+ * scratch array writes to nothing shared. */
 static enum status add_column(void *reading, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct log_reading *l = reading;

@@ -6,13 +6,13 @@
 
 struct surveyed_column {
     bool is_passing;      /* most of the newest rows have a value that no earlier row has */
-    bool is_of_item;      /* the item decides the column's value */
+    bool is_of_item;      /* all rows of an item have the same value in this column */
     bool is_category;     /* the column is a property that several items share */
     bool is_another_item; /* the values are items too, such as that of the open page */
 };
 
 struct log_survey {
-    double lifetime; /* of an item, as in struct guess_log */
+    double lifetime; /* an item's lifetime in seconds, as in struct guess_log */
     bool is_short_lived;
     double span;                     /* the seconds that the log covers; above 0 */
     double item_rows;                /* the rows of a typical row's item, in the whole log */
@@ -22,7 +22,8 @@ struct log_survey {
 
 /* How many rows have the value of a typical row: the geometric mean over the rows. */
 double survey_typical_rows(const struct event_column *c);
-/* Reads the training files and sets g->survey, if the times differ. The log has an item and a clock. */
+/* Reads the training files and sets g->survey, unless all rows have one time. The log must have an item and a real
+ * time. */
 enum status survey_log(struct log_reading *l, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* Reads the feed and its lists, runs the stages of the draft, and checks the result. */
+/* Reads a feed and the log of its recommended lists, runs the stages of the draft, and checks the result. */
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -48,7 +48,8 @@ static enum status read_feed(struct step *s, struct error *err)
                      file, fault);
 }
 
-/* Returns the name of a column that the server logs. It has the prefix mtps_ if the model has taken the plain name. */
+/* Returns the name of a column that `mtps serve` logs. It has the prefix mtps_ if the model already uses the plain
+ * name. */
 static const char *server_column(struct step *s, const char *name)
 {
     const char *prefixed = guess_print(s->g, "mtps_%s", name);

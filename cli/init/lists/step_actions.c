@@ -1,4 +1,4 @@
-/* Reads the events that follow a feed's lists. */
+/* Reads the log of the events with which users have reacted to a feed's recommended lists. */
 #include <string.h>
 
 #include "cli/init/columns/guess_vocabulary.h"
@@ -49,8 +49,8 @@ static bool is_request_id(const char *text)
     return strspn(text, "0123456789abcdef-") == 2 * HALF + 1 && text[HALF] == '-' && !text[2 * HALF + 1];
 }
 
-/* Gives the events' request id its name in the lists. A key needs one name on both sides of a join, and `columns`
- * can rename those of a CSV file. */
+/* Renames the event log's request id to its name in the log of recommended lists. A key needs one name on both sides
+ * of a join, and `columns` can rename those of a CSV file. */
 static enum status rename_request(struct step *s, struct error *err)
 {
     struct guess *g = s->g;
@@ -83,16 +83,16 @@ static enum status find_keys(struct step *s, struct error *err)
 
 /* ---- the time ---- */
 
-/* Whether the column has times finer than a day. A date alone cannot say whether an event came within minutes of its
- * list. */
+/* Whether the column has times finer than a day. A date alone cannot say whether an event came within minutes of a
+ * recommendation. */
 static bool is_clock(const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     return 2 * (p->times[TIME_SECONDS] + p->times[TIME_MILLIS] + p->times[TIME_TEXT]) > p->present;
 }
 
-/* Returns the time of the feed's events, or NULL if it has none, or only a number that orders them. The user's lists
- * may have a finer time than data.time, which is then that of the session. */
+/* Returns the time column of the feed's events, or NULL if it has none, or only a number that orders them. The
+ * user's histories may have a finer time than data.time, which is then that of the session. */
 static const char *time_of_feed(const struct data_cfg *data)
 {
     const char *time = data->time.text;

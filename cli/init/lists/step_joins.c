@@ -57,7 +57,8 @@ static const char *kind_is_not(struct step *s, const char *kinds)
     return guess_print(s->g, strchr(kinds, ',') ? "%s not in [%s]" : "%s != %s", s->event, kinds);
 }
 
-/* Returns the condition as a part for larger expressions, or NULL if it needs other columns. */
+/* Returns the condition in a form for use inside larger expressions, or NULL if it reads a column that is not among
+ * `columns`. */
 static const char *read_with(struct step *s, const struct text_cfg *condition, const char *const *columns, size_t n)
 {
     struct expr *e;
@@ -66,7 +67,8 @@ static const char *read_with(struct step *s, const struct text_cfg *condition, c
     return guess_contains(columns, n, condition->text) ? guess_quoted(s->g, condition->text) : condition->text;
 }
 
-/* A condition of the feed, which applies to the events or to the rows. At most one member is set. */
+/* A condition of the old feed, which applies either to the joined events or to the rows of recommended items. At
+ * most one member is set. */
 struct condition {
     const char *on_events, *on_rows;
 };
@@ -85,7 +87,8 @@ static enum status place_condition(struct step *s, const struct text_cfg *text, 
                        text->text, s->q->actions.files.v[0]);
 }
 
-/* Excludes displays from a condition such as `event != "like"`, which was written for a log without them. */
+/* Excludes the events that only report an item's display from a condition such as `event != "like"`, which was
+ * written for a log without them. */
 static enum status leave_out_displays(struct step *s, const char **where, struct error *err)
 {
     uint64_t n;
@@ -102,7 +105,8 @@ static size_t most_joins(const struct settings *feed)
     return feed->n_tasks + feed->data.n_counters + 1;
 }
 
-/* Adds a join with the events, and returns its flag. Equal conditions share a join. */
+/* Adds a join with the event log, and returns the name of the flag that tells whether it has matched. Equal
+ * conditions share a join. */
 static const char *add_join(struct step *s, struct step_join join)
 {
     for (size_t i = 0; join.where && i < s->n_joins; i++)
@@ -113,7 +117,7 @@ static const char *add_join(struct step *s, struct step_join join)
     return join.flag;
 }
 
-/* Gives the expression that says of a listed item what the condition said of an event. */
+/* Translates the old feed's condition on an event into an expression on a recommended item. */
 static enum status translate(struct step *s, const struct text_cfg *text, const char *name, const char **out,
                              struct error *err)
 {
@@ -136,7 +140,7 @@ static enum status keep_filter(struct step *s, struct error *err)
 {
     const struct data_cfg *data = &s->feed->data;
     struct condition c;
-    /* A filter that only sets the evaluation rows aside would drop the lists, which are newer. */
+    /* A filter that only sets the evaluation rows aside would drop the recommended lists, which are newer. */
     if (data->eval.files.n && guess_contains(data->train.files.v, data->train.files.n, data->eval.files.v[0]))
         return ST_OK;
     TRY(place_condition(s, &data->train.where, &c, err));

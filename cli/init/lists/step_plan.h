@@ -5,7 +5,7 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/lists/step.h"
 
-/* A join with some of the events. */
+/* A join of the recommended items with some of the events. `flag` tells whether it has matched. */
 struct step_join {
     const char *where; /* the condition that chooses the events; NULL: all */
     const char *flag;
@@ -14,22 +14,22 @@ struct step_join {
 struct step {
     const struct step_request *q;
     struct settings *feed;
-    struct guess *g;          /* the event log's guess; its arena owns all texts and arrays below */
-    struct raw_columns lists; /* the lists' columns, and those of side tables and counters */
+    struct guess *g;          /* what is known of the event log; its arena owns all texts and arrays below */
+    struct raw_columns lists; /* columns of the logged lists, side tables and counters */
     struct text_set names;    /* the names that the draft has added */
 
-    const char *request, *position, *served_at; /* the server's columns */
+    const char *request, *position, *served_at; /* names of columns that `mtps serve` logs */
     const char *row_time, *event_time;
     struct source_cfg actions; /* the event log; its `columns` may rename the request's id */
-    const char *event;         /* the column of the kind, as an expression; NULL: none */
+    const char *event;         /* the column with the kind of event, as an expression; NULL: none */
     /* Kinds of events, as constants with commas between them, or NULL. `unchosen` includes `displays`. */
     const char *displays, *unchosen;
 
-    /* The joins with the event log. The first has every event that shows interest. It comes first because a row
-     * takes the events' other columns from the first join that has them. */
+    /* The joins with the event log. The first has every event that shows interest. It comes first because a
+     * recommended item takes the events' other columns from the first join that has them. */
     struct step_join *joins;
     size_t n_joins;
-    const char *displayed;                 /* the flag of displayed items; NULL: every listed item counts as shown */
+    const char *displayed;                 /* the flag of displayed items; NULL: all recommended items count as shown */
     const char *row_filter, *event_filter; /* what data.train.where becomes, or NULL */
     const char **labels;                   /* [feed->n_tasks] */
     const char **counted;                  /* [feed->data.n_counters] each counter's `where` */
@@ -37,7 +37,7 @@ struct step {
 
 /* ---- step_actions.c ---- */
 
-/* Finds the event log's format, its keys, its time and its kinds. */
+/* Finds the event log's format, its keys, its time and its kinds of events. */
 enum status step_read_actions(struct step *s, struct error *err) MUST_USE;
 /* Counts the inspected events that have a request's id and meet a condition, which may be NULL. */
 enum status step_count_events(struct step *s, const char *where, uint64_t *n, struct error *err) MUST_USE;

@@ -1,4 +1,4 @@
-/* Writes what the step changes in a feed's configuration. */
+/* Writes what `mtps init --from-feed` changes in a feed's configuration. */
 #include <assert.h>
 #include <string.h>
 
@@ -6,7 +6,8 @@
 #include "cli/init/write/guess_text.h"
 #include "common/config/seen.h"
 
-/* The most rates by user and value. Each keeps a state for every such pair. */
+/* The most counters of a user's rate for an item's class, such as its topic. Each keeps a state for every pair of
+ * user and class. */
 enum { MOST_TASTES = 3 };
 
 /* Returns the index of the goal's task. In a feed with several tasks, the first takes all events and the second is
@@ -149,8 +150,8 @@ static const char *class_column(const struct step *s, const char *feature)
     return NULL;
 }
 
-/* Returns the features of the item's side. In a draft with vectors, the side begins with a block, whose inputs lead
- * to the sum of the embeddings. */
+/* Returns the features of the item's tower. In a draft with vectors, the tower begins with a block, whose inputs
+ * lead to the sum of the embeddings. */
 static const struct list_cfg *item_features(const struct settings *feed)
 {
     const struct list_cfg *of = &feed->retrieve->side[SIDE_ITEM].of;
@@ -176,7 +177,8 @@ static void write_tastes(struct step *s, struct list_cfg *rates, struct buffer *
 
 /* ---- the model ---- */
 
-/* Appends the features of the rates. The first rate is the goal's, and its logarithm takes its place in the list. */
+/* Appends the features of the counters of label rates. The first is the rate of the goal, whose name in `rates` is
+ * replaced by that of its logarithm. */
 static void write_features(struct step *s, struct list_cfg *rates, struct buffer *b)
 {
     static const char dense[] = ", kind: dense, transform: [standardize]}\n";

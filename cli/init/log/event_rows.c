@@ -1,5 +1,5 @@
-/* Fills a table of events from the files. Each column is a consumer (data/raw/row_block.h), so its
- * values get their codes in the order of the files on any number of threads. */
+/* Fills a table of events from the files. One consumer (data/raw/row_block.h) numbers the values of each column, so
+ * they get their codes in the order of the files on any number of threads. */
 #include <malloc.h>
 
 #include "cli/init/guess_impl.h"
@@ -18,9 +18,11 @@ static const double MOST_ROWS = 2e6, MOST_CELLS = 2e7;
 /* Looking up a batch of keys at once hides the misses of the cache. */
 enum { BATCH = 256, FIRST_TEXTS = 16 * EVENT_TEXTS };
 
-/* The streams of a block. Each has a consumer, and column i has FIRST_COLUMN + i. */
+/* The streams of a block of parsed rows (data/raw/row_block.h). Each has a consumer, and column i has FIRST_COLUMN +
+ * i. */
 enum { CHOICES, ITEMS, UNSAMPLED, FIRST_COLUMN };
-/* Whether a row is in the sample. One without a user is sampled by its number, which only the consumers know. */
+/* Whether a row is in the sample. One without a user is sampled by its row number, which is not yet known on the
+ * parsing threads. */
 enum choice { LEFT_OUT, SAMPLED, BY_NUMBER };
 
 struct reading {
@@ -180,7 +182,7 @@ static bool add_keys(struct key_set *set, const uint64_t *keys, size_t n)
     return true;
 }
 
-/* Finds frequent users by a majority vote in each slot. False when memory is short. */
+/* Finds the busiest users outside the sample, by a majority vote in each hash slot. False when memory is short. */
 static bool count_unsampled(struct event_table *t, const struct buffer *users)
 {
     if (!t->unsampled) t->unsampled = mem_zeroed(UNSAMPLED_USERS, sizeof *t->unsampled);
@@ -245,7 +247,8 @@ static enum status read_rows(struct reading r, struct row_sample sample, struct 
     values_screen_init(&r.screen, &data.values, &data.train.missing);
     event_table_empty(t);
     TRY(times_sample(t->g, &data, &sample, NULL, err));
-    /* The table is the peak of memory, and its large arrays cannot reuse the freed blocks. */
+    /* Returns freed memory to the system: the table of events is the peak of memory, and its large arrays cannot
+     * reuse the freed blocks. */
     malloc_trim(0);
 
     size_t n = t->n_rows + 2;
@@ -296,7 +299,7 @@ enum status event_table_read_users(struct event_table *t, const struct event_col
 
 /* ---- skipping rows in memory ---- */
 
-/* Sets the marks of the rows that have one of these keys. */
+/* Sets t->marks for the rows whose value in column c has one of these keys. */
 static void mark_rows(struct event_table *t, const struct event_column *c, const struct key_set *keys)
 {
     uint32_t *is_among = t->marks + t->n_rows;
@@ -306,7 +309,8 @@ static void mark_rows(struct event_table *t, const struct event_column *c, const
         if (c->codes[row] != NO_VALUE) t->marks[row] |= is_among[c->codes[row]];
 }
 
-/* Whether the column knows the spellings and texts that a reading of the unmarked rows would keep. */
+/* Whether the column has kept all texts of values that reading the files again, without the rows in t->marks, would
+ * keep. */
 static bool knows_texts(const struct event_table *t, const struct event_column *c)
 {
     bool is_met[FIRST_TEXTS] = {false};
@@ -322,7 +326,7 @@ static bool knows_texts(const struct event_table *t, const struct event_column *
     return true;
 }
 
-/* Removes the marked rows, and numbers the other rows' values again. Returns how many values remain.
+/* Removes the rows in t->marks from the column, and numbers the remaining values again. Returns how many remain.
  * old_code[k] becomes the former code of value k. */
 static uint32_t renumber(const struct event_table *t, struct event_column *c, uint32_t *new_code, uint32_t *old_code)
 {

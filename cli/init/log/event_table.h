@@ -16,20 +16,20 @@ struct event_value {
     double number; /* the value, in seconds since 1970 if it is a time; NaN for a text */
     size_t rows;
     const char *text; /* the value's text, which the guess owns; NULL if it is not kept */
-    bool is_against;  /* the value shows that an event is not positive */
+    bool is_against;  /* the value marks an event as a dislike or a failure */
 };
 
 struct event_column {
     struct guess_column *column;
     bool is_clock;                 /* the values can be read as real times, though they may be ids */
-    bool is_idle;                  /* later readings leave the column without codes and values */
-    bool is_position, is_numbered; /* it numbers the rows of another column; another numbers its rows */
+    bool is_idle;                  /* later passes over the files do not load this column */
+    bool is_position, is_numbered; /* it is a position within another column's groups; it has such a position column */
     uint32_t *codes;               /* [n_rows] index in `values`, or NO_VALUE */
     struct event_value *values;    /* [keys.n] */
     struct key_set keys;           /* hashes of the values */
     size_t present;                /* rows with a value */
-    /* For event_table_skip(): the texts of many first values, and whether some cell is spelt
-     * otherwise than its id. */
+    /* For event_table_skip(): the texts of the column's first values, and whether some id is written in another form
+     * than its normalized one. */
     const char **first_texts;
     bool has_spellings;
     size_t codes_capacity, values_capacity;
@@ -45,10 +45,10 @@ struct event_groups {
 
 enum { UNSAMPLED_USERS = 1024, LONGEST_USER = 128 };
 
-/* The user who leads a majority vote among the rows whose users hash to one place. */
+/* A busy user outside the sample: the one who leads a majority vote among the rows whose users hash to one slot. */
 struct unsampled_user {
     uint64_t key, lead;
-    uint64_t rows; /* the user's rows since taking the lead */
+    uint64_t rows; /* the user's rows since taking the lead in the vote */
     char text[LONGEST_USER];
 };
 
@@ -59,7 +59,7 @@ struct event_table {
     uint32_t *order; /* [n_rows] the rows as in the files, or as event_table_sort() left them */
     uint32_t *marks; /* [2 * n_rows] scratch for any function */
     struct event_groups groups;
-    /* event_table_read_users() passes over the rows with these keys. */
+    /* event_table_read_users() skips the rows of the users and items with these keys. */
     struct key_set skipped_users, skipped_items;
     /* After event_table_read_users(), the number and the items of all rows of the files that it has not skipped. */
     uint64_t all_rows;
@@ -73,26 +73,26 @@ void event_table_add(struct event_table *t, struct guess_column *c);
 /* Returns the table's column for `c`, or NULL if it has none. */
 struct event_column *event_table_find(struct event_table *t, const struct guess_column *c);
 
-/* The key of a value in `keys` and `items`. */
+/* Returns the hash under which a value is kept in event_column.keys and event_table.items. */
 uint64_t event_table_key(const struct event_table *t, struct text text);
 
-/* Reads about so many first rows, spread over the files. */
+/* Reads about `rows` rows from the beginnings of the files. */
 enum status event_table_read_head(struct event_table *t, uint64_t rows, struct error *err) MUST_USE;
 /* Replaces the rows by those of all files. If they are too many, it keeps all rows of a random
  * sample of the users. */
 enum status event_table_read_users(struct event_table *t, const struct event_column *user,
                                    const struct event_column *item, struct error *err) MUST_USE;
-/* Has the effect of repeating event_table_read_users() after keys were added to the skipped ones. It reads the files
- * only if the table lacks something. It may follow a reading only once. */
+/* Drops the rows of users and items that were added to t->skipped_users and t->skipped_items, as repeating
+ * event_table_read_users() would. It reads the files only if the table lacks something. Call it at most once after
+ * each reading. */
 enum status event_table_skip(struct event_table *t, const struct event_column *user, const struct event_column *item,
                              struct error *err) MUST_USE;
 /* Frees the rows and keeps the columns. */
 void event_table_empty(struct event_table *t);
 void event_table_close(struct event_table *t);
 
-/* Gives the rows of each code k the value of into[k], which is NO_VALUE or a code that maps to
- * itself. The remaining values get new codes in their old order. `into` may be the first half of
- * the marks. */
+/* Merges values of a column: the rows of each code k get the value into[k], which is NO_VALUE or a code that maps to
+ * itself. The remaining values get new codes in their old order. `into` may be the first half of t->marks. */
 enum status event_table_merge(struct event_table *t, struct event_column *c, const uint32_t *into,
                               struct error *err) MUST_USE;
 

@@ -10,10 +10,11 @@
 
 /* A behaviour with fewer rows is too rare to be learnt or to show a habit. */
 enum { ENOUGH_ROWS = 20, ENOUGH_SHARE = 2000 };
-/* The share of repeats from which lists that leave out an item would miss too many events. */
+/* If at least this share of a behaviour's events repeats an item, a feed that left out seen items would miss too
+ * many. */
 static const double OFTEN = 0.1;
-/* The share of steps to another behaviour, as from the cart to the purchase, from which lists must keep an item. It
- * exceeds OFTEN, because all the items that never take that step would crowd the lists. */
+/* If at least this share of a behaviour follows another on the same item, as a purchase follows the cart, a feed
+ * must keep offering the item. It exceeds OFTEN, because all the items that never get that far would crowd the feed. */
 static const double OFTEN_NEXT = 0.25;
 
 /* ---- what follows what, for one user and one item ---- */
@@ -27,7 +28,7 @@ struct sequels {
     size_t all_rows, repeats;
 };
 
-/* What the current user has done with an item. Events with one time are not each other's sequels. */
+/* What the current user has done with an item. Events with the same time do not count as following each other. */
 struct item_past {
     size_t user;              /* the user's code plus 1 */
     double time;              /* the time of the item's latest event */
@@ -51,7 +52,8 @@ static void add_event(struct sequels *s, struct item_past *past, uint32_t kind, 
     past->time = time;
 }
 
-/* Prefetches the codes of a later row, and the values of a nearer one, since a user's rows lie far apart. */
+/* Prefetches the codes of a row far ahead in the loop, and the values of a nearer one, since a user's rows lie far
+ * apart. */
 ALWAYS_INLINE void prefetch_rows(const struct log_reading *l, const struct event_groups *users, size_t i,
                                  const struct item_past *pasts)
 {
@@ -107,7 +109,7 @@ static bool has_enough_rows(const struct sequels *s, size_t k)
 
 /* ---- the column ---- */
 
-/* The code of a kind in any spelling, or NO_VALUE. */
+/* Returns the code of a kind of event in any spelling, or NO_VALUE. */
 static uint32_t find_value(const struct event_column *c, const char *text)
 {
     for (uint32_t k = 0; k < c->keys.n; k++)
@@ -194,7 +196,7 @@ static bool comes_before(const struct ranked_kinds *kinds, size_t a, size_t b)
     enum interest x = kinds->interest[a], y = kinds->interest[b];
     if (is_positive(x) != is_positive(y)) return is_positive(x);
     if (x != y) return x < y;
-    /* Of two kinds with the same interest, the commoner one has more to learn from. */
+    /* Of two kinds of events that show the same interest, the commoner one has more to learn from. */
     if (x != INTEREST_UNKNOWN) return s->rows[a] < s->rows[b];
     if (count_followed(s, a) != count_followed(s, b)) return count_followed(s, a) < count_followed(s, b);
     return s->rows[a] > s->rows[b];
@@ -212,7 +214,8 @@ static void rank_kinds(const struct event_column *event, uint32_t goal, struct r
     }
 }
 
-/* The place of the most important kind with enough rows, or else of the most important one. */
+/* Returns the index in `kinds` of the most important kind of event with enough rows, or else of the most important
+ * one. */
 static size_t best_learnable_kind(const struct ranked_kinds *kinds)
 {
     for (size_t i = kinds->n_positive; i-- > 0;)
@@ -264,7 +267,8 @@ static const char *name_of_task(struct guess *g, const struct guess_retrieval *r
     return name;
 }
 
-/* Whether users often return to an item after the behaviour at this place, for as much or more. */
+/* Whether users often return to an item after the behaviour with index `place`, for the same behaviour or a more
+ * important one. */
 static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
 {
     const struct sequels *s = kinds->s;
@@ -278,8 +282,8 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     return false;
 }
 
-/* Whether the behaviour at this place makes its item seen. Where users come back after every positive event, an
- * impression or a failed payment must not hide an item either. A dislike still does. */
+/* Whether the behaviour with index `place` makes its item a seen item, which feeds leave out. Where users come back
+ * after every positive event, an impression or a failed payment must not hide an item either. A dislike still does. */
 static bool makes_seen(const struct ranked_kinds *kinds, size_t place)
 {
     if (is_come_back_to(kinds, place)) return false;

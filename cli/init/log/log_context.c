@@ -1,4 +1,5 @@
-/* Decides what the columns without a role are good for: as context, for the item, or for nothing. */
+/* Decides what the columns other than the user, item, session, time and event are good for: as context, to describe
+ * the item, or for nothing. */
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -31,7 +32,7 @@ static bool counts_rows_of(const struct log_reading *l, const struct event_colum
     return 4 * equal > 3 * rows;
 }
 
-/* Whether a flag of the visit says if the visit has an event of the goal. */
+/* Whether the column is a flag that tells whether the visit has an event of the goal, such as a purchase. */
 static bool tells_goal(struct log_reading *l, const struct guess_retrieval *r, const struct event_column *c)
 {
     if (!r->goal || c->keys.n != 2) return false;
@@ -71,7 +72,7 @@ static const char *add_to(struct guess_columns *list, struct guess_column *c, co
     return why;
 }
 
-/* Adds the column to the list of its use, if it has one. Returns why it is no feature. */
+/* Adds the column to r's columns of context or of the item, if it is one of those. Returns why it is no feature. */
 static const char *sort_column(struct log_reading *l, struct guess_retrieval *r, struct guess_column *column)
 {
     const struct event_column *c = event_table_find(&l->table, column);
@@ -95,7 +96,8 @@ static const char *sort_column(struct log_reading *l, struct guess_retrieval *r,
 
 /* ---- side tables ---- */
 
-/* Why the column is no feature, or NULL. The sides add up embeddings, so they take only ids. */
+/* Returns why a column of a side table is no feature, or NULL. The two towers add up embeddings, so they take only
+ * ids. */
 static const char *sort_joined(struct guess_retrieval *r, struct guess_column *c)
 {
     if (c->join != r->items) return "its side table is not that of the items";

@@ -138,7 +138,8 @@ static void take_column(struct log_reading *l, struct event_column *c, const cha
     size_t rows = 0;
     for (size_t k = 0; k < c->keys.n; k++)
         if (c->values[k].is_against) rows += c->values[k].rows;
-    /* A log of nothing but failures is about them, or has its signs the other way round. */
+    /* Ignores a column that marks no row or nearly all: such a log is about failures, or has its signs the other way
+     * round. */
     if (!rows || 10 * rows > 9 * l->table.n_rows) return;
     l->verdicts[l->n_verdicts++] = c;
     r->label = guess_both(l->g, r->label, test);

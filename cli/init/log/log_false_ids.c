@@ -11,7 +11,7 @@
 
 enum {
     FEWEST_IDS = 30, /* fewer ids do not show how many rows are usual */
-    MOST_FALSE = 50, /* the most false ids that a draft lists for a column */
+    MOST_FALSE = 50, /* the most ids of guests, bots and the like that a draft lists for a column */
     OUTSIZED = 4,    /* a suspect id has so many times the rows of others */
     MANY_ROWS = 100
 };
@@ -24,7 +24,7 @@ struct busy_id {
     uint32_t code; /* the id's code in its column; NO_VALUE for a user outside the sample */
 };
 
-/* What is usual in a column. All are numbers of rows. */
+/* The usual numbers of rows for an id of the user's or the item's column. */
 struct census {
     struct log_reading *l;
     const struct event_column *c;
@@ -49,7 +49,8 @@ static struct census take_census(struct log_reading *l, const struct event_colum
     return s;
 }
 
-/* Returns id k with its rows. The ids of the table come first, and then the users outside the sample. */
+/* Returns id k with its number of rows. The ids of the sampled rows come first, and then the busy users outside the
+ * sample. */
 static struct busy_id id_at(const struct census *s, uint32_t k)
 {
     const struct event_column *c = s->c;
@@ -86,7 +87,7 @@ static bool is_placeholder(const struct census *s, const struct busy_id *id)
     if (look == ID_PLAIN || s->c->keys.n < FEWEST_IDS) return false;
     if (look == ID_SUSPECT_WORD) return stands_out(s, id, 2);
     if (!is_in_numbering(s->c, id->text)) return id->rows >= 0.005 * s->rows;
-    /* Items are often numbered by their popularity. */
+    /* An item must stand out twice as much as a user, since items are often numbered by their popularity. */
     return id->rows >= (s->of_users ? OUTSIZED : 2 * OUTSIZED) * s->most_plain;
 }
 
@@ -160,8 +161,9 @@ static void warn_of(const struct census *s, const struct busy_id *id, const char
              s->of_users ? "user" : "item", id->text, s->c->column->name, fmin(99, 100 * id->rows / s->rows), advice);
 }
 
-/* Adds the column's test to r->usable, and the keys that must not be measured to `skipped`. A ranker must
- * serve guests too, and its users see many rows a day, so it keeps all rows. */
+/* Finds the ids that stand for no one user or item. Adds a filter against them to r->usable, and their keys to
+ * `skipped`, so that they are not measured. A ranking model must serve guests too, and its users see many rows a
+ * day, so it keeps all rows. */
 static enum status judge_ids(struct census s, struct guess_retrieval *r, struct key_set *skipped, struct error *err)
 {
     struct guess *g = s.l->g;

@@ -26,8 +26,8 @@ static size_t rows_for_figures(const struct log_reading *l, const struct guess_r
     return (size_t)((double)l->n_times * fmin(0.1, plenty / r->log.rows));
 }
 
-/* Returns `most` test rows, or fewer if the items that the model knows would die during them. The middle of these
- * rows is looked at, because a few events may come very late. */
+/* Returns `most` test rows, or fewer if the items that the model knows would expire during them. It judges by the
+ * time of the middle test row, because a few events may come very late. */
 static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double lifetime)
 {
     enum { ENOUGH_ROWS = 500 };
@@ -37,7 +37,8 @@ static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double 
     return held;
 }
 
-/* The number of rows before the change of time that is nearest to the wanted one, or 0. */
+/* Returns how many rows stay in training if about `held` of the newest are held out, with the cut between two
+ * different times. 0 if no such cut is near. */
 static size_t find_cut(const struct log_reading *l, size_t held)
 {
     size_t n = l->n_times, early = n - held, late = early;
@@ -50,8 +51,7 @@ static size_t find_cut(const struct log_reading *l, size_t held)
     return may_be_early ? early : may_be_late ? late : 0;
 }
 
-/* Holds out the newest rows. Returns the number of times that stay in training, or 0 if no time divides the rows
- * well. */
+/* Holds out the newest rows. Returns how many of l->times stay in training, or 0 if no time divides the rows well. */
 static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;
@@ -82,7 +82,7 @@ static void hold_out_tenth(struct guess *g, const char *of, const char *note)
     hold_out(g, guess_print(g, "hash(%s) %% 10 != 0", of), guess_print(g, "hash(%s) %% 10 == 0", of), note);
 }
 
-/* Chooses the rows to hold out, and returns the number of times that stay in training. */
+/* Chooses the rows to hold out, and returns how many of l->times stay in training. */
 static size_t choose_rows(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;
@@ -91,7 +91,7 @@ static size_t choose_rows(struct log_reading *l, const struct guess_retrieval *r
         size_t kept = hold_out_newest(l, r);
         if (kept) return kept;
     }
-    /* Single rows of an ordered log would be in the histories of later training rows. */
+    /* Holds out whole users. In an ordered log, single test rows would be in the histories of later training rows. */
     if (r->order && has_many_users)
         hold_out_tenth(g, id_text(l, l->user.c),
                        "all rows of 10% of the users, each predicted from the user's earlier rows");

@@ -100,7 +100,7 @@ static bool is_better_id(const struct event_column *a, const struct event_column
     return a_bytes != b_bytes ? a_bytes < b_bytes : a < b;
 }
 
-/* Whether another column decides this one, as the item decides its category. */
+/* Whether the values of another column determine this one, as the item determines its category. */
 static bool is_described(struct log_reading *l, const struct event_column *c)
 {
     LOG_COLUMNS (other, l) {
@@ -122,7 +122,7 @@ static struct free_ids find_free_ids(struct log_reading *l)
 {
     struct free_ids ids = {0};
     LOG_COLUMNS (c, l) {
-        /* Beside labels, numbers with a long tail are rather durations than ids. */
+        /* In a log with labels, numbers with a long tail are more likely durations than ids. */
         if (!is_candidate(l, c) || c->column->log || is_described(l, c)) continue;
         if (l->user.c && decides(l, c, l->user.c)) continue; /* The column is a session of the user. */
         size_t i = ids.n++;
@@ -132,7 +132,7 @@ static struct free_ids find_free_ids(struct log_reading *l)
     return ids;
 }
 
-/* Whether the first n are far more varied than the others. */
+/* Whether the first n candidate id columns have far more varied values than the remaining ones. */
 static bool stand_out(const struct free_ids *ids, size_t n)
 {
     return ids->n == n || (ids->n > n && pattern_variety(ids->v[n - 1]) > 4 * pattern_variety(ids->v[n]));
@@ -152,13 +152,13 @@ bool log_has_visits(struct log_reading *l, const struct event_column *a, const s
     /* An item with many rows in a short life looks like a long visit. */
     if (a->present > LONG_VISIT * a->keys.n && evenness(a) < 1.15 * evenness(b)) return false;
     double lead = pattern_burstiness(&l->table, a, l->time.c) - pattern_burstiness(&l->table, b, l->time.c);
-    /* Chance alone gives a lead of about the root of 1 / rows. */
+    /* By chance alone, the two columns' burstiness differs by about 1 / sqrt(rows). */
     return lead > 0.1 + 3 / sqrt((double)l->table.n_rows);
 }
 
 enum user_sign { USER_NONE, USER_FIRST, USER_EVEN, USER_SORTED, USER_VISITS, USER_STEPS };
 
-/* The strongest sign that a rather than b is the user. */
+/* Returns the strongest evidence that column a, rather than b, is the user. */
 static enum user_sign sign_of_user(struct log_reading *l, const struct event_column *a, const struct event_column *b)
 {
     if (a->is_numbered && !b->is_numbered) return USER_STEPS;
@@ -166,7 +166,7 @@ static enum user_sign sign_of_user(struct log_reading *l, const struct event_col
      * rows. */
     if (evenness(b) > 1.4 * evenness(a) && pattern_is_contiguous(&l->table, b)) return USER_NONE;
     if (log_has_visits(l, a, b)) return USER_VISITS;
-    /* The other signs are weak, and a wide table without times is rarely a log of events. */
+    /* The remaining evidence for the user is weak, and a wide table without times is rarely a log of events. */
     if ((!l->time.c && l->g->n_own > 5) || evenness(b) > 1.4 * evenness(a)) return USER_NONE;
     if (pattern_is_contiguous(&l->table, a) && !pattern_is_contiguous(&l->table, b)) return USER_SORTED;
     if (evenness(a) > 1.4 * evenness(b)) return USER_EVEN;
@@ -196,8 +196,8 @@ static bool is_session_of(struct log_reading *l, const struct event_column *sess
     return log_numbers_sessions(l, user, session);
 }
 
-/* Whether the column is a time near that of its rows, such as the start of a session, which belongs to the session
- * as its user does. */
+/* Whether the column is a time within a day of its rows' time, such as the start of a session. Like the user, such a
+ * column is constant in a session, but it is no user. */
 static bool runs_with_clock(const struct log_reading *l, const struct event_column *c)
 {
     size_t near = 0;
@@ -207,8 +207,8 @@ static bool runs_with_clock(const struct log_reading *l, const struct event_colu
     return 2 * near > l->table.n_rows;
 }
 
-/* Whether the column describes a request and not its user. What a search asks for also comes again, but it is an
- * amount, or it limits the items. Small numbers do not show whether they are days or people. */
+/* Whether the column describes a request and not its user. Search terms also recur, but they are quantities, or
+ * narrow down the items. Small numbers do not show whether they are days or people. */
 static bool is_of_request(struct log_reading *l, const struct event_column *c)
 {
     const struct guess_profile *p = c->column->profile;
@@ -218,8 +218,8 @@ static bool is_of_request(struct log_reading *l, const struct event_column *c)
            pattern_is_brief(&l->table, c, l->time.c);
 }
 
-/* Rates the column as the user of the lists or sessions. A region also belongs to them, but has far fewer values
- * than there are users. */
+/* Rates the column as the user, given the shown lists or sessions. A region is also constant in each of them, but
+ * has far fewer values than there are users. */
 static double as_user_of_visits(struct log_reading *l, const struct event_column *c)
 {
     const struct event_column *visit = l->list.c ? l->list.c : l->session.c;
@@ -266,7 +266,7 @@ void log_find_other_ids(struct log_reading *l)
     if (l->user.c && l->item.c && !l->user_is_session) log_choose(l, &l->session, as_session_of_user, DIVIDES_USERS);
     bool is_mostly_known = l->user.c && 2 * l->user.c->present >= l->table.n_rows;
     if (is_mostly_known || l->q->user || l->has_labels || !l->session.c) return;
-    /* Without a user, the session takes that role, because a feed needs someone to have a history. */
+    /* Without a user column, the session serves as the user, because a feed needs someone to have a history. */
     l->user = l->session;
     l->session.c = NULL;
     l->user_is_session = true;

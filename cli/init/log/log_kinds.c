@@ -44,8 +44,8 @@ bool log_has_words_of_kinds(const struct event_column *c)
 
 struct merging {
     const struct event_column *c;
-    uint32_t into[EVENT_TEXTS]; /* the code that stands for each code's kind */
-    size_t rows[EVENT_TEXTS];   /* the rows of each kind; 0 for a code that stands for none */
+    uint32_t into[EVENT_TEXTS]; /* for each value's code, the code of the kind that it is merged into */
+    size_t rows[EVENT_TEXTS];   /* the rows of each kind of event; 0 for a code that was merged away */
     size_t n_kinds;
 };
 
@@ -61,7 +61,7 @@ static void join(struct merging *m, uint32_t a, uint32_t b)
     m->n_kinds--;
 }
 
-/* Joins the two kinds with the fewest rows that show the same interest. The goal stays apart. */
+/* Merges the two rarest kinds of events that show the same level of interest. The goal is never merged. */
 static void join_rarest(struct merging *m, const char *goal)
 {
     _Static_assert(INTEREST_PURCHASE + 2 <= GUESS_BEHAVIOURS, "two kinds must be alike");

@@ -1,5 +1,5 @@
-/* Finds the rows that were shown together. They tell the other roles apart, because they share the
- * user and the time, and differ in the item and the position. */
+/* Finds the lists of rows that were shown together. They help to identify other columns, because their rows share
+ * the user and the time, and differ in the item and the position. */
 #include <assert.h>
 #include <strings.h>
 
@@ -29,20 +29,21 @@ static enum position_sign sign_of_position(struct log_reading *l, const struct e
     if (c->column->said == SAID_TOKEN || c->column->read || !guess_is_number(p)) return POSITION_NONE;
     if (p->whole < p->numbers || p->usual_low > 1 || p->usual_high > LONGEST_MEAN) return POSITION_NONE;
     bool is_other = guess_hints(name) & (HINT_ID | HINT_NUMBER);
-    /* A sample of the rows has no whole lists. A rank of the item or the user is a feature. */
+    /* Without whole lists, as in a sample of the rows, the name decides. A rank that belongs to the item or the user
+     * is a feature, and no position. */
     if (!list) return name_tells_place(name) && !is_other && !log_is_attribute(l, c) ? POSITION_LIKELY : POSITION_NONE;
     struct numbering n = pattern_numbering(&l->table, list, NULL, c);
     if (n.distinct <= 0.95) return POSITION_NONE;
     if (name_tells_place(name) || name_says(name, ROLE_POSITION)) return POSITION_NAMED;
     if (n.consecutive > 0.9 && n.rising > 0.99) return POSITION_COUNTS;
-    /* Nearly every list has a first place, but so has a rank by price. */
+    /* Nearly every list has a first position, but it also has a first rank by price, so this evidence is weak. */
     bool has_first = n.distinct > 0.995 && 10 * pattern_commonest(c) > 9 * list->keys.n;
     return has_first && !is_other && c->keys.n > 2 ? POSITION_LIKELY : POSITION_NONE;
 }
 
 static double as_position(struct log_reading *l, const struct event_column *c)
 {
-    /* A grid has several items in one position. */
+    /* Also rates the column without the lists, because a grid has several items in one position. */
     return fmax(sign_of_position(l, l->list.c, c), log_decides(l, l->list.c, c) ? 0 : sign_of_position(l, NULL, c));
 }
 
@@ -74,7 +75,7 @@ static double as_list(struct log_reading *l, const struct event_column *c)
     if (column->time != TIME_NONE || column->said == SAID_TOKEN) return 0;
     if (has_fine_clock(l)) return log_decides(l, c, l->time.c);
     if (l->g->data.train.items.given && is_contiguous) return 1;
-    /* The steps of a session are numbered too, but were not shown together. */
+    /* The steps of a session are numbered like positions, but were not shown together. */
     return !name_says(column->name, ROLE_SESSION) && has_positions(l, c);
 }
 
@@ -124,7 +125,7 @@ static double as_item(struct log_reading *l, const struct event_column *c)
     enum name_match match = name_says(c->column->name, ROLE_ITEM);
     if (distinct <= (match ? 0.7 : 0.97)) return 0;
     if (match || guess_hints(c->column->name) & HINT_KEY) return 3 + match;
-    /* Unlike a price, an item brings its properties into each list. */
+    /* An item determines other columns that vary within a list, namely its properties. A price does not. */
     LOG_COLUMNS (other, l)
         if (other != c && log_decides(l, c, other) && !log_decides(l, l->list.c, other)) return 2;
     return distinct > 0.995 && 2 * c->keys.n < c->present;
@@ -138,7 +139,7 @@ enum status log_find_lists(struct log_reading *l, struct error *err)
                          "--group: no two inspected rows share a value of '%s'; "
                          "name the column with the id of a list",
                          l->q->group);
-    /* What is called a session may be a single list. */
+    /* A column that is called a session may be the id of a single list of shown items. */
     struct event_column *session = l->session.c;
     l->session.c = NULL;
     log_choose(l, &l->list, as_list, "its rows belong to one request");

@@ -31,8 +31,8 @@ struct item_ages {
     const struct log_reading *l;
     const struct event_groups *items;
     double *seconds;
-    /* The age in rows, divided by the age that the item would have if its rows were spread over the
-     * whole log. Unlike seconds, this does not take rare items for young ones. */
+    /* Each age, measured in rows of the log, and divided by the age that the item would have if its rows were spread
+     * over the whole log. Unlike seconds, this does not take rare items for young ones. */
     double *relative;
     _Atomic size_t n; /* only medians are taken, so threads may append in any order */
 };
@@ -80,8 +80,8 @@ static enum status measure_lifetime(struct log_reading *l, struct guess_log *log
     return st;
 }
 
-/* How many of a user's n rows are not among the newest. Without a time that cuts the whole log
- * (NaN), the newest are the user's own last tenth. Rows of one time stay together. */
+/* Returns how many of a user's n rows lie before the time `cut`. If that is NaN, the cut comes before the user's own
+ * last tenth. Rows of one time stay together. */
 static size_t count_earlier(const struct log_reading *l, const uint32_t *rows, size_t n, double cut)
 {
     size_t own = n * 9 / 10;
@@ -96,8 +96,8 @@ bool log_is_positive(const struct log_reading *l, size_t row)
     return !log_has_failed(l, row) && !(l->event.c && event_is_against(l->event.c, row));
 }
 
-/* The share of the distinct items in a user's newest positive rows that earlier rows have too. It is
- * NaN if either part is empty. The table's marks must not hold `mark` yet. */
+/* Returns the share of the distinct items in a user's positive rows after `cut` that the user also has before it, or
+ * NaN if either period is empty. `mark` must be a value that l->table.marks does not hold yet. */
 static double share_had_before(struct log_reading *l, const uint32_t *rows, size_t n, double cut, uint32_t mark)
 {
     uint32_t *had = l->table.marks, *counted = had + l->table.n_rows;
@@ -116,7 +116,8 @@ static double share_had_before(struct log_reading *l, const uint32_t *rows, size
     return earlier && items ? (double)again / (double)items : (double)NAN;
 }
 
-/* Returns the mean of share_had_before() over the users, or NaN if none has rows on both sides of the cut. */
+/* Returns the mean of share_had_before() over the users, or NaN if none has rows both before and after the time
+ * `cut`. */
 static double mean_had_before(struct log_reading *l, double cut)
 {
     const struct event_groups *users = event_table_group(&l->table, l->user.c);
@@ -132,8 +133,8 @@ static double mean_had_before(struct log_reading *l, double cut)
     return n > 0 ? sum / n : (double)NAN;
 }
 
-/* Measures the share of items that users return to. Hardly any session has rows on both sides of one moment, so each
- * is cut by itself. */
+/* Measures the share of items that users return to. If the users are sessions, hardly any has rows both before and
+ * after one moment, so each is divided by itself. */
 static double measure_returns(struct log_reading *l, const struct guess_retrieval *r)
 {
     double share = (double)NAN;

@@ -14,8 +14,8 @@ static bool is_in_most_rows(const struct log_reading *l, const struct event_colu
     return 10 * c->present >= 9 * l->table.n_rows;
 }
 
-/* Whether enough rows have this time. One with many gaps may be that of a payment or a delivery, unless its name is
- * plain. */
+/* Whether enough rows have a value in this time column. One with many gaps may be the time of a payment or a
+ * delivery, unless it has a plain name. */
 static bool has_enough_times(const struct log_reading *l, const struct event_column *c)
 {
     return is_in_most_rows(l, c) ||
@@ -51,7 +51,8 @@ static bool is_fixed_by(struct log_reading *l, const struct log_role *owner, con
 }
 
 /* Whether the time is that of the row's event, unlike the day on which a user joined or an item appeared. Visitors
- * who get only one list also have one time, which its name or the order of the files then shows. */
+ * who are shown only one list also have a single time each, so the column's name or the order of the files must then
+ * decide. */
 static bool is_of_event(struct log_reading *l, const struct event_column *c)
 {
     if (l->has_labels && name_tells_origin(c->column->name) &&
@@ -108,8 +109,8 @@ void log_find_positions(struct log_reading *l)
 {
     LOG_COLUMNS (c, l) {
         if (!may_count(l, c)) continue;
-        /* Estimates the number of owners by the rows of the commonest position: each owner has it at most once, and
-         * few lack it. */
+        /* Estimates the number of groups, such as users, within which the column may be a position. Each group has
+         * the commonest position at most once, and few lack it. */
         double owners = (double)pattern_commonest(c);
         LOG_COLUMNS (owner, l) {
             bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
@@ -157,7 +158,7 @@ static bool numbers_periods(struct log_reading *l, const struct event_column *c,
     return (rises || c->column->profile->high > WEEKS_OF_YEAR) && is_of_event(l, c);
 }
 
-/* The strongest sign that the column orders a user's events. */
+/* Returns the strongest evidence that the column orders a user's events. */
 static double sign_of_order(struct log_reading *l, const struct event_column *c)
 {
     const char *name = c->column->name;
@@ -165,7 +166,7 @@ static double sign_of_order(struct log_reading *l, const struct event_column *c)
     bool is_of_session = l->session.c && pattern_dependence(&l->table, l->session.c, c) > 0.99;
     struct numbering steps = pattern_numbering(&l->table, l->user.c, is_of_session ? l->session.c : NULL, c);
     bool rises = steps.rising >= 0.98, counts = may_count(l, c) && steps.consecutive >= 0.8;
-    /* A `time` may be a duration, and a `day` that of the week, unless they grow. */
+    /* A column `time` may be a duration, and `day` the day of the week, unless they grow through the log. */
     bool says_moment = guess_hints(name) & HINT_TIME && strcasecmp(name, "time") != 0;
     if (name_says(name, ROLE_TIME) && (rises || says_moment) && is_of_event(l, c)) return ORDER_NAMED_TIME;
     if (name_says(name, ROLE_POSITION) && counts) return ORDER_NAMED_COUNT;
@@ -222,7 +223,7 @@ static const char *find_file_order(struct log_reading *l, bool user_is_session)
     return NULL;
 }
 
-/* Whether most users begin at the lowest number, or at the one after it. */
+/* Whether the column that orders the events begins anew for most users, at its lowest number or the one after it. */
 static bool starts_again(struct log_reading *l)
 {
     const struct event_groups *users = event_table_group(&l->table, l->user.c);
@@ -232,13 +233,14 @@ static bool starts_again(struct log_reading *l)
     return 2 * n > users->n;
 }
 
-/* Whether the order is a clock that all users share. Regular users all appear in the first days or weeks, so those
- * can look like positions. */
+/* Whether the column that orders the events is a clock that all users share, and no position within each user's
+ * rows. Regular users all appear in the first days or weeks, so day and week numbers can look like positions. */
 static bool is_shared_by_users(struct log_reading *l)
 {
     enum { FIRST_WITH_YEAR = 190001 };
     const struct guess_column *c = l->time.c->column;
-    /* The jump from 202412 to 202501 would make all counts fade. */
+    /* A period that includes the year is no clock: the jump from 202412 to 202501 would make all decaying counts
+     * fade. */
     if (name_tells_period(c->name)) return c->profile->low < FIRST_WITH_YEAR;
     return guess_hints(c->name) & HINT_DAY || !starts_again(l);
 }
@@ -264,8 +266,9 @@ void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
     }
 }
 
-/* Whether the column is the time of rows with labels. A time with gaps may be that of a click, unless the rows of a
- * list share it. A plain table may have several dates, or large numbers that only look like times. */
+/* Whether the column is the time of the rows in a log with labels. A time with gaps may be that of a click, unless
+ * the rows of a shown list share it. A plain table may have several dates, or large numbers that only look like
+ * times. */
 static bool is_time_of_rows(struct log_reading *l, const struct event_column *c)
 {
     if (l->q->time || (is_in_most_rows(l, c) && pattern_dependence(&l->table, l->list.c, c) == 1)) return true;
@@ -280,8 +283,8 @@ static double merit_for_split(const struct guess_column *c)
     return (c->has_parts || name_says(c->name, ROLE_TIME) == NAME_PLAIN ? 4 : 2) - 1 / merit_of_time(c);
 }
 
-/* Whether a side table's date describes its key and not the row. A table of requests or sessions may hold the time
- * of the rows, and so may one with a row for each. */
+/* Whether a side table's date describes its join key and not the log's row. A table of requests or sessions may hold
+ * the time of the log's rows, and so may one with a row for each of them. */
 static bool is_joined_attribute(struct log_reading *l, const struct guess_column *c)
 {
     if (c->join->keys.n != 1) return false;
@@ -302,7 +305,7 @@ static bool is_attribute(struct log_reading *l, const struct guess_column *colum
     return is_fixed_by(l, &l->item, c) || !is_of_event(l, c);
 }
 
-/* Whether an attribute is the date on which the item appeared. */
+/* Whether a date that describes the item or the user is the one on which the item appeared. */
 static bool is_creation_of_item(struct log_reading *l, const struct guess_column *c)
 {
     if (!l->item.c || !name_tells_creation(c->name)) return false;
@@ -311,8 +314,9 @@ static bool is_creation_of_item(struct log_reading *l, const struct guess_column
     return own && is_fixed_by(l, &l->item, own);
 }
 
-/* Decides whether a further date is a feature. In a log without a time, that of an item or a user stays one, unless
- * it may reveal the label. That of a last visit may, and so may gaps: only buyers have the date of a first purchase. */
+/* Decides whether a date other than the rows' time is a feature. In a log without a time, the date of an item or a
+ * user stays one, unless it may reveal the label. The date of a last visit may do that, and so may gaps: only buyers
+ * have the date of a first purchase. */
 static void settle_other_time(struct log_reading *l, struct guess_column *c, bool has_time)
 {
     if (!has_time && !name_tells_future(c->name) && (times_cover_rows(c) || name_tells_origin(c->name)) &&

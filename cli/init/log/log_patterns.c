@@ -34,7 +34,7 @@ static double chance_to_differ(const struct event_column *c)
 
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c)
 {
-    enum { LEAST_EXPECTED = 7 }; /* if so many differences are expected, chance gives none once in 1,000 times */
+    enum { LEAST_EXPECTED = 7 }; /* if chance predicts so many unequal pairs, it gives none once in 1,000 times */
     if (!owner) return 0;
     const struct event_groups *groups = event_table_group(t, owner);
     double compared = 0, differing = 0;
@@ -91,13 +91,14 @@ size_t pattern_commonest(const struct event_column *c)
 
 /* ---- positions ---- */
 
-/* The numbers in the rows of one owner. */
+/* Statistics of a column's numbers in one group of rows, such as a user's. */
 struct run {
     size_t steps, numbers, rises, falls;
     double low, high;
 };
 
-/* Whether owner k meets this value for the first time. */
+/* Whether the value `code` occurs for the first time in group k of the rows, such as one user's. marks[code]
+ * remembers the last group that had it. */
 static bool is_new(uint32_t *marks, uint32_t code, size_t k)
 {
     if (code == NO_VALUE || marks[code] == k + 1) return false;
@@ -142,7 +143,7 @@ struct numbering pattern_numbering(struct event_table *t, const struct event_col
         all.rises += run.rises;
         all.falls += run.falls;
     }
-    /* A few owners with two rows may have neighbouring numbers by chance. */
+    /* Ignores the result if it rests on few rows: a few groups of two rows may have neighbouring numbers by chance. */
     if (4 * rows < owner->present) consecutive = 0;
     return (struct numbering){fmin(1, share_of(all.numbers, all.steps)), share_of(consecutive, rows),
                               share_of(all.rises, all.rises + all.falls)};

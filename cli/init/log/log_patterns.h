@@ -8,23 +8,26 @@
 double pattern_variety(const struct event_column *c);
 /* The rows of the most frequent value. */
 size_t pattern_commonest(const struct event_column *c);
-/* Whether numbers grow rarer with their distance from the mean, as amounts do and most ids do not. */
+/* Whether the column's numbers grow rarer with their distance from the mean, as quantities do and most ids do not. */
 bool pattern_is_amount(const struct event_column *c);
 
-/* How far `owner` decides `c`: 1 if rows with one owner always agree in c, and about 0 if they
- * agree as often as any two rows. All pairs of an owner's rows count, so their order does not
- * matter. It is 0 without an owner, and if chance could explain a full agreement. */
+/* Measures how far the column `owner` determines the column `c`: 1 if rows with one value of `owner` always agree in
+ * c, and about 0 if they agree as often as any two rows. All pairs of such rows count, so their order does not
+ * matter. It is 0 if `owner` is NULL, and if chance could explain a full agreement. */
 double pattern_dependence(struct event_table *t, const struct event_column *owner, const struct event_column *c);
-/* Whether the empty cells of `c`, which pattern_dependence() ignores, are few or follow from `owner` too. */
+/* Whether the empty cells of `c`, which pattern_dependence() ignores, are few, or are determined by the column
+ * `owner` too. */
 bool pattern_decides_gaps(struct event_table *t, const struct event_column *owner, const struct event_column *c);
 
-/* How a column of numbers runs through the rows of each owner. All are shares from 0 to 1. */
+/* How a column of numbers runs within groups of rows, such as those of each user. A step is a row or a session of a
+ * group. All members are shares from 0 to 1. */
 struct numbering {
-    double distinct;    /* the share of the steps that have a number of their own */
-    double consecutive; /* the share of the rows whose owner's steps are numbered without gaps */
+    double distinct;    /* the share of a group's rows or sessions with a number of their own */
+    double consecutive; /* the share of the rows whose group is numbered without gaps */
     double rising;      /* the share of the changes, in the table's order, that go up */
 };
-/* Measures how `c` numbers the steps of each owner. A step is a value of `session`, or a row if that is NULL. */
+/* Measures how `c` numbers the steps within each value of the column `owner`, such as a user. A step is a value of
+ * `session`, or a row if that is NULL. */
 struct numbering pattern_numbering(struct event_table *t, const struct event_column *owner,
                                    const struct event_column *session, const struct event_column *c);
 
@@ -37,8 +40,8 @@ double pattern_falls(const struct event_table *t, const struct event_column *c);
 
 /* Whether nearly all rows lie within hours of the first row with the same value. */
 bool pattern_is_brief(struct event_table *t, const struct event_column *c, const struct event_column *time);
-/* How much more a row has rows of the same value around it than it has an hour away, from -1 to
- * 1. It is high for users, who come in visits, and near 0 for items, even for short-lived ones. */
+/* Measures, from -1 to 1, how many more rows with the same value of `c` lie around a row than an hour away from it.
+ * It is high for users, who come in visits, and near 0 for items, even for short-lived ones. */
 double pattern_burstiness(struct event_table *t, const struct event_column *c, const struct event_column *time);
 
 #endif

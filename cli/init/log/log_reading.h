@@ -21,11 +21,11 @@
 #include "cli/init/log/log_patterns.h"
 
 struct log_role {
-    struct event_column *c; /* NULL: no column has the role so far */
-    const char *why;        /* the reason for the role; NULL for a guess that the user should check */
+    struct event_column *c; /* NULL: no column has been found for this role so far */
+    const char *why;        /* why the column has the role; NULL for a guess that the user should check */
 };
 
-/* The values of one kind of event. */
+/* The values of the event column that stand for one kind of event. */
 struct log_spellings {
     const char *constants; /* the values as constants of an expression, with commas between them */
     size_t n;
@@ -37,12 +37,12 @@ struct log_reading {
     struct event_table table;
     struct log_role user, item, session, time, event;
     bool user_is_session;
-    bool has_labels; /* guess_tasks() and guess_kinds() have run, and lists are looked for */
+    bool has_labels; /* guess_tasks() and guess_kinds() have run, and lists of shown items are sought */
     struct log_role list, position;
-    /* The substitute for a list's id where the log has none: a value for each pair of visitor and time. Its `column`
-     * is NULL. */
+    /* Identifies the lists of shown items in a log without an id for them: it has a value for each pair of visitor
+     * and time. Its `column` is NULL. */
     struct event_column moments;
-    struct log_spellings spellings[GUESS_BEHAVIOURS]; /* by the event's code */
+    struct log_spellings spellings[GUESS_BEHAVIOURS]; /* indexed by the code of the kind of event */
     /* The columns that mark dislikes and failures, apart from `event`. */
     const struct event_column *verdicts[EVENT_COLUMNS];
     size_t n_verdicts;
@@ -67,19 +67,21 @@ static inline bool log_has_clock(const struct log_reading *l)
 
 /* ---- log_roles.c ---- */
 
-/* Reads the first rows, and fills the roles. ST_USAGE if an option does not fit. */
+/* Reads the first rows, and finds the columns of the user, the item, the time and the other roles. ST_USAGE if an
+ * option does not fit. */
 enum status log_find_roles(struct log_reading *l, struct error *err) MUST_USE;
 void log_close(struct log_reading *l);
-/* How well a column fits a role; 0 if its values rule it out. */
+/* Rates how well a column fits a role, such as the user or the item; 0 if its values rule it out. */
 typedef double log_merit_fn(struct log_reading *l, const struct event_column *c);
-/* Gives an open role to the free column with the most merit, and among equals the most values. */
+/* If the role, such as l->user, has no column yet, gives it the unassigned one with the highest `merit`, and among
+ * equals the most values. */
 void log_choose(struct log_reading *l, struct log_role *role, log_merit_fn *merit, const char *why);
-/* Whether nearly all rows with one value of `owner`, which may be NULL, agree in `c`. */
+/* Whether nearly all rows with one value in the column `owner`, which may be NULL, agree in the column `c`. */
 bool log_decides(struct log_reading *l, const struct event_column *owner, const struct event_column *c);
 
 /* ---- log_lists.c ---- */
 
-/* Fills l->list and l->position, and the ids that a list tells apart. */
+/* Finds the columns of the shown list and of the position in it, and the ids that such lists help to identify. */
 enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_order.c ---- */
@@ -88,25 +90,26 @@ enum status log_find_lists(struct log_reading *l, struct error *err) MUST_USE;
 bool log_is_time(const struct event_column *c);
 /* Takes the likeliest real time for l->time, unless that is set. */
 void log_find_clock(struct log_reading *l);
-/* Sets is_position and is_numbered. The table must have the order of the files. */
+/* Finds the columns that are positions within another column's groups, and sets is_position and is_numbered. The
+ * table must have the order of the files. */
 void log_find_positions(struct log_reading *l);
 /* Whether a column numbers the sessions of each user. */
 bool log_numbers_sessions(struct log_reading *l, const struct event_column *user, const struct event_column *session);
-/* Settles l->time once the user and the item are known. */
+/* Makes the final choice of the column that orders the events (l->time), once the user and the item are known. */
 void log_find_order(struct log_reading *l);
-/* Sets g->when for rows with labels, drops other times, and empties l->time if that is unusable. */
+/* Sets g->when, the time of rows with labels, and drops other time columns. It clears l->time if that is unusable. */
 void log_settle_time(struct log_reading *l);
 /* Warns of each feature whose dates have a placeholder, which may reveal the label as gaps do. */
 void log_warn_of_placeholders(struct log_reading *l);
-/* Sets r->time and the members that follow from it. */
+/* Sets r->time, the column that orders the events, and the members that follow from it. */
 void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
 
 /* ---- log_ids.c ---- */
 
-/* Gives the open roles of the user, the item and the session to columns with such names. */
+/* Finds the columns of the user, the item and the session by their names, for those that are not known yet. */
 void log_find_named_ids(struct log_reading *l);
-/* Gives the roles of the user, the item and the session that are still open to columns by their values, if these are
- * clear. The table must be sorted by l->time if that is set. */
+/* Finds the columns of the user, the item and the session by their values, for those that are not known yet and if
+ * the values are clear. The table must be sorted by l->time if that is set. */
 void log_find_other_ids(struct log_reading *l);
 /* Whether the rows of `a` come in short visits, far more than those of `b`. */
 bool log_has_visits(struct log_reading *l, const struct event_column *a, const struct event_column *b);
@@ -115,10 +118,11 @@ const char *log_why_unfit(const struct log_reading *l, const struct event_column
 
 /* ---- log_false_ids.c ---- */
 
-/* Empties the column's cells with a placeholder in the first rows, so that it bends no pattern. */
+/* Empties the column's cells in the first rows that hold a placeholder id such as "guest", so that it distorts no
+ * statistic. */
 enum status log_hide_guests(struct log_reading *l, struct event_column *c, struct error *err) MUST_USE;
-/* Reads all rows, or a sample of the users, and sorts them. It warns of each false id, leaves its rows out
- * of the table, and sets r->usable. */
+/* Reads all rows, or a sample of the users, and sorts them. It warns of each id of guests, a bot or a placeholder,
+ * leaves its rows out of the table, and sets the filter r->usable. */
 enum status log_read_usable(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_failures.c ---- */
@@ -127,9 +131,10 @@ enum status log_read_usable(struct log_reading *l, struct guess_retrieval *r, st
 const char *log_is_none_of(struct guess *g, const struct event_column *c, const char *constants);
 /* Whether the column holds the status of events, of which some have failed. */
 bool log_is_status(const struct event_column *c);
-/* Fills l->verdicts, and begins r->label with their tests. */
+/* Finds the columns that mark dislikes and failures (l->verdicts), and begins the expression r->label with tests
+ * that exclude those. */
 void log_find_failures(struct log_reading *l, struct guess_retrieval *r);
-/* Whether one of l->verdicts marks the row. */
+/* Whether one of the columns l->verdicts marks the row as a dislike or a failure. */
 bool log_has_failed(const struct log_reading *l, size_t row);
 
 /* ---- log_kinds.c ---- */
@@ -139,8 +144,8 @@ bool log_is_same_kind(const char *a, const char *b);
 enum interest log_interest_of(const struct event_value *kind);
 /* Whether the column's values are known words for kinds of events. */
 bool log_has_words_of_kinds(const struct event_column *c);
-/* Leaves l->event with one value for each kind, and fills l->spellings. It changes nothing if
- * more than GUESS_BEHAVIOURS would remain. */
+/* Merges the values of l->event that mean one kind of event, and fills l->spellings. It changes nothing if more than
+ * GUESS_BEHAVIOURS kinds would remain. */
 enum status log_merge_kinds(struct log_reading *l, struct error *err) MUST_USE;
 
 /* ---- log_behaviours.c ---- */
@@ -155,14 +160,14 @@ enum status log_describe_behaviours(struct log_reading *l, struct guess_retrieva
 
 /* Whether the column is a property of the user, the session or the item. */
 bool log_is_attribute(struct log_reading *l, const struct event_column *c);
-/* Lists the context and the item's columns, and leaves out all columns that are no features. It
- * needs the kinds of the columns, and the behaviours. */
+/* Lists the columns that give an event's context or describe its item, and leaves out all columns that are no
+ * features. The kinds of the columns and the behaviours must be known. */
 enum status log_describe_columns(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_measure.c ---- */
 
 bool log_is_positive(const struct log_reading *l, size_t row);
-/* Fills l->times, and r->log apart from its times and repeats. Only a feed gets a return_share. */
+/* Measures the log into l->times and r->log, apart from r->log's times and repeats. Only a feed gets a return_share. */
 enum status log_measure(struct log_reading *l, struct guess_retrieval *r, struct error *err) MUST_USE;
 
 /* ---- log_holdout.c ---- */

@@ -1,4 +1,4 @@
-/* Runs the search for the roles of the columns, which all drafts share. */
+/* Runs the search for the columns of the user, the item, the time and the other roles, which all drafts share. */
 #include "cli/init/columns/dropped_columns.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
@@ -58,7 +58,7 @@ static enum status take_options(struct log_reading *l, struct error *err)
             err, ST_USAGE,
             "--time: column '%s' holds neither times nor numbers; docs/reference/values.md lists the forms of times, and init takes those from 1980 to 2039",
             q->time);
-    /* guess_kinds() has set g->group if the format has lists. */
+    /* guess_kinds() has set g->group if the file format groups rows into lists. */
     if (!q->group) return take_asked(l, "the file format", l->g->group, &l->list, err);
     /* A --group column that is named like a user becomes the user, since a mere list id would be no feature. */
     if (!l->user.c && name_says(q->group, ROLE_USER) == NAME_PLAIN)
@@ -69,7 +69,8 @@ static enum status take_options(struct log_reading *l, struct error *err)
     return ST_OK;
 }
 
-/* The priority of a column. The table cannot hold all columns of a wide log, so the lowest ranks come first. */
+/* The priority of a column. The table of events cannot hold all columns of a wide log, so those with the lowest
+ * value are added first. */
 enum column_rank { RANK_NAMED, RANK_ID, RANK_FLAG, RANK_NUMBER, RANK_NEVER };
 
 static enum column_rank rank_of(const struct guess *g, const struct guess_column *c)
@@ -83,7 +84,8 @@ static enum column_rank rank_of(const struct guess *g, const struct guess_column
     return c->profile->tally.n > 2 ? RANK_ID : RANK_FLAG;
 }
 
-/* Adds the log's columns to the table, by rank. One that the evaluation files lack can have no role in ranking. */
+/* Adds the log's columns to the table of events, by priority. In a ranking draft, one that the evaluation files lack
+ * cannot be the user, the item or the like. */
 static enum status add_columns(struct log_reading *l, struct error *err)
 {
     struct guess *g = l->g;
@@ -115,7 +117,7 @@ static enum status hide_guests(struct log_reading *l, struct error *err)
 
 enum status log_find_roles(struct log_reading *l, struct error *err)
 {
-    /* Without lists, a user's rows lie far apart, so patterns need more rows than a profile does. */
+    /* Reads more rows than for the columns' statistics: without lists of shown items, a user's rows lie far apart. */
     uint64_t rows = l->q->rows ? l->q->rows : 5 * (uint64_t)GUESS_ROWS;
     if (l->has_labels) rows = guess_rows(l->g, l->q->rows);
     TRY(take_options(l, err));

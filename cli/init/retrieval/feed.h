@@ -17,7 +17,7 @@
 /* A behaviour needs this many rows to become a task. */
 enum { FEED_TASK_ROWS = 50 };
 
-/* The lengths of the three means in a user's vector. */
+/* The norms of the three means of item embeddings that add up to a user's vector. */
 struct feed_weights {
     double newest, recent, all; /* the means of the last item, the last three, and the history */
 };
@@ -28,7 +28,7 @@ struct feed_plan {
     /* The behaviours that are tasks of their own, with the goal first. */
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
-    bool keeps_seen;        /* lists repeat items, unless a request forbids that */
+    bool keeps_seen;        /* the feed repeats seen items, unless a request forbids that */
     bool offers_some_again; /* without keeps_seen: some behaviours do not make their item seen */
     const char *seen;       /* an expression for the rows that make their item seen; NULL: all */
     struct feed_blend blend;
@@ -38,12 +38,12 @@ struct feed_plan {
     bool is_trial;      /* the draft is that of a short trial run */
 };
 
-/* Makes g->feed by rule. It needs the split. */
+/* Plans a feed by rules, without trials, into g->feed. The test rows must have been chosen. */
 enum status feed_plan(struct guess *g, struct error *err) MUST_USE;
-/* Lets the lists repeat items. */
+/* Lets the feed recommend items that the user has seen. */
 void feed_allow_repeats(struct guess *g);
-/* Chooses the temperature, the weights and those of the blend by short trainings on the newest training rows, if the log
- * suits that, and sets g->trial_note. Gives ST_STOPPED after Ctrl-C. */
+/* Chooses the softmax temperature, the weights of the user's means and those of the named score by short trainings
+ * on the newest training rows, if the log suits that, and sets g->trial_note. Gives ST_STOPPED after Ctrl-C. */
 enum status feed_tune(struct guess *g, struct error *err) MUST_USE;
 /* A batch that gives an epoch of so many rows enough steps. */
 size_t feed_batch_for(double rows);
@@ -62,20 +62,20 @@ bool feed_has_content(const struct guess *g);
 void feed_write_content_features(struct guess *g, struct buffer *b);
 void feed_write_popularity(struct guess *g, struct buffer *b);
 void feed_write_content_blocks(struct guess *g, struct buffer *b);
-/* Gives the inputs of a side that would otherwise be the sum of `of`, which has room for one more name.
- * Any blocks that it appends have names that begin with `name`. */
+/* Gives the inputs of the user's or the item's tower, with the vectors of content added to the sum of `of`. `of` has
+ * room for one more name. Any blocks that it appends have names that begin with `name`. */
 struct list_cfg feed_add_content(struct guess *g, enum model_side side, const char *name, struct list_cfg of,
                                  struct buffer *b);
 
-/* The name for a counter, feature or block of the draft, which no column or task has. */
+/* Returns a name like `name` for a counter, feature or block of the draft, which no column or task has. */
 const char *feed_name(struct guess *g, const char *name);
-/* The list of the items for which the user has shown the goal. */
+/* Returns the name of the user's history of items with the goal behaviour, such as purchases. */
 const char *feed_goal_list(struct guess *g);
 /* A duration for the configuration, rounded to whole minutes, hours or days. */
 const char *feed_duration(struct guess *g, double seconds);
-/* The duration without a row after which a followed job may forget a user or an item. It exceeds the
- * span of the inspected log. NULL if the rows are ordered by something other than a time. A log
- * without any order has it too, but only for `evict`. */
+/* Returns the duration without a row after which a followed job may forget a user or an item. It exceeds the span of
+ * the inspected log. NULL if the rows are ordered by something other than a time. A log without any order gets a
+ * duration too, but only for eviction. */
 const char *feed_memory(struct guess *g);
 
 #endif

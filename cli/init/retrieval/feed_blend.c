@@ -19,7 +19,8 @@ static const struct {
                {"demand_longest", 3, 0}};
 static const double OFTEN_PERIODS = 2, LATELY_PERIODS = 1 / 6.0;
 static const double USUAL_OF_MODEL = 0.5, LEAST_LARGE_WEIGHT = 0.3;
-/* From this share of repeats on, a request with keep_seen is worth the counters of pairs. */
+/* If at least this share of items are repeats, counters by user and item are worth having, for requests with
+ * keep_seen. */
 static const double LEAST_RETURNS = 0.03;
 
 /* ---- the terms ---- */
@@ -50,7 +51,8 @@ static struct blend_term *add_term(struct guess *g, struct blend_term term)
 static void add_demand(struct guess *g, double period)
 {
     enum { N = sizeof DEMANDS / sizeof *DEMANDS };
-    /* The shortest period of a count of demand. A shorter one would have faded before the next version of the feed. */
+    /* The shortest time scale for counting an item's demand. A shorter count would have faded before the feed's next
+     * version is published. */
     const double shortest = !g->retrieval->is_real_time ? 0.25 : g->feed->is_short_lived ? 300 : 3600;
     double weight = 0;
     for (size_t i = 0; i < N; i++) {
@@ -80,8 +82,8 @@ static const char *add_pair(struct guess *g, struct blend_term term)
     return count;
 }
 
-/* Adds terms for how often the user has had the item in each behaviour. The weakest is what remains of all rows, so
- * it needs no term. */
+/* Adds terms for how often the user has had the item in each behaviour. The least important behaviour is the
+ * remainder of the count of all rows, so it needs no term. */
 static void add_ways(struct guess *g, double half_life)
 {
     enum { MOST_BEHAVIOURS = 2 };
@@ -193,7 +195,7 @@ void blend_write_counters(struct guess *g, struct buffer *b)
         if (blend->terms[i].counts != COUNTS_NOTHING) write_counter(g, &blend->terms[i], b);
 }
 
-/* A trial asks all counters, since it does not know their weights yet. */
+/* Appends retrieve.candidates. A trial takes candidates from all counters, since it does not know their weights yet. */
 void blend_write_candidates(struct guess *g, struct buffer *b)
 {
     const struct feed_blend *blend = &g->feed->blend;
@@ -232,7 +234,7 @@ static size_t terms_of_tasks(const struct guess *g, struct blend_term *terms)
     return 1 + f->n_tasks;
 }
 
-/* The scores of retrieval tasks are logarithms, so the sum stands for a product. */
+/* Appends `ranking`. The scores of retrieval tasks are logarithms, so the named score's sum stands for a product. */
 void blend_write_ranking(struct guess *g, struct buffer *b)
 {
     const struct feed_blend *blend = &g->feed->blend;

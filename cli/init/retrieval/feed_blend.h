@@ -13,13 +13,13 @@ struct blend_term {
     const char *text, *about;
     double weight;
     enum { STAYS_ALWAYS, STAYS_IF_POSITIVE, STAYS_IF_NEGATIVE, STAYS_IF_LARGE } stays;
-    /* The counter of the same name, if the term brings one. */
+    /* What the term's own counter, which has the term's name, counts by. */
     enum { COUNTS_NOTHING, COUNTS_ITEM, COUNTS_PAIR } counts;
     const char *where; /* the counter's filter, or NULL */
     double half_life;  /* of the counter, or 0 */
 };
 
-/* The terms of a feed's named score. A zeroed struct has no counts. */
+/* The terms that a feed's named score adds to the model's scores. A zeroed struct has none. */
 struct feed_blend {
     struct blend_term terms[BLEND_MOST_TERMS];
     size_t n;
@@ -28,15 +28,15 @@ struct feed_blend {
     const char *note; /* says where the weights come from; NULL: they are the usual ones */
 };
 
-/* Fills g->feed->blend with the terms that the log allows, and their usual weights. */
+/* Fills g->feed->blend with the terms of the named score that the log allows, and their usual weights. */
 void blend_plan(struct guess *g);
 /* The name of the weight of a term or a task. */
 const char *blend_weight_name(struct guess *g, const char *of);
-/* Takes out the terms whose fitted weights are not worth a counter. The longest demand
- * stays, for a bundle that grows old. */
+/* Removes the terms of the named score whose fitted weights are not worth a counter. The item's demand with the
+ * longest half-life stays, for a bundle that grows old. */
 void blend_prune(struct feed_blend *blend);
 
-/* Append the blend's entries of data.counters, the key retrieve.candidates, and `ranking`. */
+/* Append what the named score needs: its entries of data.counters, the key retrieve.candidates, and `ranking`. */
 void blend_write_counters(struct guess *g, struct buffer *b);
 void blend_write_candidates(struct guess *g, struct buffer *b);
 void blend_write_ranking(struct guess *g, struct buffer *b);

@@ -8,7 +8,8 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* The limit of items times vector width. A server keeps 5 bytes for each number, and a request scans 1. */
+/* The most items times vector width for which the towers end with the content vectors themselves. `mtps serve` keeps
+ * 5 bytes for each number, and a request scans 1. */
 static const double MOST_SEARCHED_NUMBERS = 4e7;
 /* The predicted popularity is divided by the temperature as the cosine is, to keep their balance. */
 static const double POPULARITY_WEIGHT = 0.1, USUAL_TEMPERATURE = 0.12;
@@ -29,18 +30,19 @@ static bool is_projected(const struct guess *g)
     return size.rows * (double)size.width > MOST_SEARCHED_NUMBERS || size.width > GUESS_WIDEST_TABLE;
 }
 
-/* The lengths of the content vector, beside an item's trained embedding and beside the user's means. */
+/* The norms of the content vector in the item's tower, beside its trained embedding, and in the user's, beside the
+ * means of the history. */
 struct lengths {
     double item, user;
 };
 
-/* Chooses the lengths of the content vectors. The score of short-lived items is a plain dot product, without a
- * temperature. */
+/* Chooses the norms of the content vectors in both towers. The score of short-lived items is a plain dot product,
+ * without a temperature. */
 static struct lengths lengths_of(const struct guess *g)
 {
     if (g->feed->is_short_lived) return (struct lengths){2, 2};
     if (is_projected(g)) return (struct lengths){6, 0.45};
-    /* Without an order, the user has one mean of ids instead of three. The content must not
+    /* In a log without an order, the user has one mean of item embeddings instead of three. The content must not
      * outweigh it, or new items crowd out the others. */
     return (struct lengths){12, g->retrieval->order ? 0.7 : 0.3};
 }

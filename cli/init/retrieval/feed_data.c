@@ -52,7 +52,7 @@ static void begin_counter(struct guess *g, const char *name, struct buffer *b)
     if (r->file_order) text_entry(b, ", time: ", r->order, "");
 }
 
-/* The key that lets a user who has left be forgotten, with its comma. */
+/* Returns the counter's key `gap`, with its comma, which lets a user who has left be forgotten. */
 static const char *idle_gap(struct guess *g)
 {
     return g->retrieval->is_real_time ? guess_print(g, ", gap: %s", feed_memory(g)) : "";
@@ -60,9 +60,9 @@ static const char *idle_gap(struct guess *g)
 
 struct user_list {
     const char *name;
-    const char *size;                 /* the settings that limit the list, such as "last: 50" */
-    const char *where;                /* the condition for a row to enter the list; NULL: all do */
-    const struct guess_column *value; /* the column that is listed; NULL: the item */
+    const char *size;                 /* the settings that limit the history, such as "last: 50" */
+    const char *where;                /* the condition for a row to enter the history; NULL: all do */
+    const struct guess_column *value; /* the column that the history lists; NULL: the item */
 };
 
 static void write_list(struct guess *g, struct user_list list, struct buffer *b)
@@ -137,7 +137,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
 struct list_mean {
     const char *name;
     const char *table; /* the embedding table; NULL: its own */
-    size_t n_last;     /* the history's last items to read; 0: the whole list of its name */
+    size_t n_last;     /* the history's last items to read; 0: all of the counter with this name */
 };
 
 static void write_mean(struct guess *g, struct list_mean mean, struct buffer *b)

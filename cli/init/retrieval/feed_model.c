@@ -4,15 +4,15 @@
 #include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
-/* An item leaves a followed job after so many lifetimes without a row. */
+/* A followed job evicts an item after so many typical item lifetimes without a row. */
 static const double LIVES_UNTIL_EVICTED = 4;
 /* Each behaviour's weight is this times its share of the rows, so that all rows weigh the same in
  * the shared embeddings. */
 static const double BEHAVIOURS_WEIGHT = 0.5;
-/* The share of the ids that a step hides, if the items have vectors. */
+/* The share of the item ids that a training step hides, if the items have vectors of their content. */
 static const double ID_DROPOUT = 0.1;
 
-/* The inputs of the sides. The goal's task has a user's side of its own. */
+/* The inputs of the user's and the item's tower. The goal's task has a user's tower of its own. */
 struct sides {
     struct list_cfg item, user, goal;
 };
@@ -24,7 +24,7 @@ static const char *item_feature(struct guess *g)
 
 /* ---- tables ---- */
 
-/* Begins the entry of all tables, which the caller ends. */
+/* Begins the entry of `tables` that applies to all tables. The caller ends it. */
 static void begin_default_table(struct guess *g, struct buffer *b)
 {
     text_comment(
@@ -40,7 +40,7 @@ static void end_item_table(const struct guess *g, const char *comma, struct buff
     buffer_puts(b, "}\n");
 }
 
-/* Appends `tables` for a feed of lasting items. Tables that it does not name have the defaults of retrieval. */
+/* Appends `tables` for a feed of long-lived items. Tables that it does not name have the defaults of retrieval. */
 static void write_lasting_tables(struct guess *g, struct buffer *b)
 {
     const struct feed_plan *f = g->feed;
@@ -162,7 +162,7 @@ static struct sides write_blocks(struct guess *g, struct buffer *b)
 static void write_catalogue(const struct guess *g, struct buffer *b)
 {
     const bool is_both = feed_has_content(g);
-    /* A trial would spend its time searching items that have no row. */
+    /* A trial gets no catalogue if most items are not in the log, since it would spend its time searching those. */
     if (g->feed->is_trial && guess_vectors_are_mostly_unviewed(g)) return;
     text_comment(b, 6, "All items of the side table can be found, also before their first row.%s",
                  is_both ? " So can the log's other items, which `table` would leave out." : "");

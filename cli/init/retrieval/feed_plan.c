@@ -36,8 +36,8 @@ const char *feed_duration(struct guess *g, double seconds)
 
 /* ---- rules ---- */
 
-/* A short sample does not show who comes back, so a year is the least, which covers the seasons. A
- * quarter is enough where the items or the users last only hours. */
+/* A short sample of the log does not show who comes back, so the duration is at least a year, which covers the
+ * seasons. Three months are enough where the items or the users last only hours. */
 const char *feed_memory(struct guess *g)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -68,8 +68,9 @@ void feed_allow_repeats(struct guess *g)
     g->feed->seen = g->retrieval->has_false_users ? g->retrieval->usable : NULL;
 }
 
-/* Where users go on from a view to a purchase, but do not buy twice, a list leaves out just the
- * purchases. Wherever else they come back, the blend decides which items are worth repeating. */
+/* Decides which seen items the feed may repeat. Where users go on from a view to a purchase, but do not buy twice,
+ * it leaves out just the purchases. Wherever else they come back, the named score decides which items are worth
+ * repeating. */
 static void choose_repeats(struct guess *g)
 {
     const double many_returns = 0.1;
@@ -96,8 +97,8 @@ static struct guess_plan plan_for_short_lived(struct guess *g)
     return (struct guess_plan){.batch_size = 128, .epochs = guess_number(g, epochs)};
 }
 
-/* A small log can afford more than the default number of epochs, and sparse ones gain by them. Where
- * users repeat, those epochs would only memorise what the counts know. */
+/* Plans the training for long-lived items. A small log can afford more than the default number of epochs, and sparse
+ * ones gain by them. Where users repeat items, those epochs would only memorise what the counters know. */
 static struct guess_plan plan_for_lasting(const struct guess_retrieval *r, bool keeps_seen)
 {
     bool is_small = r->order && r->log.rows < 200000 && !keeps_seen;
@@ -115,7 +116,8 @@ enum status feed_plan(struct guess *g, struct error *err)
     choose_tasks(r, f);
     choose_repeats(g);
     blend_plan(g);
-    /* Negatives are most of the cost. Beside counts, more of them help only in a large catalogue. */
+    /* Sampled negatives are most of the cost. If the named score has counters, more negatives help only in a large
+     * catalogue. */
     if (f->is_short_lived || (f->blend.n && r->log.items < 20000)) f->negatives = 256;
     g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r, f->keeps_seen);
     g->plan.type = "blocks";

@@ -16,7 +16,7 @@ struct regression {
     struct log_reading *l;
     struct key_set items; /* the items' keys, with the fitted ones first */
     size_t n, width;
-    float *z;                                   /* [n, width] the content */
+    float *z;                                   /* [n, width] each item's content vector */
     double *y;                                  /* [n] the logarithm of 1 + the positive rows */
     double *w, *residual, *direction, *product; /* [width] */
     struct table_cfg table;                     /* the table of the vector that is being read */
@@ -39,8 +39,8 @@ static size_t count_rows(const struct log_reading *l, const struct guess_log *lo
     return n;
 }
 
-/* Chooses the items to fit and the new ones to test on. Without a common clock, popular items merely come first in
- * the files. Every fifth item then counts as new. */
+/* Chooses the items to fit, and the newest ones to test on. Without a clock that all users share, the first items in
+ * the files are merely the popular ones, so every fifth item is tested then. */
 static enum status choose_items(struct regression *s, const struct guess_log *log, struct error *err)
 {
     const struct log_reading *l = s->l;
@@ -154,8 +154,8 @@ static void fit(struct regression *s, size_t n)
     }
 }
 
-/* Whether the prediction lowers the held-out items' squared error by over two standard errors. New
- * items have had less time for their rows, so only the differences among them count. */
+/* Whether the predicted popularity lowers the held-out items' squared error by over two standard errors. New items
+ * have had less time to collect rows, so only the differences among them count. */
 static bool predicts(struct regression *s, size_t first)
 {
     const size_t n = s->n - first;

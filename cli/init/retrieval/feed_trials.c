@@ -1,6 +1,6 @@
-/* Short trainings that choose what depends on the log: how sharply the model should tell items apart,
- * and how much the newest items of a history weigh. Each trial changes one setting of the best so far.
- * A last one gives the model on which the weights of the blend are fitted. */
+/* Short trainings that choose what depends on the log: how sharply the model should tell items apart, and how much
+ * the newest items of a history weigh. Each trial changes one setting of the best so far. A last one gives the model
+ * on which the weights of the named score are fitted. */
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
@@ -16,8 +16,8 @@ enum {
     FEWEST_FITTING_ROWS = 2000
 };
 
-/* Corrections of the fitted weights. A trial learns less than the draft will, so its model is never switched off,
- * and demand counts less. */
+/* Corrections of the named score's fitted weights. A trial learns less than the draft will, so the model keeps a
+ * least weight, and the items' demand gets only a share of its weight. */
 static const double LEAST_OF_MODEL = 0.1, SHARE_OF_DEMAND = 0.75;
 /* A temperature for a log in which the next item is easy to foresee, as in a session. */
 static const double LOW_TEMPERATURE = 0.07;
@@ -31,8 +31,9 @@ static const char *newest_share(struct guess *g, double share)
     return guess_print(g, "%s >= %s", g->retrieval->seconds, guess_number(g, cut));
 }
 
-/* Gives the training rows of a trial. The newest judge it, or whole users if there is no common clock.
- * Without any order, single pairs do, because a user's history then consists of training rows. */
+/* Returns the filter for a trial's training rows. The newest rows validate it, or whole users if they share no
+ * clock. In a log without any order, single pairs of user and item do, because a user's history then consists of
+ * training rows. */
 static const char *split_rows(struct guess *g, struct trial_fold *fold)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -50,7 +51,7 @@ static const char *split_rows(struct guess *g, struct trial_fold *fold)
     return guess_print(g, "hash(%s) %% 10000 < %.0f", user, 10000 * used);
 }
 
-/* Cuts the draft down for a trial, which is smaller, and never sees the rows that `train` is measured on. */
+/* Cuts the draft down for a trial, which is smaller, and never sees the test rows of the real training. */
 static void shrink(struct guess *trial, struct trial_fold *fold)
 {
     const char *held_out = trial->data.holdout.text;
@@ -78,8 +79,8 @@ struct search {
     const char *tried; /* the other trials and their recalls, as a list */
 };
 
-/* Runs a trial of the plan, and keeps it if it gains a standard error, since trials are noisy. All have the same
- * users, which about halves the error of a difference. */
+/* Runs a trial of the plan, and keeps the plan if its recall gains a standard error, since trials are noisy. All
+ * trials are scored on the same users, which about halves the error of a difference. */
 static enum status try_plan(struct search *s, struct feed_plan plan, const char *what, struct error *err)
 {
     const double best = s->of_best.recall;
@@ -129,8 +130,8 @@ static enum status choose_model(struct guess *g, struct search *s, struct error 
 
 /* ---- the blend ---- */
 
-/* Returns the share of the rows on which the blend is fitted. Short-lived items that the model knows would die
- * during a longer time. */
+/* Returns the share of the rows on which the named score's weights are fitted. It is small for short-lived items,
+ * since those that the model knows would expire during a longer time. */
 static double share_for_fitting(const struct guess *g)
 {
     const struct guess_log *log = &g->retrieval->log;
@@ -141,8 +142,8 @@ static double share_for_fitting(const struct guess *g)
     return fmax(share, 1.0 / GUESS_QUANTILES);
 }
 
-/* Holds out the rows for fitting the blend. They become data.eval, not data.valid, because a bundle's counters would
- * include validation rows. */
+/* Holds out the rows for fitting the named score's weights. They become data.eval, not data.valid, because a
+ * bundle's counters would include validation rows. */
 static void split_for_fitting(const struct guess *g, struct search *s)
 {
     const struct guess_retrieval *r = g->retrieval;
@@ -179,7 +180,7 @@ static void take_weights(struct guess *g, const json_t *fit)
         "These were fitted for a trial run, on %.0f users' rows that it had not learnt and that `train` is not measured on. Its recall went from %.4f with the usual weights to %.4f, with a standard error of %.4f.",
         json_number_value(json_object_get(fit, "users")), json_number_value(json_object_get(recall, "configured")),
         json_number_value(json_object_get(recall, "fitted")), json_number_value(json_object_get(recall, "error")));
-    /* Repeats may be rare, and yet be most of what can be foreseen. */
+    /* Repeated items may be rare, and yet be most of what can be predicted. */
     bool repeats_decide =
         json_number_value(json_object_get(fit, "repeats")) >= 2 / 3.0 && g->retrieval->log.return_share >= 0.05;
     if (repeats_decide && !g->feed->offers_some_again) feed_allow_repeats(g);
@@ -203,7 +204,7 @@ enum status feed_tune(struct guess *g, struct error *err)
     struct search s = {.trial = *g};
     struct error why;
     s.trial.feed = &plan;
-    /* Counters read all rows, so the trials of a long log get those of some users. */
+    /* Counters read all rows, so the trials of a long log get only the rows of a sample of the users. */
     struct guess_retrieval sampled = *g->retrieval;
     const double share = fmin(1, MOST_COUNTED_ROWS / sampled.log.rows);
     const char *user = guess_print(g, "hash(%s)", guess_quoted(g, sampled.user.column->name));
@@ -215,7 +216,7 @@ enum status feed_tune(struct guess *g, struct error *err)
         return ST_OK;
     }
     enum status st = trial_runner_sample(s.runner, user, share, err);
-    /* Short-lived items need no trials of the model, whose tables learn what the trials would set. */
+    /* Short-lived items need no trials of the model, since their embedding tables learn what the trials would set. */
     if (st == ST_OK && !g->feed->is_short_lived) st = choose_model(g, &s, err);
     if (st == ST_OK && g->feed->blend.n) st = fit_blend(g, &s, err);
     trial_runner_close(s.runner);

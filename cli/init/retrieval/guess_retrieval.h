@@ -6,8 +6,8 @@
 #include "cli/init/guess.h"
 
 struct guess_role {
-    struct guess_column *column; /* NULL: no column has this role */
-    const char *why;             /* the reason for the role; NULL: it is a guess from the values */
+    struct guess_column *column; /* NULL: the log has no such column */
+    const char *why;             /* why the column was chosen; NULL: it is a guess from the values */
 };
 
 /* Columns with the same use. The guess owns the array. */
@@ -28,8 +28,8 @@ struct guess_behaviour {
     const char *name;  /* a valid task name that no column or other behaviour has */
     double rows;       /* the rows of --data that pass `test` and have an item */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
-    /* Whether lists should leave out an item after this event. It is false if users often go
-     * on to a behaviour that matters more, or if items repeat. */
+    /* Whether the feed should leave out an item after this event. It is false if users often go on to a behaviour
+     * that matters more, or if items repeat. */
     bool makes_seen;
     /* after[k] is the share of this behaviour's rows whose user had the same item in a
      * strictly earlier row of behaviour k. */
@@ -40,8 +40,8 @@ struct guess_behaviour {
 
 enum { GUESS_QUANTILES = 1000 };
 
-/* Facts about the usable rows of --data. Large logs are measured on an even sample of their users,
- * and the counts are then scaled. Times are values of guess_retrieval.seconds. */
+/* Facts about the rows of --data, without those of guests, bots and placeholder items. Large logs are measured on an
+ * even sample of their users, and the counts are then scaled. Times are values of guess_retrieval.seconds. */
 struct guess_log {
     double rows, users, items;
     double sessions; /* the number of sessions; 0 without a session column */
@@ -49,8 +49,8 @@ struct guess_log {
      * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
      * holds out do not count here. All are 0 without an order. */
     double times[GUESS_QUANTILES + 1];
-    /* Whether the order compares the rows of different users, as a clock does. It is false for a position that
-     * starts again with each user. */
+    /* Whether the column that orders the events is comparable between users, as a clock is. It is false for a
+     * position that starts again with each user. */
     bool is_interleaved;
     /* The share of rows whose user had the same item in an earlier row of any kind. */
     double repeat_share;
@@ -68,13 +68,13 @@ struct guess_log {
 
 struct guess_retrieval {
     struct guess_role user, item;
-    /* A session or basket of the user. If the log has no user, its session is `user`, this
-     * role is empty, and user_is_session is set. */
+    /* A session or basket of the user. If the log has no user, the session's column is in `user`, this member is
+     * empty, and user_is_session is set. */
     struct guess_role session;
     bool user_is_session;
 
     struct guess_role time; /* the event's own time, or its position */
-    const char *order;      /* `time` for data.time; NULL: the rows have no order */
+    const char *order;      /* the column `time` as data.time names it; NULL: the rows have no order */
     bool is_real_time;      /* durations such as "12 h" apply to `order` */
     /* `order` as a number for arithmetic and comparisons: seconds since 1970 if is_real_time,
      * and otherwise the column's own units. NULL without an order. */
@@ -93,15 +93,15 @@ struct guess_retrieval {
     /* An expression that is false for the rows of guests' ids, bots and placeholder items; NULL: there are none. It
      * is the `where` of the sources and of every counter, because a label must not read ids. */
     const char *usable;
-    bool has_false_users; /* `usable` leaves out users, and `seen` includes it */
+    bool has_false_users; /* `usable` leaves out some users, and `seen` includes that filter */
     const char *label;    /* a task's label: true for positive rows; NULL: all rows are */
-    const char *positive; /* a counter's filter: `label` and `usable`; NULL if both are */
-    bool repeats;         /* users come back to the same items, so nothing is seen */
+    const char *positive; /* a counter's filter: `label` and `usable`; NULL if both are NULL */
+    bool repeats;         /* users come back to the same items, so none is left out as seen */
     /* An expression for the rows that make their item seen. NULL: all rows do, or none if `repeats`. */
     const char *seen;
 
-    /* Id columns of the log. They are GUESS_OUT, so that they are no features until the recipe
-     * sets their kind to GUESS_ID. The context of an event may be known only after the event. */
+    /* Id columns of the log. They are GUESS_OUT, and so no features, until the feed's plan sets their kind to
+     * GUESS_ID. The context of an event may be known only after the event. */
     struct guess_columns user_context;  /* few values, constant in a session: a device */
     struct guess_columns event_context; /* few values, changing with events: a referrer */
     struct guess_columns item_columns;  /* constant for an item: a category */
@@ -127,9 +127,9 @@ static inline bool guess_is_short_lived(const struct guess_log *log)
 
 /* ---- guess_roles.c ---- */
 
-/* Sets g->retrieval and its task if the request asks for retrieval, or if the data are a log of
- * events without a label. It then also decides the kinds of the columns, and which rows to hold
- * out. Otherwise it changes nothing. It needs the profiles. ST_USAGE if a role is not clear. */
+/* Sets g->retrieval and its task if the options ask for retrieval, or if the data are a log of events without a
+ * label. It then also decides the kinds of the columns, and which rows to hold out. Otherwise it changes nothing. It
+ * needs the columns' statistics. ST_USAGE if it is unclear which column is the user, the item or the like. */
 enum status guess_roles(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
 #endif

@@ -145,7 +145,8 @@ static enum status take_ids(struct log_reading *l, struct guess_retrieval *r, st
     return check_id(g, r->item.column, "item", err);
 }
 
-/* Warns if a column does not fit its role, which only an option or a clear name can have given it. */
+/* Warns if the values of the column that is taken for the user or the item do not fit that role. Only an option or a
+ * clear name can have chosen such a column. */
 static void warn_if_unfit(const struct log_reading *l, const struct event_column *c, enum column_role role)
 {
     const char *why = log_why_unfit(l, c, role), *what = role == ROLE_USER ? "user" : "item";

@@ -16,7 +16,8 @@ struct first_lines {
     size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
     size_t skipped; /* the number of the last dropped comment above the lines, or 0 */
-    /* The lines with \" among these and some later ones, each followed by a newline. Closed by the caller. */
+    /* The lines that contain \", from `v` and some later lines of the file, each followed by a newline. The caller
+     * closes it. */
     struct buffer escaped;
 };
 
@@ -28,8 +29,8 @@ static inline size_t guess_count_char(struct text t, char c)
 }
 
 /* Reads a file's first lines, converted to UTF-8, and sets source->encoding to `other` unless the text shows that it
- * is UTF-8. ST_DATA if it is not, and `other` is UTF-8 too. `name` is the file whose text is at `path`. There may be
- * no lines. */
+ * is UTF-8. ST_DATA if the text is not UTF-8, and `other` is UTF-8. `path` has the text of the file that the user
+ * knows as `name`. There may be no lines. */
 enum status guess_lines(const char *path, const char *name, enum encoding other, struct source_cfg *source,
                         struct first_lines *l, struct error *err) MUST_USE;
 
@@ -69,12 +70,12 @@ enum status guess_table(struct guess *g, struct source_cfg *source, struct first
 enum status guess_source(struct guess *g, struct source_cfg *source, const struct guess_request *q, bool *clean,
                          struct error *err) MUST_USE;
 
-/* Gives g->data.train and g->data.eval the files and the command of the request. A source keeps its
- * files if the request names none. */
+/* Gives g->data.train and g->data.eval the files and the command from the options `q`. A source keeps its files if
+ * they name none. */
 enum status guess_take_files(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
-/* Fills g->data.joins with the side tables of the request, or with those that a known
- * data set keeps next to its main file. */
+/* Fills g->data.joins with the side tables of --join, or with those that a known data set keeps next to its main
+ * file. */
 enum status guess_joins(struct guess *g, const struct guess_request *q, struct error *err) MUST_USE;
 
 #endif

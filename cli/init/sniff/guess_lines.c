@@ -41,8 +41,8 @@ static bool is_empty_row(struct text line)
     return false;
 }
 
-/* Drops the earlier lines of a long comment at the top of a file, which would leave no room for rows in the sample.
- * Its latest lines are enough to tell where it ends. */
+/* Drops the first lines of a long comment at the top of a file, which would leave no room for rows in the sample.
+ * Its last lines are enough to tell where it ends. */
 static void forget_long_comment(struct first_lines *l, struct text line, size_t *n_comments)
 {
     bool is_comment = line.s[0] == '#' && (line.n == 1 || line.s[1] == ' ' || line.s[1] == '#');

@@ -37,8 +37,8 @@ static size_t count_named(const struct list_cfg *columns)
     return n;
 }
 
-/* Whether the reader arrives at the detected header from these settings. Any other fault of the
- * file is reported when its rows are read. */
+/* Whether training's reader finds the header that init has detected, if it is given this delimiter and skip_lines.
+ * Any other fault of the file is reported when its rows are read. */
 static bool finds_header(const struct source_cfg *source, const char *delimiter, size_t skip_lines)
 {
     if (!strcmp(delimiter, source->delimiter) && skip_lines == source->skip_lines) return true;

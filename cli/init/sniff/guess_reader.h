@@ -9,21 +9,24 @@
 /* Init compares the header lines of at most so many files of a table. */
 enum { GUESS_MOST_HEADERS = 32 };
 
-/* Lets the reader find the header of a table whose header line has source->columns, by searching its files for
- * `names`. Empties source->columns, and clears skip_lines if the reader skips those lines by itself. */
+/* Leaves it to training's reader to find the header, by searching the files for the columns `names`. The header line
+ * must have source->columns. Empties source->columns, and clears skip_lines if the reader skips those lines by
+ * itself. */
 enum status guess_leave_to_reader(struct guess *g, struct source_cfg *source, struct list_cfg names,
                                   struct error *err) MUST_USE;
 
-/* Keeps the names that data.train had in `before`, after it has got other settings. */
+/* After data.train has got other settings, keeps the column names by which the reader finds its header, as they were
+ * in `before`. */
 enum status guess_keep_names(struct guess *g, const struct source_cfg *before, struct error *err) MUST_USE;
 
-/* The index of the name, or else of the only one that differs in its capitals, or SIZE_MAX. */
+/* Returns the index of `name` in `names`, or else of the only one that differs from it just in its capitals, or
+ * SIZE_MAX. */
 size_t guess_find_in_any_case(const struct list_cfg *names, const char *name);
 
-/* Spells the columns that the request names as the files do. */
+/* Changes the column names in the options `q` to the files' spelling. */
 enum status guess_respell_request(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
 
-/* Whether column i is named after its place, as col1 is. The header then has no name for it. */
+/* Whether column i is named after its position, as col1 is. The header then has no name for it. */
 bool guess_is_unnamed(const struct list_cfg *columns, size_t i);
 
 #endif

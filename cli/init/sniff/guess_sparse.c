@@ -11,10 +11,11 @@
 
 enum { MAX_FIXED = 64 };
 
-/* The lines read as slot text. The separator is NULL when they are not slot text. */
+/* Counts from reading the first lines as slot text, whose items are name:value. The separator is NULL if they are
+ * not slot text. */
 struct slot_counts {
     const char *separator;
-    size_t fixed;           /* leading plain values of each line */
+    size_t fixed;           /* values without a name at the start of each line */
     size_t items;           /* items with a colon */
     size_t n_left, n_right; /* distinct texts before and after the colon */
     size_t ascending;       /* lines whose names are ascending integers */
@@ -138,7 +139,7 @@ static enum status detect_slots(const struct first_lines *l, struct slot_counts 
     return counts->separator ? count_sides(l, counts, err) : ST_OK;
 }
 
-/* Names the n plain values that begin each line: by --columns, or else fixed1, fixed2, ... */
+/* Names the n unnamed values that begin each line: by --columns, or else fixed1, fixed2, ... */
 static enum status name_fixed(struct guess *g, size_t n, const struct guess_request *q, const char *path,
                               struct list_cfg *out, struct error *err)
 {
@@ -174,7 +175,7 @@ struct item_counts {
     size_t lines;
     size_t rising, queries, comments; /* lines with ascending names, qid:, a # comment */
     size_t odd;                       /* lines of another form than the first */
-    size_t fixed;                     /* plain values of the first line */
+    size_t fixed;                     /* unnamed values at the start of the first line */
     size_t all, numbers, triples;     /* items; name:number; field:id:number */
     size_t clocks, whole, large;      /* times of day; integer values; values above 1000 */
 };
@@ -290,7 +291,7 @@ enum { MAX_NAMESPACES = 256 };
 struct vw_namespaces {
     struct text_set names;
     struct {
-        size_t lines, full; /* lines with the name; those where features follow it */
+        size_t lines, full; /* lines with this namespace; those where features follow it */
     } v[MAX_NAMESPACES];
 };
 
@@ -363,7 +364,7 @@ static enum status is_vw(const struct first_lines *l, bool *yes, struct error *e
 
 /* ---- Ali-CCP ---- */
 
-/* Returns the number of plain values before the features of an Ali-CCP line, or 0 for another format. */
+/* Returns the number of unnamed values before the features of an Ali-CCP line, or 0 for another format. */
 static size_t aliccp_plain(struct text line)
 {
     const char *name = memchr(line.s, '\002', line.n);
@@ -387,7 +388,7 @@ static bool is_aliccp(const struct first_lines *l, size_t *plain)
 
 /* ---- choosing the format ---- */
 
-/* Lists names for the plain values, unless the format's usual names apply. A label may
+/* Lists names for the n unnamed values that begin each line, unless the format's `usual` names apply. A label may
  * also refer to the first value as fixed1, as in slot text. */
 static enum status name_plain(struct guess *g, struct source_cfg *source, size_t n, bool usual,
                               const struct guess_request *q, const char *path, struct error *err)

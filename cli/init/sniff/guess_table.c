@@ -180,7 +180,8 @@ static bool find_cells(const struct first_lines *l, struct cell_grid *grid)
     return found || grid->short_rows;
 }
 
-/* The number of lines with \" that are whole rows. */
+/* Returns how many of the lines with \" split into the table's number of cells, with or without `backslash` as an
+ * escape. */
 static size_t count_whole_rows(const struct first_lines *l, const struct cell_grid *grid, bool backslash)
 {
     struct raw_split split = grid->split;
@@ -369,7 +370,7 @@ static bool has_header(const struct cell_grid *grid, const struct guess_request 
     }
     if (against || empty > 1) return false;
     if (strong) return true;
-    /* Among texts alone, a line that occurs again is more likely a row. */
+    /* In a table of texts alone, a first line that occurs again is more likely a row than a header. */
     for (size_t i = 1; i < grid->n; i++)
         if (repeats_first_line(grid, i)) return false;
     return !numbers && grid->n > 1 && judged && wordy == judged && !empty;
@@ -388,8 +389,8 @@ static size_t typed_name(struct text name, enum guess_said *said)
     return 0;
 }
 
-/* Appends the type. When two files have the column, the first file's type applies, just
- * as its values do. */
+/* Remembers the type that a RecBole header gives the column. When two files have the column, the first file's type
+ * applies, just as its values do. */
 static enum status keep_type(struct guess *g, const char *name, enum guess_said said, struct error *err)
 {
     struct guess_typed **end = &g->typed;

@@ -13,7 +13,7 @@
 struct shape {
     size_t cells, filled, numbers; /* counts of cells; all 0 if the line's quotes are broken */
     size_t width;                  /* cells up to the last one that is filled */
-    size_t end;                    /* the next line; a quoted cell may span several */
+    size_t end;                    /* the index of the next line; a quoted cell may span several */
     bool is_comment, has_given_name;
     bool is_prose; /* a space follows some delimiter */
 };
@@ -23,7 +23,7 @@ struct table {
     struct shape line[MAX_LINES];
     size_t n;
     size_t cells;     /* the cells of most rows; 0 if this is not the table's delimiter */
-    size_t width;     /* the largest width of such a row; separators may follow it */
+    size_t width;     /* the most cells of such a row, up to its last filled one */
     bool has_numbers; /* rows have numbers, unlike a header */
 };
 

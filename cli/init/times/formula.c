@@ -1,4 +1,5 @@
-/* Reads rows with the values of formulas and other expressions, as training will compute them. */
+/* Reads rows with the values of the expressions that replace time columns (formulas, see times.h), and of other
+ * expressions, as training will compute them. */
 #include <math.h>
 #include <string.h>
 
@@ -11,7 +12,7 @@ struct formula {
     struct expr *expr;
     size_t column, *inputs; /* indexes in the reader's names */
     struct text *cells;     /* the inputs in the current row */
-    double *number;         /* the place of the result; NULL: it replaces `column` */
+    double *number;         /* where the result is stored; NULL: it replaces `column` */
     struct buffer text;
     struct text value; /* the computed value, which points into `text` */
 };
@@ -19,7 +20,7 @@ struct formula {
 struct formula_reader {
     struct arena arena;
     const struct values_cfg *values;
-    const char **names; /* the wanted columns, then the other inputs of formulas */
+    const char **names; /* the wanted columns, then the other columns that expressions read */
     struct formula *formulas;
     size_t n_names, n_formulas;
     struct raw_field *fields;
@@ -30,7 +31,7 @@ struct formula_pass {
     const struct guess *g;
     struct row_sample wanted;
     struct row_expressions *more;
-    struct formula_reader readers[ROW_READERS]; /* all but the first open at their first row */
+    struct formula_reader readers[ROW_READERS]; /* one for each thread; all but the first open at their first row */
 };
 
 const char *times_expression(struct guess *g, const struct guess_column *c)
@@ -43,7 +44,7 @@ const char *times_text(struct guess *g, const struct guess_column *c)
     return c->has_parts ? c->formula : guess_print(g, "concat(%s)", times_expression(g, c));
 }
 
-/* A large number may grow to eight digits. */
+/* A large number may grow to eight digits, and would then be read as a date. */
 const char *times_plain_number(struct guess *g, const struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
@@ -145,7 +146,8 @@ static void compute(struct formula *f, const struct raw_row *row, const struct f
     f->value = (struct text){f->text.text, f->text.n};
 }
 
-/* Passes a row on with the formulas' values. Without a block, it goes to the visitor. */
+/* Computes the expressions for one row, and passes it on with their values: into the block `b`, or if that is NULL,
+ * to the caller's visitor. */
 static enum status put(void *arg, const struct raw_row *row, struct row_block *b, struct error *err)
 {
     struct formula_pass *p = arg;

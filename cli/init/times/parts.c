@@ -16,7 +16,7 @@ enum unit { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, N_UNITS };
 static const struct {
     const char *words[4];
     double most;
-    const char *separator; /* the text before this part */
+    const char *separator; /* the text before this column in the joined time */
 } units[N_UNITS] = {[YEAR] = {{"year", "yr", "yyyy"}, 9999, NULL},  [MONTH] = {{"month", "mon", "mm"}, 12, "-"},
                     [DAY] = {{"day", "dd", "dayofmonth"}, 31, "-"}, [HOUR] = {{"hour", "hr", "hourofday"}, 23, " "},
                     [MINUTE] = {{"minute", "min"}, 59, ":"},        [SECOND] = {{"second", "sec"}, 60, ":"}};
@@ -25,7 +25,7 @@ static const struct {
 struct candidates {
     struct candidate {
         struct guess_column *column;
-        const char *stem; /* NULL for a time of day whose name has no known ending */
+        const char *stem; /* the name without its ending; NULL for a time of day without a known one */
     } * v;
     size_t n;
 };
@@ -43,7 +43,8 @@ struct time_parts {
 
 /* ---- single columns ---- */
 
-/* Whether most of the column's first values are times after this text, and multiples of `step`. */
+/* Whether most of the column's first values are valid times when `before` is put in front of them, and multiples of
+ * `step` seconds. */
 static bool reads_after(const struct guess_column *c, const struct values_cfg *cfg, const char *before, double step)
 {
     size_t n = 0, n_read = 0;
@@ -115,7 +116,7 @@ static bool is_free(const struct time_parts *t, const struct guess_column *c)
            !guess_contains(q->labels.v, q->labels.n, c->name);
 }
 
-/* False if memory runs out. */
+/* Lists the columns that could be this `kind` of part of a time, such as the month. False if memory runs out. */
 static bool list_candidates(const struct time_parts *t, size_t kind, struct candidates *out)
 {
     WORD_LIST(endings, "time", "timeofday", "timestamp", "timeutc", "clock", "hour", "tm");

@@ -8,14 +8,14 @@
 #include "data/feature/values/calendar.h"
 #include "data/feature/values/values.h"
 
-/* The seconds of one of the profile's first distinct values, or NaN if it is no time. */
+/* Returns the seconds of one of the column's first distinct values, or NaN if it is no time. */
 static double seconds_of(const struct guess *g, const char *text)
 {
     double seconds;
     return values_time(&g->data.values, raw_text_of(text), &seconds) == VALUES_OK ? seconds : (double)NAN;
 }
 
-/* Whether value i of the profile is no date, or lies years before or after all the others. */
+/* Whether distinct value i of the column is no date, or lies years before or after all the others. */
 static bool stands_apart(const struct guess *g, const struct guess_profile *p, size_t i)
 {
     const double two_years = 2 * 365.0 * CALENDAR_DAY_S, own = seconds_of(g, p->texts[i]);
@@ -43,7 +43,8 @@ const char *times_open_placeholder(const struct guess *g, const struct guess_col
         if (text && guess_token(raw_text_of(text)) != SIZE_MAX) continue;
         /* A placeholder is more frequent than a usual date. */
         if (n * (p->tally.n - 1) < values - n) continue;
-        /* The text of a later value is not kept, but most values that are no times may be this one. */
+        /* Only the first distinct values have their text kept. A later one is the placeholder if it accounts for
+         * most of the values that are no times. */
         if (!text && times + n <= values && times + 2 * n > values) return "";
         if (text && p->tally.n > 3 && stands_apart(g, p, i)) return text;
     }

@@ -1,5 +1,5 @@
-/* Reads the columns that may hold times to the end of the files. A sorted log has its placeholders
- * and its first day above 12 far from its first rows. */
+/* Reads the columns that may hold times to the end of the files. In a sorted log, placeholder dates and the first
+ * day above 12, which tells day from month, may lie far from the first rows. */
 #include <math.h>
 #include <string.h>
 
@@ -25,7 +25,7 @@ struct time_census {
     struct guess_column *c;
     /* Counts of the column's values by class. `unlikely` times, such as those of 1975, are no usual placeholders. */
     uint64_t real, ambiguous, placeholders, unlikely, unreadable;
-    uint64_t day_first, month_first; /* dates that prove this order */
+    uint64_t day_first, month_first; /* dates that prove the day, or the month, to come first */
     struct span by_day, by_month;    /* the span of the ambiguous dates, read day first and month first */
     bool has_early, has_small_numbers;
     double first_late; /* the earliest time that is too late; INFINITY if none is */
@@ -218,7 +218,8 @@ static enum status settle_dates(struct time_scan *s, const struct guess_request 
 
 /* ---- dates in digits ---- */
 
-/* Gives a formula to each column whose digits would be misread, and returns whether there is one. */
+/* Gives each column of digits such as 2026010521, which would be misread, an expression that spells the time out.
+ * Returns whether there is such a column. */
 static bool spell_out_digits(const struct time_scan *s)
 {
     bool has_changed = false;
@@ -254,7 +255,8 @@ const char *times_serial_formula(struct guess *g, const struct guess_column *c)
     return c->profile->whole < c->profile->numbers ? seconds : guess_print(g, "date(%s)", seconds);
 }
 
-/* Gives a formula to each column of a spreadsheet's day numbers, and returns whether there is one. */
+/* Gives each column of a spreadsheet's day numbers an expression that converts them. Returns whether there is such a
+ * column. */
 static bool convert_serial_dates(struct guess *g, const struct guess_request *q)
 {
     bool has_changed = false;
@@ -268,8 +270,8 @@ static bool convert_serial_dates(struct guess *g, const struct guess_request *q)
 
 /* ---- placeholders ---- */
 
-/* Whether the column has placeholders to hide. Dates of birth and large amounts have many unlikely values, and must
- * stay as they are. */
+/* Whether the time column has placeholders, such as 9999-12-31, to turn into missing values. Dates of birth and
+ * large quantities have many unlikely values, and must stay as they are. */
 static bool has_placeholders(const struct time_census *k)
 {
     return k->odd_text && k->placeholders < k->real && guess_few(k->unlikely, k->real) &&

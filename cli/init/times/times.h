@@ -9,17 +9,18 @@
 
 #include "cli/init/guess_impl.h"
 
-/* Settles data.dates, sets the formulas, and renews the profiles if that changes them. If q->time
- * names a part of a time, it becomes the column with the formula. ST_USAGE if it names ambiguous
- * dates. */
+/* Decides data.dates, gives time columns the expressions that they need (guess_column.formula), and renews the
+ * statistics that this changes. If q->time names a part of a time, it becomes the column whose expression gives the
+ * whole time. ST_USAGE if it names ambiguous dates. */
 enum status times_prepare(struct guess *g, struct guess_request *q, struct error *err) MUST_USE;
 
-/* The step of times_prepare() that joins the parts of a time. Returns the column with the formula,
- * or NULL. */
+/* The step of times_prepare() that joins the columns of one time, such as a date and a time of day. Returns the
+ * column whose formula then gives the whole time, or NULL. */
 struct guess_column *times_join_parts(struct guess *g, struct guess_request *q);
 /* Whether the column has the day numbers of a spreadsheet, which counts from 1900, for the years 1980 to 2039. */
 bool times_are_serial(const struct guess_column *c);
-/* An expression that gives the Unix time of such a column, or yyyymmdd if it has only whole days. */
+/* Returns an expression that turns a spreadsheet's day numbers into Unix time, or into yyyymmdd if the column has
+ * only whole days. */
 const char *times_serial_formula(struct guess *g, const struct guess_column *c);
 /* Whether the column holds texts such as 21:10. */
 bool times_are_of_day(const struct guess_column *c);
@@ -30,17 +31,17 @@ struct row_expressions {
     const char *const *texts;
     double *numbers;
     size_t n;
-    bool keeps_cells; /* rows keep their raw cells, in place of the formulas' values */
+    bool keeps_cells; /* rows keep their raw time cells, and get no computed ones */
     uint64_t n_true;  /* the result: rows in which texts[0] holds */
-    /* Each reader's own values, which take the place of `numbers` for put(). n_true is then not counted. */
+    /* Each reading thread's own array, which replaces `numbers` for row_sample's put(). n_true is then not counted. */
     double *of_reader[ROW_READERS];
 };
-/* Like row_sample_read(), but a column with a formula has the formula's values. Either `more` or
- * h->visit may be NULL. Afterwards, the columns and the functions in *h are not valid. */
+/* Like row_sample_read(), but a time column that an expression replaces (guess_column.formula) has that expression's
+ * values. Either `more` or h->visit may be NULL. Afterwards, the columns and the functions in *h are not valid. */
 enum status times_sample(const struct guess *g, const struct data_cfg *data, struct row_sample *h,
                          struct row_expressions *more, struct error *err) MUST_USE;
 
-/* The column's formula or its name, for use in an expression. */
+/* Returns the expression that replaces the time column, or else its name, for use in another expression. */
 const char *times_expression(struct guess *g, const struct guess_column *c);
 /* Like times_expression(), but as a text, for functions such as seconds(), which take a bare column for a number. */
 const char *times_text(struct guess *g, const struct guess_column *c);
@@ -48,14 +49,15 @@ const char *times_text(struct guess *g, const struct guess_column *c);
 const char *times_plain_number(struct guess *g, const struct guess_column *c);
 /* Whether an expression is a sum from times_plain_number(). */
 bool times_is_plain_number(const char *expression);
-/* The column's formula or its name for a key such as data.time, which takes a name without backticks. */
+/* Returns the expression that replaces the time column, or else its name, for a key such as data.time, which takes a
+ * name without backticks. */
 const char *times_setting(const struct guess_column *c);
 
 /* Whether enough rows have a value for the column to be the time of rows with labels. */
 bool times_cover_rows(const struct guess_column *c);
 
-/* The value that stands for "never" among the column's dates, such as 1970-01-01, if no formula hides
- * it. It is "" if its text is not known, and NULL if there is none. */
+/* Returns the value that stands for "never" among the column's dates, such as 1970-01-01, unless the draft turns it
+ * into a missing value. It is "" if its text is not known, and NULL if there is none. */
 const char *times_open_placeholder(const struct guess *g, const struct guess_column *c);
 
 /* Logs how the finished draft reads its time, or why it cannot use one. */

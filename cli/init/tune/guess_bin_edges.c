@@ -22,11 +22,12 @@
 
 enum { MOST_ROWS = 30000, MOST_CELLS = 2 << 20, BINS = 64, TREES = 60, DEPTH = 3 };
 enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
-/* The most pieces of one column, about the most of all, and the number of columns that get fine pieces. */
+/* Limits of the piecewise-linear encoding: the most pieces of one column, about the most of all columns, and the
+ * number of columns that get finer pieces. */
 enum { COLUMN_PIECES = 8, MOST_PIECES = 96, FINE_COLUMNS = 5 };
 static const double shrinkage = 0.2, ridge = 1;
 
-/* The sums over some rows. They are a vector, so that one instruction adds a row. */
+/* The indexes of the boosting's sums over some rows. The sums are a SIMD vector, so that one instruction adds a row. */
 enum { GRADIENT, HESSIAN, ROWS };
 typedef double row_sums VECTOR_OF(4 * sizeof(double));
 
@@ -39,7 +40,7 @@ struct booster {
     struct guess *g;
     struct arena arena;         /* owns all arrays */
     size_t *columns;            /* [n_columns] indexes into g->columns */
-    size_t n_columns, n_all;    /* n_all includes the shadow columns */
+    size_t n_columns, n_all;    /* n_all includes the shuffled columns that measure noise */
     struct guess_shape *shapes; /* [g->n_columns] the result */
     size_t n_rows, most_rows;
     uint64_t stride;            /* every stride-th row is kept */
@@ -72,7 +73,7 @@ static float number_of(const struct booster *t, struct text text)
     return (float)(v.kind == VALUE_INT ? (double)v.i : v.f);
 }
 
-/* The place of a block's row in the arrays, or SIZE_MAX if it is not kept. */
+/* Returns the index of a block's row in the booster's arrays, or SIZE_MAX if the row is not sampled. */
 static size_t place_of(const struct booster *t, const struct row_block *b, size_t row)
 {
     const uint64_t seen = b->first_row + row;
@@ -145,8 +146,8 @@ static void find_bins(struct booster *t, size_t column)
     }
 }
 
-/* Makes a shadow column from random rows of a real one. Any order that it kept would carry
- * signal in files that are sorted by time. */
+/* Makes a shadow column, which measures the gain of pure noise, from random rows of a real one. Any order that it
+ * kept would carry signal in files that are sorted by time. */
 static void add_shadow(struct booster *t, size_t k)
 {
     size_t of = k * t->n_columns / SHADOWS, shadow = t->n_columns + k;
@@ -301,7 +302,7 @@ static double shortest(double x, double slack)
     return x;
 }
 
-/* Stores the inner edges between two outer ones, which exclude the extreme values. */
+/* Stores the column's bin edges: `inner`, between two outer edges that exclude the extreme values. */
 static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind, const double *inner, size_t n_inner)
 {
     struct guess_shape *s = &t->shapes[t->columns[column]];
@@ -320,9 +321,8 @@ static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind,
     }
 }
 
-/* Chooses up to n edges at quantiles of the splits, which are weighted by the root of their
- * gain. A split that holds several quantiles is a step, and gets a steep piece from the bin
- * before it. */
+/* Chooses up to n bin edges at quantiles of the trees' splits, which are weighted by the root of their gain. A split
+ * that holds several quantiles is a step in the label, and gets a steep linear piece from the bin before it. */
 static void choose_edges(struct booster *t, size_t column, size_t n, bool fine)
 {
     const double *gains = t->gains[column];
@@ -352,8 +352,8 @@ static double gain_of(const struct booster *t, size_t column)
     return sum;
 }
 
-/* Marks the columns without signal, and gives the others pieces by their gain. There are
- * only a few shadow columns, so up to 1.5 times their best gain still counts as noise. */
+/* Marks the columns without signal, and gives the others linear pieces by their gain. Only a few shuffled columns
+ * measure the noise, so up to 1.5 times their best gain still counts as noise. */
 static void select_edges(struct booster *t)
 {
     double noise = 1, wanted = 0;

@@ -1,4 +1,4 @@
-/* A greedy search from a cheap model: each step changes one aspect of the best recipe so
+/* A greedy search for a draft's settings, from a cheap model: each step changes one aspect of the best settings so
  * far, and keeps the change if the held-out score improves by more than its error. */
 #include "cli/init/impressions/counters.h"
 #include "cli/init/impressions/list_weights.h"
@@ -15,14 +15,14 @@
 #include "cli/init/tune/guess_trial_runner.h"
 #include "common/base/log.h"
 
-/* The fewest rows for trials, and for fitting the edges of pieces. With fewer, both are noise. */
+/* The fewest rows for trials, and for fitting the bin edges of numeric features. With fewer, both are noise. */
 enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Smaller data are cross-validated, because one small validation set is too noisy. */
 enum { ROWS_FOR_VALID = 20000, ROWS_FOR_STAGES = 50000 };
-/* The work of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays
- * for LEAST_TRIALS, and for those of counters. A small sample misleads, so a log's budget grows before
- * the sample falls below ENOUGH_ROWS. Smaller logs and plain tables have the largest one, because
- * they gain from the late trials, such as those of the regularisation. */
+/* The budget of all trials, in multiply-adds of forward passes. The rows are sampled so that it pays for
+ * LEAST_TRIALS, and for the trials of counters. A small sample misleads, so a log's budget grows before the sample
+ * falls below ENOUGH_ROWS. Smaller logs and plain tables have the largest budget, because they gain from the late
+ * trials, such as those of the regularisation. */
 static const double budget_of_log = 1.3e11, largest_budget = 6.5e11;
 enum { LEAST_TRIALS = 8, ENOUGH_ROWS = 100000 };
 /* No change is worth a smaller gain, however exactly a trial measures it. */
@@ -48,10 +48,10 @@ static const struct {
 struct recipe {
     bool screened, trend, weighs_tasks, own_dim;
     enum size size;
-    /* Embeddings never restart, and a single epoch has a constant learning rate. Products
-     * of embeddings need that time to grow. */
+    /* Embeddings are not reset between epochs, and a single epoch has a constant learning rate. Products of
+     * embeddings need that time to grow. */
     bool is_steady;
-    double steady_rate; /* the tables' rate with is_steady; rare events need a higher one */
+    double steady_rate; /* the tables' learning rate with is_steady; rare events need a higher one */
     enum guess_pieces pieces;
     enum guess_amounts amounts;
     unsigned counters;
@@ -73,15 +73,16 @@ static bool has_rare_ids(const struct guess *g)
 static void plan_tables(struct guess *g, const struct recipe *r)
 {
     struct guess_plan *p = &g->plan;
-    /* The accumulator keeps the first steps of an embedding small, or its products would be
-     * noise. Its default suits the gradients of a batch of 1,024 rows. */
+    /* Adagrad's initial accumulator keeps the first steps of an embedding small, or its products would be noise. Its
+     * default suits the gradients of a batch of 1,024 rows. */
     double scale = p->interactions.n ? 1024 / (double)p->batch_size : 1;
     const char *start = guess_print(g, ", initial_accumulator: %g", 1e-7 * scale * scale);
     if (scale == 1) start = "";
     p->table_optimizer = guess_print(g, "adagrad: {lr: %.2g%s}", r->is_steady ? r->steady_rate : 0.1, start);
     p->dim = has_rare_ids(g) && g->rows >= 5e4 ? 16 : 8;
     if (r->is_steady) p->dim = 32;
-    /* A short-lived item has few rows, so its author or category should carry the tastes. */
+    /* A short-lived item has few rows, so it gets a low learning rate, and its author or category should carry the
+     * users' tastes. */
     for (size_t i = 0; g->survey && g->survey->is_short_lived && i < g->n_columns; i++)
         if (g->survey->columns[i].is_category) p->item_optimizer = guess_print(g, "adagrad: {lr: 0.02%s}", start);
 }
@@ -117,7 +118,8 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     }
     p->batch_size = 32;
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows) p->batch_size *= 2;
-    /* A short length must not shorten the limit too, or counters would get fewer epochs than their rival. */
+    /* A `length` below 1 must not lower most_epochs too, or a trial with counters would get fewer epochs than the
+     * one without. */
     double epochs = r->length * usual_epochs(rows);
     epochs = fmax(1, floor(fmin(epochs, fmax(r->length, 1) * r->most_epochs)));
     if (r->is_steady) epochs = ceil(r->length);
@@ -127,8 +129,8 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     p->optimizer = guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
     plan_tables(g, r);
     p->schedule = r->is_steady && epochs == 1 ? NULL : "cosine: {}";
-    /* Tables that restart are spared the decay, which would keep rare ids from learning the later rows. So they
-     * also suit a log that is too large for a second epoch. */
+    /* Tables that are reset at each epoch are spared the decay of the learning rate, which would keep rare ids from
+     * learning the later rows. So they also suit a log that is too large for a second epoch. */
     p->reset = (epochs > 1 || usual_epochs(g->rows) < 2) && !r->is_steady;
 }
 
@@ -163,7 +165,7 @@ static double work_of_preparing(struct guess *g, double rows)
     return rows * (600 * (double)g->n_columns + 4000 * (double)drafted_counters_count(g));
 }
 
-/* Whether two recipes have the same features. Their trials then share the prepared rows, through one cache. */
+/* Whether two trials' settings have the same features. They then share the prepared rows, through one cache. */
 static bool has_same_features(const struct recipe *a, const struct recipe *b)
 {
     return a->counters == b->counters && a->screened == b->screened && a->trend == b->trend && a->pieces == b->pieces &&
@@ -183,13 +185,13 @@ struct search {
     double budget, spent;
     double least_loss; /* the lowest loss of the trials that ran to their end */
     struct recipe best;
-    struct trial_result result;               /* of the best recipe; NaN until a trial succeeds */
-    struct trial_result stages[TRIAL_STAGES]; /* of the best recipe, if trials have stages */
-    bool improved;                            /* the latest attempt has improved the best recipe */
+    struct trial_result result;               /* of the best settings so far; NaN until a trial succeeds */
+    struct trial_result stages[TRIAL_STAGES]; /* the best trial's results after each third of its steps, if measured */
+    bool improved;                            /* the latest trial has beaten the best settings */
 };
 
-/* Returns a trial's score. AUC alone would not notice overconfidence. In lists the order is what counts, and the
- * loss mostly tells how well whole lists are told apart, so it only breaks near ties. */
+/* Returns a trial's score. AUC alone would not notice overconfidence. In a log with lists of shown items, their
+ * order is what counts. The loss mostly measures differences between whole lists, so it only breaks near ties there. */
 static double score_of(const struct guess *g, struct trial_result r)
 {
     return r.auc - (has_lists(g) ? 0.02 : 1) * r.loss;
@@ -200,7 +202,7 @@ static const char *auc_name(const struct guess *g)
     return has_lists(g) ? "list AUC" : "AUC";
 }
 
-/* Sets the plan of a trial. With all rows of its users, it can train as the draft will. */
+/* Sets g->plan for a trial. One that has all rows of its sampled users can train as the draft will. */
 static void plan_trial(struct search *t, const struct recipe *r)
 {
     apply(t->g, r, t->is_by_user ? t->rows * t->g->rows / t->sampled : t->rows);
@@ -218,14 +220,14 @@ static double error_of(struct trial_result r)
     return fmax(smallest_gain, sqrt(r.variance) / 2);
 }
 
-/* Returns the gain that the recipe must show to be kept. A sample has too few steps, and too few rows for each
+/* Returns the gain that the settings `r` must show to be kept. A sample has too few steps, and too few rows for each
  * item's embedding. Counters, more epochs and wider layers make up for that: they gain up to 0.01 with 200 steps,
- * where all rows gain nothing. */
+ * where they gain nothing on all rows. */
 static double least_gain(struct search *t, const struct recipe *r)
 {
-    /* Averaging does not lose on the whole, so chance cannot select a worse model here.
-     * Four members gain 1.5 times as much as the two of the trial. Small data are too
-     * noisy for so low a bar, and would often pay for members that gain nothing. */
+    /* An ensemble does not lose on the whole, so chance cannot select a worse model here. Four members gain 1.5
+     * times as much as the two of the trial. Small data are too noisy for so low a bar, and would often pay for
+     * members that gain nothing. */
     if (r->members && is_large_log(t->g)) return smallest_gain / 1.5;
     if (t->sampled == t->g->rows) return error_of(t->result);
     const double per_counter = is_large_log(t->g) ? 0.001 : 0;
@@ -244,8 +246,8 @@ struct outcome {
     double share; /* the share of its steps that the trial has trained */
 };
 
-/* Whether the recipe can be compared with the best one midway. An ensemble, or another schedule or weight decay, may
- * be behind at first, and win in the end. */
+/* Whether a trial of `r` can be compared with the best one midway. An ensemble, or another schedule or weight decay,
+ * may be behind at first, and win in the end. */
 static bool has_same_pace(struct search *t, const struct recipe *r)
 {
     return r->is_steady == t->best.is_steady && r->memory == t->best.memory && r->members == t->best.members &&
@@ -296,7 +298,7 @@ static void tell(struct search *t, const char *what, const struct outcome *o)
         t->gains = guess_append(g, t->gains, "; ", guess_print(g, "%s %+.4f (%.4f%s)", what, o->gain, o->needed, fate));
 }
 
-/* Trains the recipe if the budget allows it, and keeps it if it is clearly the best so far. */
+/* Runs a trial of the settings `r` if the budget allows it, and keeps them if they are clearly the best so far. */
 static enum status attempt(struct search *t, const struct recipe *r, const char *what, struct error *err)
 {
     struct outcome o = {.needed = least_gain(t, r), .share = 1};
@@ -319,7 +321,7 @@ static enum status attempt(struct search *t, const struct recipe *r, const char 
     return ST_OK;
 }
 
-/* What the trees found in all columns together. */
+/* What the boosted trees of guess_bin_edges.c have found in all columns together. */
 struct findings {
     bool weak, strong, pieces, amounts;
 };
@@ -347,7 +349,7 @@ static enum status try_schedule(struct search *t, struct error *err)
     struct recipe r = t->best;
     r.is_steady = !r.is_steady;
     if (!t->g->plan.interactions.n || t->sampled < ROWS_FOR_VALID) return ST_OK;
-    /* The decay goes with restarts of the embeddings, which take a second epoch to gain. */
+    /* Cosine decay comes with embeddings that are reset at each epoch, which gains only with a second epoch. */
     while (!r.is_steady && r.length < 1 && epochs_of(t, &r) == 1) r.length *= 2;
     if (epochs_of(t, &r) == 1) r.length = t->best.length;
     return attempt(t, &r, r.is_steady ? "no decay or restarts" : "cosine decay", err);
@@ -360,13 +362,15 @@ static enum status try_counters(struct search *t, struct error *err)
                                        "with the user's counters", "with each label's rates by user and item",
                                        "with the user's history"};
     unsigned untried = drafted_counters_allowed(t->g) & ~t->best.counters;
-    /* On random rows, rates and histories would gain from the labels of the other validation rows. */
+    /* With random validation rows, counters of label rates and histories would gain from the labels of the other
+     * validation rows. */
     if (!t->g->valid_where || t->sampled < ROWS_FOR_VALID) untried &= ~(unsigned)(DRAFTED_RATES | DRAFTED_HISTORY);
     for (size_t i = 0; i < sizeof sets / sizeof *sets; i++) {
         struct recipe r = t->best;
         r.counters |= 1U << i;
         r.most_epochs = fmin(r.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
-        /* Where items are often shown again, the counters of pairs gain, but by about the noise of a trial. */
+        /* Where items are often shown again, counters by user and item gain, but only by about the noise of a trial.
+         * So they are tried together with the item's counters. */
         if (1U << i == DRAFTED_ITEM) r.counters |= drafted_counters_by_rule(t->g) & DRAFTED_PAIR;
         if (untried & ~t->best.counters & 1U << i) TRY(attempt(t, &r, sets[i], err));
     }
@@ -396,7 +400,8 @@ static enum status try_features(struct search *t, struct error *err)
     if (t->best.screened) TRY(attempt(t, &r, "with all numeric columns", err));
     r = t->best;
     r.trend = true;
-    /* The period is the same throughout a list, and counters follow a trend by themselves. */
+    /* Tries the row's period of time as a feature. It is the same throughout a shown list, and counters follow a
+     * trend by themselves, so it is not tried with either. */
     if (t->g->when && !r.counters && !has_lists(t->g)) TRY(attempt(t, &r, "with the period of the row", err));
     r = t->best;
     r.amounts = AMOUNTS_AS_BOTH;
@@ -464,8 +469,8 @@ static enum status try_ensemble(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* Returns the length of the first trial: as few as a quarter of the usual epochs, but enough steps for the network
- * to learn. */
+/* Returns the first trial's share of the usual epochs: as little as a quarter, but enough steps for the network to
+ * learn. */
 static double first_length(struct guess *g, struct recipe r)
 {
     enum { LEAST_STEPS = 1000 };
@@ -496,7 +501,7 @@ static double least_work(struct search *t)
     return preparing + (LEAST_TRIALS + n_sets) * work_of(t->g, t->rows);
 }
 
-/* Leaves t->g as many rows as the budget pays for, from all of the log's time. */
+/* Cuts t->g down to a sample of as many rows as the budget pays for, drawn from the whole time span of the log. */
 static enum status take_sample(struct search *t, struct error *err)
 {
     enum { FEWEST_USERS = 100 };
@@ -514,7 +519,7 @@ static enum status take_sample(struct search *t, struct error *err)
         if (t->budget <= (t->sampled < ENOUGH_ROWS ? largest_budget : usual) || t->sampled < LEAST_ROWS) break;
     }
     const char *hash = has_lists(g) ? guess_row_hash(g) : NULL;
-    /* Rows without a user are drawn as if the log had none. */
+    /* Users are sampled whole. Rows without a user are sampled as if the log had no user column. */
     if (m && t->is_by_user)
         hash = guess_print(g, "coalesce(hash(%s), %s)", guess_quoted(g, m->user->name), hash ? hash : "missing");
     return trial_runner_sample(t->runner, hash, t->sampled / g->rows, err);
@@ -543,7 +548,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     g->data.train.where.text = where;
     g->data.eval.files.n = 0;
     g->valid_fraction = 0.2;
-    /* Random rows have no new items, so they cannot show that those need counters. */
+    /* Random validation rows have no new items, so trials cannot show that short-lived items need counters. They get
+     * them anyway. */
     if (!g->valid_where && g->survey && g->survey->is_short_lived) {
         t->best.counters = DRAFTED_ITEM;
         t->best.most_epochs = fmin(t->best.most_epochs, MOST_EPOCHS_WITH_COUNTERS);
@@ -551,8 +557,8 @@ static enum status prepare_trials(struct search *t, struct error *err)
     return ST_OK;
 }
 
-/* Whether training minimises the loss that trials measure. A list loss gives up some log loss for the order, and of
- * the losses for numbers only mse aims at the RMSE. */
+/* Whether training minimises the loss that trials measure. A listwise loss gives up some log loss for the order, and
+ * of the regression losses only mse aims at the RMSE. */
 static bool trains_for_its_loss(const struct search *t)
 {
     for (size_t k = 0; k < t->g->n_tasks; k++)
@@ -599,14 +605,15 @@ static enum status run_trials(struct search *t, struct error *err)
     TRY(try_tasks(t, err));
     TRY(try_lengths(t, err));
     TRY(try_sizes(t, err));
-    /* With counters, other features cost much, because the rows are counted again. */
+    /* With counters, trials of other features cost much, because the counters are computed again, so they come
+     * later. */
     if (!t->best.counters) TRY(try_features(t, err));
     TRY(try_regularisation(t, err));
     if (t->best.counters) TRY(try_features(t, err));
     return try_ensemble(t, err);
 }
 
-/* Replaces *recipe by the best one and sets g->trial_note, if some trial succeeds. */
+/* Replaces *recipe by the best settings that trials find, and sets g->trial_note, if some trial succeeds. */
 static enum status search_recipe(struct guess *g, struct recipe *recipe, struct error *err)
 {
     struct guess trial = *g;
@@ -644,7 +651,7 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe, struct 
 static void plan_by_rules(struct guess *g, struct recipe *r)
 {
     enum { EVENTS_FOR_TASTE = 40, ROWS_FOR_TASTES = 200000 };
-    double rate = 0; /* of the rarer class, in the most balanced task */
+    double rate = 0; /* the rate of the rarer class, in the most balanced task */
     for (const struct guess_task *t = g->tasks; t < g->tasks + g->n_tasks; t++) {
         double n = (double)t->labelled, events = t->loss == LOSS_BCE ? fmin(t->sum, n - t->sum) : n / 2;
         r->weighs_tasks |= guess_task_weight(g, t) > 1;
@@ -660,7 +667,7 @@ static void plan_by_rules(struct guess *g, struct recipe *r)
     if (r->list_weight > 0 && rate * g->rows < 10 * (double)g->n_columns) r->most_epochs = 2;
     r->is_steady = g->impressions && g->rows >= ROWS_FOR_TASTES && rate * g->impressions->user_rows >= EVENTS_FOR_TASTE;
     r->size = g->rows >= 5e5 && !r->is_steady ? SIZE_WIDE : SIZE_USUAL;
-    /* A strong list loss would hide from the embeddings how keen each user is. */
+    /* A strong listwise loss would hide from the embeddings how keen each user is. */
     if (r->is_steady) r->list_weight = fmin(r->list_weight, LIST_WEIGHT_WEAK);
     if (r->is_steady || (r->counters && g->survey->is_short_lived && g->rows >= 5e4)) r->dropout = 0;
 }
@@ -690,9 +697,9 @@ enum status guess_tune(struct guess *g, bool search, struct error *err)
     if (search && g->rows >= LEAST_ROWS) TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);
-    /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
-     * unless the validation rows are the only source of metrics. The log loss cannot guard a
-     * model that gives some of it up for the order, and one with counters needs its newest rows. */
+    /* Early stopping guards a number of epochs that no trial has checked. Otherwise all rows train, unless the
+     * validation rows are the only source of metrics. Stopping by the log loss does not suit a model with a listwise
+     * loss, and one with counters needs its newest rows for training. */
     bool guard = !g->trial_note && epochs > 1 && recipe.list_weight == 0 && !recipe.counters;
     if (guard && (g->valid_where || g->valid_fraction > 0)) g->plan.patience = 2 + epochs / 4;
     if (!guard && g->data.eval.files.n) {

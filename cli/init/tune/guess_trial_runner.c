@@ -96,7 +96,8 @@ static double plain_loss(const struct guess_task *t)
     return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
 }
 
-/* Like plain_loss(), but on the validation rows of this line, unless their labels are all equal. */
+/* Like plain_loss(), but on the validation rows that this line of metrics.jsonl describes, unless their labels are
+ * all equal. */
 static double validated_plain_loss(const json_t *line, const struct guess_task *t)
 {
     const char *key = t->loss == LOSS_BCE ? "constant_logloss" : "constant_rmse";
@@ -141,7 +142,7 @@ static void read_line(void *arg, const struct run_log_line *line)
 
 /* ---- folds ---- */
 
-/* Writes the draft with the validation rows and the shapes of one fold. */
+/* Writes the draft with the validation rows and the bin edges of one fold. */
 static enum status write_config(struct trial_runner *r, const struct trial_fold *fold, const char *path,
                                 struct error *err)
 {
@@ -164,7 +165,7 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold, 
     const char *config = guess_print(g, "%s.yaml", dir);
     const char *cache = guess_print(g, "--set=data.cache=%s/cache%zu", r->dir, index);
     const bool validates = fold->valid_where || !g->retrieval;
-    /* A stage is a little short, so that rounding cannot move the last one past the end. */
+    /* The interval between validations is a little short, so that rounding cannot move the last one past the end. */
     const double share = run->is_staged ? 0.9999 / TRIAL_STAGES : 1;
     const char *period = guess_print(g, "--set=train.eval_every=%.10g epochs", share * strtod(g->plan.epochs, NULL));
     TRY(guess_status(g, ST_OK, err));
@@ -311,8 +312,8 @@ static enum status copy_row(void *arg, const struct raw_row *row, struct error *
     return w->text.failed ? guess_no_memory(err) : ST_OK;
 }
 
-/* Lists the columns of the sample's copy. That is one file, so it must hold what the names of folders or only later
- * files gave. A hidden column may be the key of a join. */
+/* Lists the columns of the file into which the trials' sample is copied. That is one file, so it must also hold the
+ * columns that come from folder names or only from later files. A column of --drop may be the key of a join. */
 static enum status list_columns(struct guess *g, struct list_cfg *out, struct error *err)
 {
     struct raw_columns known;

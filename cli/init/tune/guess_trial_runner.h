@@ -19,12 +19,13 @@ struct trial_fold {
 
 /* A trial's metrics: means over the folds and tasks, after the last epoch. NaN if a run failed. */
 struct trial_result {
-    double auc;  /* within the lists if there are any; XAUC for a regression task */
+    double auc;  /* within the lists of shown items, if any; XAUC for a regression task */
     double loss; /* log loss or RMSE, divided by that of always predicting the mean label */
-    /* The `loss` of the best constant for these rows. Rare or drifting labels move it from 1. */
+    /* The `loss` of the best constant prediction for the validation rows. Rare or drifting labels move it from 1. */
     double constant;
     double variance; /* of `auc`, from the chance in the validation rows */
-    /* A retrieval task's recall at 20, and the users behind it, in place of the other members. */
+    /* For a retrieval task, in place of the other members: the recall at 20, and the number of users that it is
+     * measured on. */
     double recall, users;
 };
 
@@ -42,7 +43,7 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
 /* A trial that is scored after each third of its steps. */
 enum { TRIAL_STAGES = 3 };
 enum status trial_runner_begin(struct trial_runner *r, const struct trial_fold *fold, struct error *err) MUST_USE;
-/* Waits for the score of the next stage. Gives ST_STOPPED after Ctrl-C. */
+/* Waits for the score after the next third of the trial of trial_runner_begin(). Gives ST_STOPPED after Ctrl-C. */
 enum status trial_runner_next(struct trial_runner *r, struct trial_result *out, struct error *err) MUST_USE;
 /* Ends the trial of trial_runner_begin(), after any stage. */
 void trial_runner_end(struct trial_runner *r);
