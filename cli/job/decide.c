@@ -176,8 +176,8 @@ static enum status open_data(struct job *j, struct run_start *start, struct erro
     if (st == ST_OK) st = job_tell_flag(j, &has_begun, err);
     if (st == ST_OK && has_begun) st = open_own_files(j, start, of_first ? of_first : start->ckpt, err);
     ckpt_close(of_first);
-    /* Falls back to all listed files if a first training (data.holdout) does not match its old ones. It then reports
-     * the mismatch itself, since its settings may be the cause. */
+    /* A run that has not begun opens all listed files. So does one whose first training (data.holdout) does not
+     * match them: that training reports the mismatch itself, since its settings may be the cause. */
     const bool opens_all = has_begun ? st == ST_MISMATCH && !start->resume : st == ST_OK;
     return opens_all ? open_listed(j, start, err) : st;
 }

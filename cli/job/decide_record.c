@@ -159,7 +159,8 @@ static void record_early_stop(const struct session *session)
     buffer_close(&names);
 }
 
-/* The key that overrides what a note reports, or NULL. Names and actions are those of hot_start.json. */
+/* Returns the setting that overrides what a note of the hot start's plan reports, or NULL. Names and actions are
+ * those of hot_start.json. */
 static const char *key_of_note(const struct hot_note *n)
 {
     if (!strncmp(n->name, "hot_start.", strlen("hot_start."))) return n->name;
@@ -194,7 +195,8 @@ void decide_record(const struct session *session, const struct hot_plan *plan, c
 {
     const struct settings *s = session->spec.settings;
     if (!s->follow.enabled) record_length(session, resumed);
-    /* A pretraining is part of the run, and has no checkpoint yet when the run is previewed. */
+    /* Records the hot start's plan, unless it starts from a pretraining: that is part of the run, and has no
+     * checkpoint yet in a dry run. */
     if (plan && plan->ckpt && !s->pretrain.settings) record_plan(plan);
     record_early_stop(session);
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {

@@ -5,14 +5,15 @@
 
 #include "worker/hot/hot_start.h"
 
-/* Records the batch settings. `taken` is the reason if their open keys were taken over, and NULL if they were
- * chosen. */
+/* Records the batch settings as decisions. `taken` says why those that the file leaves open were taken from an
+ * earlier training, and is NULL if they were chosen anew. */
 void decide_record_shape(const struct settings *s, const char *taken);
-/* Replaces the batch's reason with the obstacle of struct small_batch. */
+/* Replaces the recorded reason for the batch size with `obstacle`, the setting that prevents a smaller batch. */
 void decide_record_obstacle(const struct settings *s, const char *obstacle);
-/* Records all other decisions, once the session has its model. `plan` and `resumed` may be NULL. */
+/* Records all decisions other than the batch settings, once the session has its model. `plan` and `resumed` may be
+ * NULL. */
 void decide_record(const struct session *session, const struct hot_plan *plan, const struct ckpt *resumed);
-/* Records whether the run has a first training, after that one has been decided. */
+/* Records whether data.holdout gives the run a first training, after that training's own decisions have been made. */
 void decide_record_holdout(const struct settings *s, bool is_skipped);
 
 #endif

@@ -45,8 +45,8 @@ static enum status find_read_columns(struct column_sources *read, struct error *
     return ST_OK;
 }
 
-/* Whether the model may depend on columns that are not recorded. A bundle records only those that its features read.
- * So it cannot tell which side tables feed its counters, or the keys of its other side tables. */
+/* Whether the model may depend on columns that `read` does not list. A bundle lists only those that its features
+ * read. So it cannot tell which side tables feed its counters, or give the keys of other side tables. */
 static bool has_unrecorded_columns(const struct column_sources *read)
 {
     const struct schema *s = read->schema;
@@ -73,7 +73,7 @@ static bool reads_items(const struct column_sources *read, const struct items_cf
 
 /* ---- comparing keys ---- */
 
-/* Whether a side table's key says only where its rows come from and how they are laid out. */
+/* Whether a setting of a side table says only where its rows come from and how they are laid out. */
 static bool describes_files(const struct flat_line *line)
 {
     static const char *const keys[] = {"files",      "command",         "format",   "columns", "header",
@@ -91,8 +91,7 @@ static const char *value_of(const struct flat *f, const char *key)
     return NULL;
 }
 
-/* Whether the key has this value. Spaces are no difference in expressions, but they are one in a text such as
- * `split`. */
+/* Whether the setting has this value. Spaces are ignored in expressions, but count in a text such as `split`. */
 static bool has_value(const struct flat_line *line, const char *value)
 {
     const struct option *o = line->option;
@@ -100,8 +99,8 @@ static bool has_value(const struct flat_line *line, const char *value)
     return !strcmp(line->value, value);
 }
 
-/* Notes the first difference at or below a key, whose path may have another index in each
- * configuration. `counter` is its counter's name, or NULL. */
+/* Notes the first difference between the trained and the present configuration at or below a key, whose path may
+ * have another index in each. `counter` is the name of the counter that the key belongs to, or NULL. */
 static void compare_key(struct comparison *c, const char *old_path, const char *new_path, const char *counter)
 {
     const size_t n = strlen(old_path);
@@ -129,8 +128,8 @@ static void compare_entry(struct comparison *c, const char *list, size_t then, s
     compare_key(c, old_path, new_path, counter);
 }
 
-/* Compares the counters that the model reads. Without its counter, a column must come from the files, where it keeps
- * its meaning. */
+/* Compares the trained and the present settings of the counters that the model reads. A column whose counter has
+ * been removed must come from the files, where it keeps its meaning. */
 static void compare_counters(struct comparison *c)
 {
     for (size_t i = 0; i < c->then->n_counters; i++) {
@@ -148,8 +147,9 @@ static bool have_same_file_name(const struct source_cfg *a, const struct source_
     return !strcmp(x ? x + 1 : a->files.v[0], y ? y + 1 : b->files.v[0]);
 }
 
-/* Side tables have no names, so this finds today's entry that is most like a trained one: by its
- * file, then by its key, and then by its place. It gives SIZE_MAX if none is alike. */
+/* Returns the index of the present side table that is most like the trained model's side table `trained`, or
+ * SIZE_MAX if none is alike. Side tables have no names, so it goes by the file, then by the key, and then by the
+ * position. */
 static size_t find_join(const struct comparison *c, size_t trained)
 {
     const struct join_cfg *then = &c->then->joins[trained];
@@ -167,7 +167,8 @@ static size_t find_join(const struct comparison *c, size_t trained)
     return best;
 }
 
-/* Compares the side tables that the model reads. lists_attach() warns of one with `items`. */
+/* Compares the trained and the present settings of the side tables that the model reads. lists_attach() warns of one
+ * with `items`. */
 static void compare_joins(struct comparison *c)
 {
     bool reads_time = false;
@@ -196,14 +197,15 @@ static bool begins_with(const char *text, const char *start)
     return !strncmp(text, start, strlen(start));
 }
 
-/* Whether a key, or an assignment to it, may change an input. Those of the test rows and the cache do not. */
+/* Whether a key, or an assignment to it, may change the model's inputs. The keys of the test rows and the cache do
+ * not. */
 static bool may_be_input(const char *key)
 {
     return begins_with(key, "data") && !begins_with(key, "data.eval") && !begins_with(key, "data.cache");
 }
 
-/* Whether the command may change an input. Without -c, the stored text has no variables, so only an assignment under
- * `data` can. */
+/* Whether the command may change the model's inputs. Without -c, the stored configuration has no variables, so only
+ * an assignment under `data` can. */
 static bool may_edit_data(const struct common_args *args)
 {
     for (size_t i = 0; i < args->n_sets; i++)
@@ -222,8 +224,8 @@ static bool begin(struct comparison *c, const struct common_args *args, const st
            flat_make(&c->arena, now, &c->new_lines, &ignored) == ST_OK;
 }
 
-/* Whether the settings differ in more than which files are read. Mostly they do not, and the checkpoint's columns
- * then need not be read. */
+/* Whether the trained and the present settings differ in more than which files are read. Mostly they do not, and the
+ * checkpoint's columns then need not be read. */
 static bool has_other_data(const struct comparison *c)
 {
     for (size_t i = 0; i < c->old_lines.n; i++) {
@@ -267,7 +269,8 @@ void edited_inputs_warn_of_bundle(const struct common_args *args, const struct s
     end(&c);
 }
 
-/* Counters may read event logs, whose columns a schema for scoring would lack. */
+/* Builds a schema for evaluation, because counters may read event logs, whose columns a schema for scoring would
+ * lack. */
 void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckpt, const struct settings *then,
                                 const struct settings *now)
 {

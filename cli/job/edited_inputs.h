@@ -11,8 +11,8 @@
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/schema.h"
 
-/* Warn if the command changes the inputs of a bundle or a checkpoint. `now` are the settings of the command, and
- * `then` those of the checkpoint. */
+/* Warn if the command's settings change the counters or side tables that a bundle or a checkpoint reads. `now` are
+ * the settings of the command, and `then` those of the checkpoint. */
 void edited_inputs_warn_of_bundle(const struct common_args *args, const struct schema *bundle,
                                   const struct settings *now);
 void edited_inputs_warn_of_ckpt(const struct common_args *args, struct ckpt *ckpt, const struct settings *then,

@@ -34,7 +34,7 @@ bool first_job_is_requeued(void)
     return restarts && strtol(restarts, NULL, 10) > 0;
 }
 
-/* Writes this job's record, and returns false outside Slurm. */
+/* Formats what RUN/.job would say for this job, and returns false outside Slurm. */
 static bool name_job(char out[RECORD_SIZE])
 {
     char id[FIRST_JOB_ID_SIZE];
@@ -72,7 +72,8 @@ bool first_job_is_another(const char *run_dir)
     size_t n;
     if (!name_job(own) || has_no_run(run_dir)) return false;
     if (!presence_may_exist(record_path(run_dir, path))) return false;
-    /* Moving a run aside deletes nothing, whereas a resume would replace its checkpoints. */
+    /* An unreadable file counts as another job's: moving the run aside deletes nothing, whereas a resume would
+     * replace its checkpoints. */
     if (file_read_all(path, &stored, &n, RECORD_SIZE, &why) != ST_OK) {
         log_line(LOG_WARN, "job", "%s; --fresh takes the run for that of another job", why.text);
         return true;

@@ -1,6 +1,6 @@
-/* RUN/.job names the Slurm job that began the run, or says "none". A requeued job learns from it whether its
- * --fresh is still due. A run may lack this record, as one from a mirror does.
- * All functions are for the leader, which has locked the run directory. */
+/* The file RUN/.job names the Slurm job that began the run, or says "none". A requeued job learns from it whether it
+ * has already carried out its --fresh. A run may lack this file, as one from a mirror does. All functions are for
+ * the leader, which has locked the run directory. */
 #ifndef MTPS_CLI_JOB_FIRST_JOB_H
 #define MTPS_CLI_JOB_FIRST_JOB_H
 
@@ -13,13 +13,13 @@ const char *first_job_own_id(char out[FIRST_JOB_ID_SIZE]);
 /* Whether Slurm has requeued this job. */
 bool first_job_is_requeued(void);
 
-/* Call these before and after a mirror may fill the directory; they do nothing if it holds a run. first_job_clear()
- * removes the record of a start that has left no run. first_job_record() records this job, and only warns if it
- * cannot. */
+/* Call these before and after a mirror may fill the run directory. They do nothing if it holds a run.
+ * first_job_clear() removes the RUN/.job of a job that has left no run. first_job_record() writes this job's id
+ * there, and only warns if it cannot. */
 void first_job_clear(const char *run_dir);
 void first_job_record(const char *run_dir);
 
-/* Whether the directory holds a run with a record that is not this job's. */
+/* Whether the directory holds a run whose RUN/.job does not name this Slurm job. */
 bool first_job_is_another(const char *run_dir);
 
 #endif

@@ -106,7 +106,7 @@ enum status fresh_start(struct job *j, const char *id, struct error *err)
     struct settings *s = j->settings;
     char path[PATH_MAX];
     TRY(check_source_stays(s, err));
-    /* The mirror comes first: an empty directory would fetch the old run from it again. */
+    /* Retires the mirror's old run first, or the emptied run directory would fetch it from there again. */
     TRY(job_mirror_retire(s, j, err));
     if (s->pretrain.settings) TRY(job_mirror_retire(s->pretrain.settings, j, err));
     TRY(earlier_run_move(s->run_dir, err));

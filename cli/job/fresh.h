@@ -6,16 +6,16 @@
 #include "cli/job/job.h"
 
 /* Whether --fresh has yet to move the old run aside. All functions here are for the leader, which has locked the run
- * directory. `id` names a command of `mtps launch`, whose first attempt to come so far leaves it in RUN/.fresh. It
- * is NULL in any other command. */
+ * directory. `id` identifies a command of `mtps launch`, and is written to RUN/.fresh by its first attempt that gets
+ * so far. It is NULL in any other command. */
 bool fresh_is_due(const struct settings *s, const char *id);
-/* Whether there may be an old run, so that the command should be checked first (dry_run.h). */
+/* Finds out whether --fresh may move an old run aside, so that the command should be checked first (dry_run.h). */
 enum status fresh_displaces(const struct settings *s, bool *out, struct error *err) MUST_USE;
 /* Checks the command of a followed job before --fresh displaces a run. It reads at most the first file of the log. */
 enum status fresh_check_followed(struct job *j, const char *replay, struct error *err) MUST_USE;
 enum status fresh_start(struct job *j, const char *id, struct error *err) MUST_USE;
 
-/* Sets the hint of a training that was stopped, since a resume must leave these options out. */
+/* Sets the hint on how to resume a stopped training, since the resume must leave out --fresh and --until. */
 void fresh_hint_resume(bool has_fresh, bool has_until, struct error *err);
 
 #endif

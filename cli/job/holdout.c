@@ -78,7 +78,7 @@ static struct settings *stored_settings(const struct settings *s)
     return settings_load_of_run(path_of(s, RUN_CONFIG, path), &then, &why) == ST_OK ? then : NULL;
 }
 
-/* Gives block `i` a copy of these options that outlives them. */
+/* Gives block `i` of the model in `s` its own copy of `options`. */
 static enum status copy_options(struct settings *s, size_t i, const struct node *options, struct error *err)
 {
     struct buffer text = {0};
@@ -90,8 +90,8 @@ static enum status copy_options(struct settings *s, size_t i, const struct node 
     return st == ST_OK ? config_set_block_options(s, i, copy, err) : st;
 }
 
-/* Gives each unchanged block the options that the first training has stored. Those may lack their
- * defaults, whereas a resume writes them out. The two would otherwise compare as different models. */
+/* Gives each unchanged model block its options as the first training has stored them. Those may lack their defaults,
+ * whereas a resume writes them out, so the two would otherwise compare as different models. */
 static enum status spell_blocks_as_stored(const struct settings *s, struct error *err)
 {
     const struct model_cfg *now = &s->holdout->model;
@@ -207,8 +207,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     bool is_same = false;
     if (is_finished) TRY(give_same_result(then, s->holdout, &is_same, err));
     if (is_same) {
-        /* While the run has no checkpoint, the first training is resumed, since only that notices if the data have
-         * changed. */
+        /* While the run has no checkpoint, even a finished first training is resumed, since only resuming notices if
+         * the data have changed. */
         *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
         return ST_OK;
     }
@@ -216,7 +216,8 @@ static enum status compare_with(const struct settings *s, struct settings *then,
     TRY(find_first_reached(s, &first, err));
     if (first.step > first.last) return ST_OK;
     if (!run->can_resume && first.has_other_hot_start) return ST_OK;
-    /* An unfinished training is left to the rules of resuming, which lose nothing. */
+    /* An unfinished first training is always resumed, which loses nothing. A finished one goes on if it should
+     * follow a run that does. */
     bool follows_run = run->can_resume && first.can_resume && !follows_better_anew(s, run);
     if (!is_finished || follows_run) *out = FIRST_RESUMES;
     return ST_OK;
@@ -277,7 +278,7 @@ enum status holdout_find(const struct settings *s, const char *resume, json_t **
     json_decref(stored);
     if (st != ST_OK || first == FIRST_HOLDS) return st;
     if (first == FIRST_STARTS) return start_again(s, &run, err);
-    /* After a kill, the old result would count as that of the new settings. */
+    /* Removes the old result: after a kill, it would count as that of the new settings. */
     return resume ? file_remove_tree(path_of(s, RUN_RESULT, path), err) : ST_OK;
 }
 

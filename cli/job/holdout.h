@@ -13,33 +13,34 @@
 #include "common/config/settings.h"
 #include "worker/hot/hot_start.h"
 
-/* Whether a first training has been started in this run directory. */
+/* Whether the first training of data.holdout has been started in this run directory. */
 bool holdout_has_begun(const struct settings *s);
-/* Whether the first training has held out other rows than the settings do, and would thus be discarded. */
+/* Whether the stored first training (data.holdout) has held out other rows than the settings do, and would thus be
+ * discarded. */
 bool holdout_has_other_rows(const struct settings *s);
 /* Warns if the run has changed its batch after its first training has finished. */
 void holdout_warn_of_shape(const struct settings *s);
 /* Warns if the run has changed its learning rates after its first training has finished. */
 void holdout_warn_of_rates(const struct settings *s);
-/* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first
- * training will resume (mem_free), or NULL. It changes nothing. */
+/* For a run without a checkpoint, which will start from `hot`: gives the checkpoint that its first training
+ * (data.holdout) will resume (mem_free), or NULL. It changes nothing. */
 enum status holdout_find_checkpoint(const struct settings *s, const struct hot_start *hot, char **path,
                                     struct error *err) MUST_USE;
 
-/* ST_MISMATCH if the run's checkpoint is past its last step, so that no first training with these
- * settings describes its model. */
+/* Gives ST_MISMATCH if the run's checkpoint `resume` is past the last step of the present settings, so that no first
+ * training (data.holdout) with them would describe its model. */
 enum status holdout_check_resume(const struct settings *s, const char *resume, struct error *err) MUST_USE;
 
-/* Gives the stored result (a new reference) if the run resumes and the result still holds.
- * Otherwise *result is NULL, and the folder is ready for the first training to start or resume.
- * `resume` is the run's checkpoint, or NULL. */
+/* Gives the stored result of the first training of data.holdout (a new reference), if the run resumes and that
+ * result still applies. Otherwise *result is NULL, and the folder is ready for the first training to start or
+ * resume. `resume` is the run's checkpoint, or NULL. */
 enum status holdout_find(const struct settings *s, const char *resume, json_t **result, struct error *err) MUST_USE;
 
 /* Discards a first training that began from another model than `hot`, for a run without a checkpoint. Both trainings
  * must start alike, but hot_start.from may name a run that has trained on meanwhile. */
 enum status holdout_drop_if_stale(const struct settings *s, const struct hot_start *hot, struct error *err) MUST_USE;
-/* For a new first training of a run that resumes: replaces `hot` with the checkpoint from which the run
- * began, or warns that it is gone. */
+/* For a resumed run that needs a new first training (data.holdout): replaces `hot` with the checkpoint from which
+ * the run itself began, or warns that it is gone. */
 enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot, struct error *err) MUST_USE;
 
 /* Warns that no rows were left for the first training, and removes its folder. */
@@ -51,10 +52,10 @@ void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
 enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
 
 /* If this checkpoint is the result of a run with data.holdout, gives the checkpoint of that run's first training
- * (mem_free). It gives NULL otherwise. Whoever reads that checkpoint finds any damage. */
+ * (mem_free), and otherwise NULL. It does not check that one for damage. */
 char *holdout_counterpart(const char *checkpoint);
-/* A member of the result of a first training that `mtps calibrate` has copied with its run. It has the SHA-256 of
- * the checkpoint whose counterpart the copy is. */
+/* The key in a first training's result that `mtps calibrate` adds when it copies that training with its run. It
+ * holds the SHA-256 of the run's checkpoint that the copy belongs to. */
 #define HOLDOUT_STANDS_FOR "stands_for"
 
 #endif

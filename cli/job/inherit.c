@@ -23,7 +23,8 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     if (!ckpt_n_tensors(ckpt)) TRY(ckpt_read_state(ckpt, err));
     TRY(vector_start_take_dims(s, ckpt, err));
     if (s->hot_start.mode == HOT_COLD) return hot_is_imported(ckpt) ? ST_OK : own_dim_for_hot_start(s, config, err);
-    /* Imported rows are no model. They have no defaults to keep and serve no old task, so all tasks may shape them. */
+    /* Imported embedding rows are no model. They have no defaults to inherit and serve no old task, so all tasks may
+     * train them. */
     if (hot_is_imported(ckpt)) {
         TRY(settings_inherit_apart(s, (struct inherited){config, NULL}, INHERIT_WEIGHTS, err));
         return hot_mode_choose(s, NULL, err);
@@ -33,8 +34,8 @@ static enum status inherit_from_hot(struct settings *s, struct ckpt *ckpt, struc
     return hot_mode_choose(s, config, err);
 }
 
-/* Takes the inherited keys from a stored configuration. A followed job hot-starts from its own model when it gains a
- * task. */
+/* Takes the settings that a run inherits from a stored configuration. A followed job hot-starts from its own model
+ * when it gains a task. */
 static enum status inherit_from_config(struct settings *s, const char *config, bool may_change, struct error *err)
 {
     TRY(settings_inherit(s, config, INHERIT_RUN, err));
@@ -51,8 +52,8 @@ static enum status inherit_from_path(struct settings *s, const char *path, bool 
     return st;
 }
 
-/* Takes the changed defaults from the pretraining or the first training of data.holdout, in which a run without a
- * checkpoint may have stopped. All its trainings then read the rows alike. */
+/* Inherits defaults from the pretraining or the first training of data.holdout, in which a run without a checkpoint
+ * may have stopped. All trainings of the run then read the rows alike, even if a default has changed since. */
 static enum status inherit_from_earlier_training(struct settings *s, struct error *err)
 {
     /* Prefer the checkpoint of the holdout's training, because a pretraining may lack some of the list features. */
@@ -72,7 +73,8 @@ enum status inherit_from_checkpoint(struct settings *s, const char *resume, cons
     return hot->ckpt ? inherit_from_hot(s, hot->ckpt, err) : inherit_from_earlier_training(s, err);
 }
 
-/* Takes the inherited keys from the run's newest checkpoint, for a journal that has lost its newest configuration. */
+/* Takes the settings that a followed job inherits from its newest checkpoint, if its journal has lost the newest
+ * configuration. */
 static enum status inherit_from_newest(struct settings *s, const char *run_dir, bool *found, struct error *err)
 {
     char folder[PATH_MAX], *path = NULL;

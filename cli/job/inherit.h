@@ -7,16 +7,18 @@
 #include "cli/job/job.h"
 #include "common/store/mirror/mirror.h"
 
-/* Takes the inherited keys from the checkpoint at `resume`, or if that is NULL from that of `hot`, if it is open. */
+/* Takes the settings that a run inherits (retrieval's defaults and own_dim) from the checkpoint at `resume`. If that
+ * is NULL, it uses the checkpoint of `hot`, if open. */
 enum status inherit_from_checkpoint(struct settings *s, const char *resume, const struct hot_start *hot,
                                     struct error *err) MUST_USE;
 
-/* Takes the inherited keys of a followed job from its own run, or else from the replayed one, or else from
+/* Takes the settings that a followed job inherits from its own run, or else from the replayed one, or else from
  * hot_start.from, which is then left open in `hot`. `replay` may be NULL. */
 enum status inherit_from_journal(struct settings *s, const char *replay, struct hot_start *hot,
                                  struct error *err) MUST_USE;
 
-/* Gives the leader's inherited values to the other ranks and to its mirror, which may be NULL. Collective. */
+/* Gives the settings that the leader has inherited from a checkpoint to the other ranks, and to the mirror, which
+ * may be NULL. Collective. */
 enum status inherit_share(struct job *j, struct mirror *mirror, struct error *err) MUST_USE;
 
 #endif

@@ -53,7 +53,8 @@ void input_format_adapt(struct source_cfg *source)
     if (!is_delimited && source->format != SOURCE_JSONL) return;
     const char *path = source->files.v[0];
     read_first_line(source, line);
-    /* Without a header, or above one, the first line of a table may hold JSON too. */
+    /* Only a header line tells the format. Without a header, or above one, the first line of a CSV file may hold
+     * JSON too. */
     bool is_header = source->header && !source->skip_lines;
     bool is_named_json = has_suffix(path, ".jsonl") || has_suffix(path, ".ndjson");
     bool begins_object = *line == '{' && line[1 + strspn(line + 1, " ")] == '"';
@@ -62,7 +63,8 @@ void input_format_adapt(struct source_cfg *source)
     if (*line == '{' || is_json || !(has_suffix(path, ".csv") || has_suffix(path, ".tsv"))) return;
     if (!is_delimited) set_format(source, has_suffix(path, ".tsv") ? SOURCE_TSV : SOURCE_CSV);
     if (!source->header || source->skip_lines || strstr(line, source->delimiter)) return;
-    /* The line may be a title. As CSV, the file is searched for its header and its delimiter. */
+    /* The first line lacks the delimiter, and may be a title. As CSV, the file is searched for its header and its
+     * delimiter. */
     const char *other = table_start_other_delimiter(raw_text_of(line), source->delimiter);
     if (has_suffix(path, ".csv")) source->format = SOURCE_CSV;
     if (other) source->delimiter = other;

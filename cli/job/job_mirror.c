@@ -28,8 +28,8 @@ static bool is_same_folder(const char *a, const char *b)
 }
 
 /* Lists the differences between the mirrored configuration and this job's. Other paths or learning rates count too,
- * unless this is a finite run with the same name and folder, because they may be those of a second job, which must not
- * end the first. */
+ * because they may be those of a second job, which must not end the first. They do not count for a run that is not
+ * followed, and has the same name and folder. */
 static enum status list_differences(const struct settings *then, const struct settings *now, char **out, size_t *n,
                                     struct error *err)
 {
@@ -81,7 +81,7 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     TRY(parse_mirrored(config, &then, err));
     enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
     if (st == ST_OK) st = compare_jobs(then, c->settings, err);
-    /* What the job inherits is decided once it has the copy's checkpoints. */
+    /* Undoes the inheritance of settings, which is decided once the job has fetched the mirror's checkpoints. */
     if (st == ST_OK) st = settings_inherit(c->settings, NULL, INHERIT_RUN, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);

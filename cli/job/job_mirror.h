@@ -20,8 +20,8 @@ enum status job_mirror_open(struct job *j, struct job_mirror_spec spec, struct m
  * written on another host. */
 enum status job_mirror_retire(struct settings *s, struct job *j, struct error *err) MUST_USE;
 
-/* Completes the mirror's copy if the job has finished or has been stopped, or fails. Any other outcome is given back
- * as it is. */
+/* Completes the mirror's copy of the run if `outcome` says that the job has finished or has been stopped, and fails
+ * if it cannot. Any other outcome is returned as it is. */
 enum status job_mirror_finish(struct mirror *m, enum status outcome, struct error *err) MUST_USE;
 
 #endif

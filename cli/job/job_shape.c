@@ -48,7 +48,8 @@ enum status job_shape_follow(struct settings *s, const char *config, bool is_own
     TRY(settings_parse(config, "the journal's configuration", NULL, 0, &then, err));
     enum status st = continue_from(s, shape_of(then), err);
     if (st == ST_OK) st = settings_diff_resume(then, s, &differences, &n, err);
-    /* Whoever changes other keys with the batch, or tries one in a replay, has tuned for that batch. */
+    /* Whoever changes other keys together with the batch size, or tries one in a replay, has tuned for that size, so
+     * the old base batch no longer applies. */
     if (st == ST_OK && s->train.batch_size != then->train.batch_size && (n || !is_own))
         st = shape_set_base(s, own_base, err);
     mem_free(differences);

@@ -6,22 +6,23 @@
 #include "cli/job/job.h"
 #include "common/config/shape.h"
 
-/* Leader: takes what the settings leave open from the checkpoint that the run resumes. */
+/* At the leader: takes the batch settings that the configuration leaves open from the checkpoint that the run
+ * resumes. */
 enum status job_shape_resume(struct settings *s, const char *checkpoint, bool *asks_for_auto,
                              struct error *err) MUST_USE;
-/* Leader: takes the open batch settings from the newest configuration of a followed job, or of the one that it
- * replays. Open lanes stay open, since each stage chooses its own. */
+/* At the leader: takes the batch settings that `s` leaves open from the newest configuration of a followed job, or
+ * of the job that it replays. Unset lanes stay unset, since each stage (worker/follow/stage.h) chooses its own. */
 enum status job_shape_follow(struct settings *s, const char *config, bool is_own, struct error *err) MUST_USE;
-/* Collective: gives all ranks the leader's shape. */
+/* Gives all ranks the leader's batch settings. Collective. */
 enum status job_shape_tell(struct job *j, struct error *err) MUST_USE;
 /* Choose the batch settings of a new run, and of a resumed one that asks for auto. The leader calls them between
- * job_data() and the model. *obstacle is that of struct small_batch. A benchmark passes NULL, and gets no small
- * batch. */
+ * job_data() and building the model. *obstacle gets the setting that prevents a smaller batch, if any. A benchmark
+ * passes NULL, and its batch is never lowered. */
 enum status job_shape_choose(struct job *j, const char **obstacle, struct error *err) MUST_USE;
 enum status job_shape_choose_again(struct job *j, struct error *err) MUST_USE;
 /* Settles the batch settings of a followed job that has no journal yet. */
 enum status job_shape_begin_followed(struct settings *s, struct error *err) MUST_USE;
-/* Leader. Says what the settled shape may cost in quality. */
+/* Warns, at the leader, of what the chosen batch settings may cost in quality. */
 void job_shape_warn(const struct job *j);
 
 #endif

@@ -12,8 +12,8 @@
 
 /* ---- the source of a hot start ---- */
 
-/* Exports the checkpoint as a hot start would load it. Counters that an older checkpoint lacks cannot be exported
- * once its files are gone, but nor can they be loaded. */
+/* Exports the checkpoint as a bundle with all that a hot start would load. Counters whose states the checkpoint
+ * lacks cannot be exported once its data files are gone, but nor can they be loaded. */
 static enum status export_as_loaded(struct ckpt *source, const char *folder, struct mtps_model **out, struct error *err)
 {
     struct export_result result;

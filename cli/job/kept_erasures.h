@@ -6,13 +6,13 @@
 #include "data/prepared/fit/carried.h"
 
 /* Adds the erased ids of this folder or address, which may be NULL, to those of `run`. `source` is the checkpoint of
- * the hot start, or NULL. ST_MISMATCH if that knows an id of the run, and would so bring it back. */
+ * the hot start, or NULL. ST_MISMATCH if that checkpoint still knows an erased id, and would so bring it back. */
 enum status kept_erasures_take(const struct settings *s, const char *folder, struct ckpt *source, struct carried *run,
                                struct error *err) MUST_USE;
 
-/* Copies the folder's erased ids into the run directory of a followed job, before its first pass. The job takes them
- * from there, because it must begin alike each time, and in a replay, while its folder gains ids. Ids without a time
- * are left out, because such a job cannot tell their old rows. */
+/* Copies the erased ids of a folder of versions into the run directory of a followed job, before its first pass. The
+ * job reads that copy, because it must begin alike at each restart and in a replay, while the folder gains ids. Ids
+ * without a time of erasure are left out, because such a job cannot tell which of their rows came before. */
 enum status kept_erasures_copy(const char *folder, const char *run_dir, struct error *err) MUST_USE;
 
 #endif

@@ -52,8 +52,8 @@ bool layout_host_cores(const struct job *j, cpu_set_t *out)
     return add_cores(j, t->worker_rank, t->n_workers, out) && add_cores(j, t->server_rank, t->n_servers, out);
 }
 
-/* The cores that the job has on this host, but that binding keeps all workers from. They
- * are those of its servers and of mpirun's daemon; Slurm's daemon has other jobs' too. */
+/* Returns how many cores the job has on this host that CPU binding denies to all workers. It counts those of the
+ * job's servers and of mpirun's daemon, but not those of Slurm's daemon, which has other jobs' too. */
 static size_t withheld_cores(const struct job *j)
 {
     const struct topology *t = &j->topology;
@@ -242,9 +242,9 @@ void layout_log(const struct job *j, const struct session_spec *spec)
     bool trains = spec->uses & SESSION_TRAIN;
     bool is_run = spec->carried || spec->columns; /* a training run, not a scoring of training rows */
     char ranks[160];
-    if (!j->leader || !j->threads) return; /* a job without threads only decides */
+    if (!j->leader || !j->threads) return; /* a job without threads only makes decisions, and does not train */
     if (!trains) log_ranks(j);
-    if (trains && is_run && !j->settings->split_by) /* a first training has announced itself */
+    if (trains && is_run && !j->settings->split_by) /* the first training of data.holdout has logged its own line */
         log_line(LOG_BRIEF, "job", "training %s: %s", j->settings->run_dir, describe_ranks(j, ranks, sizeof ranks));
     if (j->net) log_hosts(j);
     if (trains && spec->columns) layout_log_lanes(j);

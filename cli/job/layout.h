@@ -10,7 +10,7 @@
 /* The resources of one rank, as reported to the leader. */
 struct rank_resources {
     uint32_t threads, cores; /* compute threads; cores that the rank may use */
-    uint32_t withheld;       /* the host's cores that binding keeps all workers from */
+    uint32_t withheld;       /* cores of the host that CPU binding denies to all workers */
 };
 
 /* The lowest rank on the host of `rank`. */
@@ -31,13 +31,13 @@ enum status layout_gather(struct job *j, struct error *err) MUST_USE;
 
 /* Logs the role and host of each rank, and warns about idle cores. */
 void layout_log(const struct job *j, const struct session_spec *spec);
-/* Warns about idle workers and threads, once a training has its shape. layout_log() does this for
- * a followed job. */
+/* Warns about idle workers and threads, once a training has its batch settings. layout_log() does this for a
+ * followed job. */
 void layout_log_lanes(const struct job *j);
 
-/* Sets j->planned_workers: those that the job has if every host that `mtps launch` was asked to
- * use takes part. A run keeps its lanes, so they must not depend on a host that is away at the
- * start. `n_servers` is 0 for the default. */
+/* Sets j->planned_workers: the workers that the job has if every host that `mtps launch` was asked to use takes
+ * part. A run keeps its number of lanes, so that must not depend on a host that is away at the start. `n_servers` is
+ * 0 for the default. */
 enum status layout_plan_workers(struct job *j, size_t n_servers, struct error *err) MUST_USE;
 
 #endif

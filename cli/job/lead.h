@@ -5,8 +5,8 @@
 #include "cli/job/job.h"
 #include "common/store/ckpt/ckpt_team.h"
 
-/* Runs `work` at the leader, while the other workers read their shares of large files. Collective. All ranks get the
- * outcome. */
+/* Runs `work` at the leader, while the other workers help it to verify a checkpoint by reading parts of its large
+ * files. Collective. All ranks get the outcome. */
 static inline enum status job_lead(struct job *j, ckpt_team_work *work, void *arg, const char *what, struct error *err)
 {
     const struct team workers = crew_team(&j->crew);

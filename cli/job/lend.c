@@ -20,7 +20,7 @@ enum { MANY_WORKERS = 8 };
 
 /* ---- obstacles ---- */
 
-/* The name of a setting that counts on the ranks as they were started, or NULL. */
+/* Returns the name of a setting that relies on the ranks as they were started, so that none may sleep; or NULL. */
 static const char *written_layout(const struct cluster_cfg *c, size_t n_servers)
 {
     if (n_servers) return "cluster.servers";
@@ -46,7 +46,7 @@ static bool may_use(const cpu_set_t *cores)
     return !sched_setaffinity(0, sizeof before, &before) && has_all;
 }
 
-/* Gives the cores of this host's ranks, or ST_USAGE with the reason why none can be lent. */
+/* Gives the cores of this host's ranks, or ST_USAGE with the reason why sleeping ranks could not lend theirs. */
 static enum status find_cores(const struct job *j, size_t n_servers, cpu_set_t *cores, struct error *err)
 {
     const char *written = written_layout(&j->settings->cluster, n_servers);
@@ -78,8 +78,8 @@ static void advise(const struct job *j, const char *obstacle)
 
 /* ---- lending ---- */
 
-/* Gives the working ranks the roles that they would have without the others. It overwrites
- * host[size] and rank[size]. */
+/* Assigns the roles of worker and server to the ranks that stay awake, as if the sleeping ones did not exist. It
+ * overwrites host[size] and rank[size]. */
 static enum status assign_roles(struct job *j, int *host, int *rank, struct error *err)
 {
     struct topology t;
@@ -109,7 +109,7 @@ static void announce(const struct job *j)
              sleepers_count(j->net), j->topology.size);
 }
 
-/* The most workers that any host has. Those of one host are neighbours. */
+/* Returns the most workers that any host has. The workers of one host have consecutive numbers. */
 static size_t most_workers(const struct job *j)
 {
     const int *rank = j->topology.worker_rank;

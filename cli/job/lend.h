@@ -9,8 +9,8 @@
 
 #include "cli/job/job.h"
 
-/* Takes the surplus workers out of j->topology, and logs what it has decided. Collective.
- * `n_servers` is 0 unless the user has set it. */
+/* Takes the workers that will sleep, and lend their cores to the others, out of j->topology, and logs what it has
+ * decided. Collective. `n_servers` is 0 unless the user has set it. */
 enum status lend_cores(struct job *j, size_t n_servers, struct error *err) MUST_USE;
 
 /* Whether a job with so many workers on a host would try to let ranks sleep. */

@@ -7,7 +7,7 @@
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
-/* Limits the wait for the former store, which the run no longer needs. */
+/* Limits the wait for the object store that the data have moved from, which the run no longer needs. */
 enum { FORMER_STORE_PATIENCE_S = 3 };
 
 static bool has_moved_without_checksum(const struct run_files *f, const struct run_file *file)
@@ -67,7 +67,8 @@ static bool differ_from_former(const struct run_files *f, const struct run_file 
     return false;
 }
 
-/* Gives the source of the first object that is not the run's, and appends a clause that names it. */
+/* Finds the first moved object that differs from the one that the run has read. Returns its data source, and appends
+ * a clause that names it. */
 static const struct source_cfg *find_other(const struct run_files *f, struct buffer *why)
 {
     const struct data_cfg *data = &f->now->data;

@@ -1,7 +1,8 @@
-/* Tells a run's moved objects from others of the same size and second.
+/* Checks that data files in object storage that have moved are the ones that a run has read, and not others with the
+ * same size and modification time.
  *
- * A checkpoint's digest has only these two of a Parquet file or a side table that has no checksum. So training files
- * are compared with their recorded samples, and the others with the objects at their former addresses. */
+ * A checkpoint's digest has only the size and time of a Parquet file or a side table without a checksum. So training
+ * files are compared with their recorded samples, and the others with the objects at their former addresses. */
 #ifndef MTPS_CLI_JOB_MOVED_OBJECTS_H
 #define MTPS_CLI_JOB_MOVED_OBJECTS_H
 

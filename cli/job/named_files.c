@@ -32,8 +32,8 @@ static size_t count_common(const struct source_cfg *source, const struct source_
     return other->files.n && raw_common_files(other, source, &n, NULL) == ST_OK ? n : 0;
 }
 
-/* Whether the delimiter suggests another decimal sign than the model's. Where that is the comma, cells are separated
- * by semicolons. */
+/* Whether the delimiter suggests another decimal sign than the model's. Files with a decimal comma separate their
+ * cells by semicolons. */
 static bool suggests_other_decimal(const struct data_cfg *d, const char *delimiter)
 {
     if (!delimiter || !d->train.delimiter) return false;

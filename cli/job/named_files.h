@@ -1,4 +1,5 @@
-/* The spelling and the markers of the files that a command names for a trained model (struct named_files). */
+/* How to read the data files that a command names for a trained model: their decimal sign, order of dates and
+ * markers of missing values (struct named_files). */
 #ifndef MTPS_CLI_JOB_NAMED_FILES_H
 #define MTPS_CLI_JOB_NAMED_FILES_H
 
@@ -8,7 +9,8 @@
  * training files keep those of `trained`. */
 void named_files_take_keys(const struct settings *trained, struct settings *now);
 
-/* Sets source->named, once the source has its files and its delimiter. */
+/* Sets source->named, which says how the files from the command line write numbers and dates. The source must have
+ * its files and its delimiter. */
 void named_files_describe(const struct settings *s, struct source_cfg *source);
 
 /* Chooses the markers of missing values for the named files. The `missing` of data.eval holds for its own files.

@@ -11,13 +11,14 @@
 #include "data/prepared/cache/digest.h"
 #include "data/raw/listing/left_out.h"
 
-/* The most guesses. Each lists the sources again, so a refusal must not try them all. */
+/* The most guesses at which files are new. Each lists the data files again, so a resume that will be refused must
+ * not try all. */
 enum { MOST_GUESSES = 16 };
 
 /* The sets of files that are left out in turn, until the data has the checkpoint's digest. */
 enum attempt {
-    WITHOUT_LIKELY, /* leaves out unrecorded training files, and files that cannot be read */
-    WITHOUT_NONE,   /* no file: one without rows is the run's own, although the record lacks it */
+    WITHOUT_LIKELY, /* leaves out training files that the checkpoint does not record, and unreadable files */
+    WITHOUT_NONE,   /* leaves out nothing: a file without rows may be the run's own, though not recorded */
     WITHOUT_FOUND,  /* the new files that the digest has confirmed */
     NO_ATTEMPT
 };
@@ -54,8 +55,8 @@ static void mark_unrecorded(struct search *s)
         f->is_left_out = is_suspect(f) && f->origin == FILE_UNRECORDED;
 }
 
-/* Marks the file that the error names, perhaps beside an older one. A new file may be incomplete, or repeat the keys
- * of a side table. */
+/* Marks the file that the error names, perhaps beside an older one, to be left out. A new file may be incomplete, or
+ * repeat the keys of a side table. */
 static bool mark_unreadable(struct search *s, const struct error *why)
 {
     struct run_file *newest = NULL;
@@ -68,7 +69,7 @@ static bool mark_unreadable(struct search *s, const struct error *why)
     return true;
 }
 
-/* Clears the marks of all files, and returns false if none was marked. */
+/* Clears is_left_out of all files, and returns false if none had it. */
 static bool unmark_all(struct search *s)
 {
     bool had_any = false;
@@ -89,7 +90,7 @@ static bool has_digest(const struct search *s, const struct dataset *d, const ch
     return st == ST_OK && *digest && !strncmp(digest, then, strlen(digest));
 }
 
-/* Whether the data would have the checkpoint's digest without the marked files. */
+/* Whether the data would have the checkpoint's digest without the files with is_left_out. */
 static bool fits(const struct search *s, const struct session *session)
 {
     const char *then = ckpt_meta(s->spec->ckpt)->data_digest, *valid = strchr(then, '+');
@@ -113,7 +114,7 @@ static int64_t time_of(const struct run_file *f, enum clock clock)
 struct suspect {
     struct run_file *file;
     int64_t time;
-    double gap; /* the time to the next older file, as a share of that one's age */
+    double gap; /* the time since the next older file, as a share of that file's age */
 };
 
 static int newest_first(const void *a, const void *b)
@@ -194,8 +195,8 @@ static void warn_of_new(const struct search *s)
     buffer_close(&names);
 }
 
-/* Refuses the resume, and names a file that differs. *err has the mismatch of the digests, which stays if nothing
- * more is known. */
+/* Refuses the resume, and names a file that differs from those that the run has read. *err has the mismatch of the
+ * digests, which stays if nothing more is known. */
 static enum status refuse(const struct search *s, struct error *err)
 {
     const struct ckpt_meta *meta = ckpt_meta(s->spec->ckpt);
@@ -214,7 +215,8 @@ static enum status refuse(const struct search *s, struct error *err)
     return ST_MISMATCH;
 }
 
-/* Blames a failure on changed lists of files, if there are any. They are no change if they give the run's files. */
+/* Turns a failure into ST_MISMATCH if the configuration names other data files than the checkpoint's. Other patterns
+ * alone are no error, as long as they give the run's files. */
 static enum status blame_lists(const struct search *s, enum status st, struct error *err)
 {
     const struct settings *now = s->files.now;
@@ -243,8 +245,8 @@ static enum status blame_lists(const struct search *s, enum status st, struct er
 
 /* ---- moved files ---- */
 
-/* Whether the files give the digest under the checkpoint's stored paths, which then replace the guesses. The
- * patterns cannot tell the former names of renamed files. */
+/* Whether the present files give the checkpoint's digest under the paths that it stores, which then replace the
+ * guessed former paths. The patterns cannot tell the former names of renamed files. */
 static bool fits_as_renamed(struct search *s, const struct session *session)
 {
     struct former_paths guessed = s->files.former, *former = &s->files.former;
@@ -259,7 +261,7 @@ static bool fits_as_renamed(struct search *s, const struct session *session)
 
 static bool fits_as_moved(struct search *s, const struct session *session)
 {
-    /* The digest of one pass has samples of only some files. */
+    /* With data.one_pass, the digest has samples of only some files, so all recorded files are compared. */
     if (s->files.now->data.one_pass && run_files_lack_recorded(&s->files)) return false;
     return (s->files.former.moved.n && fits(s, session)) || fits_as_renamed(s, session);
 }
@@ -276,8 +278,8 @@ static enum status accept_moved(const struct search *s, struct error *err)
     return ST_OK;
 }
 
-/* Whether the pretraining's files are still those of its record. It is over when its run has a checkpoint, so they
- * are not prepared again, and only the record can tell them from others. */
+/* Whether the pretraining's files are still those that its checkpoint records. The pretraining is over once the run
+ * has a checkpoint, so they are not prepared again, and no digest would notice a change. */
 static bool has_pretraining_files(const struct run_files *run)
 {
     const struct settings *then = run->then->pretrain.settings, *now = run->now->pretrain.settings;
@@ -303,7 +305,7 @@ static bool has_pretraining_files(const struct run_files *run)
 static enum status begin(struct search *s, const struct settings *now, struct error *err)
 {
     TRY(run_files_open(now, s->spec->ckpt, &s->files, err));
-    /* The files of an unrelated training are not prepared only to be refused. */
+    /* Refuses plainly unrelated files at once, so that they are not prepared first. */
     if ((s->files.n_train && s->files.lacks_file && !s->files.has_same_training_patterns) ||
         !has_pretraining_files(&s->files))
         TRY(blame_lists(s, ST_OK, err));
@@ -313,7 +315,7 @@ static enum status begin(struct search *s, const struct settings *now, struct er
     return ST_OK;
 }
 
-/* Chooses what follows an attempt that has failed with `st`. */
+/* Chooses which files to leave out next, after an attempt to open the run's own data has failed with `st`. */
 static enum attempt next_attempt(struct search *s, enum attempt last, enum status st, const struct error *why)
 {
     if (s->is_found) return s->spec->refuses_new ? NO_ATTEMPT : WITHOUT_FOUND;
@@ -322,8 +324,8 @@ static enum attempt next_attempt(struct search *s, enum attempt last, enum statu
     return unmark_all(s) ? WITHOUT_NONE : NO_ATTEMPT;
 }
 
-/* Gives the outcome of an attempt whose data has been opened with `st`. After a failure,
- * s->attempt says whether another one follows. */
+/* Gives the outcome of an attempt to open the run's own data, which has ended with `st`. After a failure, s->attempt
+ * says whether another one follows. */
 static enum status judge(struct search *s, const struct session *session, enum status st, struct error *err)
 {
     const enum attempt attempt = s->attempt;
@@ -373,7 +375,8 @@ enum status own_files_open(struct job *j, const struct own_files_spec *spec, str
     st = job_agree(j, st, "listing the files", err);
     if (st == ST_OK) st = try_all(j, &s, err);
     if (st == ST_OK && j->leader) stale_inputs_warn(&s.files, spec->stale);
-    /* The job may go on with another run, which gets all files. */
+    /* Restores the former list of left-out files after a failure: the job may go on with another run, which gets all
+     * files. */
     if (st != ST_OK && before && left_out_set(before, NULL) != ST_OK) st = ST_NOMEM;
     run_files_close(&s.files);
     mem_free(before);

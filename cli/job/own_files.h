@@ -16,18 +16,18 @@
 struct own_files_spec {
     /* The checkpoint whose files are sought, at the leader. */
     struct ckpt *ckpt;
-    bool refuses_new;         /* a new file is a mismatch too */
+    bool refuses_new;         /* a new data file is a mismatch too, and is not left out */
     struct stale_check stale; /* how to check a finished run's inputs; otherwise zeros */
     /* Collective. Gives the job a session with the files that are listed now. */
     enum status (*open_data)(struct job *j, void *arg, struct error *err);
     void *arg;
 };
 
-/* Collective. Opens the data of the checkpoint, and warns of the files that it leaves out. If that
- * data is no longer there, it gives ST_MISMATCH and names a file that differs. */
+/* Opens the data files that the checkpoint was trained on, and warns of the newer files that it leaves out.
+ * Collective. If the old data are no longer there, it gives ST_MISMATCH and names a file that differs. */
 enum status own_files_open(struct job *j, const struct own_files_spec *spec, struct error *err) MUST_USE;
 
-/* Collective. Gives all ranks the leader's list of data/raw/listing/left_out.h. */
+/* Gives all ranks the leader's list of the data files to leave out (data/raw/listing/left_out.h). Collective. */
 enum status own_files_share(struct job *j, struct error *err) MUST_USE;
 
 #endif

@@ -12,8 +12,8 @@ struct place {
     struct publisher *publisher; /* only with --publish */
     char uuid[40];               /* empty until place_open() */
     struct run_start start;
-    /* Whether the training is skipped: its review has called it off, or data.holdout leaves too few rows for this
-     * first training. */
+    /* Whether the training is skipped: training_options.review has called it off, or it is a first training for
+     * which data.holdout leaves too few rows. */
     bool is_skipped;
     /* Not ST_OK: the servers could not load the hot start, and all workers know that. */
     enum status loading;
@@ -21,9 +21,10 @@ struct place {
     /* Not ST_OK, at the leader: the result is worse than the served model, and is not published. */
     enum status refusal;
     struct error refusal_error;
-    const struct job *job;           /* set from place_open() on */
-    json_t *held_out;                /* the result of the first training of data.holdout */
-    struct settings *stage_settings; /* the settings of a followed job's stage, or NULL; the caller destroys them */
+    const struct job *job; /* set from place_open() on */
+    json_t *held_out;      /* the result of the first training of data.holdout */
+    struct settings *
+        stage_settings; /* settings of a followed job's current stage (worker/follow/stage.h), or NULL; the caller destroys them */
 };
 
 /* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.

@@ -19,7 +19,7 @@
 
 /* ---- the sources ---- */
 
-/* Returns source i: first those that the digest covers, then data.eval, and then NULL. */
+/* Returns data source i: first those that the checkpoint's digest covers, then data.eval, and then NULL. */
 static const struct source_cfg *source_at(const struct data_cfg *data, size_t i)
 {
     if (i == 0) return &data->train;
@@ -35,13 +35,13 @@ static bool names(const struct source_cfg *source, const char *path)
     return false;
 }
 
-/* Whether source i has the checkpoint's patterns, perhaps at another place. With data.holdout, the test rows come
- * from the training files. */
+/* Whether data source i has the file patterns that the checkpoint has, perhaps under another directory. With
+ * data.holdout, the test rows come from the training files. */
 static bool has_like_patterns(const struct run_files *f, size_t i)
 {
     if (source_at(&f->now->data, i) == &f->now->data.eval && f->now->holdout) i = 0;
     const struct source_cfg *then = source_at(&f->then->data, i), *now = source_at(&f->now->data, i);
-    /* While the log stays in its place, test files elsewhere are other files. */
+    /* If no training file has moved, test files in another directory are other files, and not moved ones. */
     if (then && now == &f->now->data.eval && !f->former.moved.n)
         return former_patterns_name_same(&then->files, &now->files);
     return then && former_patterns_are_alike(&then->files, &now->files);
@@ -104,14 +104,16 @@ static const struct learnt_file *first_entry(const struct run_files *f)
     return f->record->files + f->record->n_earlier;
 }
 
-/* Returns the number of the run's own files in the record, or 0 if it lacks some, and so is of no use. */
+/* Returns how many files the checkpoint records for the run itself, without those of earlier runs. It is 0 if that
+ * list is incomplete, and so of no use. */
 static size_t count_entries(const struct run_files *f)
 {
     const size_t n = f->record->n_files - f->record->n_earlier;
     return learnt_lacks_own_files(f->record) ? 0 : n;
 }
 
-/* Classifies the training files by the record. One that cannot be read is left for the training to report. */
+/* Classifies the training files by comparing them with those that the checkpoint records. One that cannot be read is
+ * left for the training to report. */
 static enum status classify(const struct run_files *f, struct arena *arena, struct file_classes *out, struct error *err)
 {
     const char **paths;
@@ -123,8 +125,8 @@ static enum status classify(const struct run_files *f, struct arena *arena, stru
     return st == ST_NOMEM ? mem_error(err, WHAT, f->n_train) : ST_OK;
 }
 
-/* Sets the origin of each training file. An ordinary resume finds the recorded sizes in their order, and reads no
- * file. The record has no empty files. */
+/* Finds out for each training file whether the run has read it. An ordinary resume finds the checkpoint's recorded
+ * sizes in their order, and reads no file. Empty files are not recorded. */
 static enum status find_origins(struct run_files *f, struct error *err)
 {
     struct file_classes c;
@@ -141,7 +143,7 @@ static enum status find_origins(struct run_files *f, struct error *err)
         const struct file_match m = c.files[i].match;
         if (m.relation != FILE_SAME && f->v[i].state.bytes) f->v[i].origin = FILE_UNRECORDED;
         if (m.relation == FILE_SAME && c.fates[m.entry].n_files > 1)
-            f->v[i].origin = FILE_IN_DOUBT; /* either copy may be the new one */
+            f->v[i].origin = FILE_IN_DOUBT; /* of two equal files, either may be the new one */
     }
     for (size_t i = 0; i < count_entries(f); i++) f->lacks_file |= c.fates[i].closest != FILE_SAME;
     return ST_OK;
@@ -263,8 +265,8 @@ enum status run_files_check_partitions(const struct run_files *f, struct error *
 
 /* ---- what has changed ---- */
 
-/* Appends a clause about a recorded file that is lost. The files and the entries have one order, so its place is at
- * `at`. */
+/* Appends a clause about the recorded file `entry`, which is gone or changed. The present and the recorded files
+ * have the same order, so it would be at index `at` of the present ones. */
 static void explain_lost(const struct run_files *f, const struct file_classes *c, size_t entry, size_t at,
                          struct buffer *out)
 {
@@ -305,7 +307,7 @@ bool run_files_lack_recorded(const struct run_files *f)
 
 static bool is_written_later(const struct run_files *f, const struct run_file *file)
 {
-    /* A moved file may be a copy, whose new time says nothing. */
+    /* A moved file may be a copy, whose new modification time says nothing. */
     if (former_path(&f->former, file->source, file->path) != file->path) return false;
     return file->origin != FILE_UNRECORDED && file->state.modified_ns > f->written_ns;
 }

@@ -8,7 +8,7 @@
 #include "data/prepared/learnt/file_classes.h"
 #include "data/raw/listing/former_paths.h"
 
-/* What the checkpoint's record says about a file. */
+/* Whether a data file is among those that the checkpoint records as read. */
 enum file_origin { FILE_IN_DOUBT, FILE_OF_RUN, FILE_UNRECORDED };
 
 struct run_file {
@@ -17,8 +17,8 @@ struct run_file {
     struct source_guard state;
     size_t n_behind; /* the files that follow this one in its source */
     enum file_origin origin;
-    /* Whether a folder or a pattern has brought the file, and the checkpoint's configuration has that too, perhaps
-     * at another place. */
+    /* Whether the file comes from a folder or a pattern that the checkpoint's configuration has too, perhaps under
+     * another directory. */
     bool may_be_new;
     bool is_left_out; /* the caller's mark for a file to leave out */
 };
@@ -42,18 +42,20 @@ enum status run_files_open(const struct settings *now, struct ckpt *ckpt, struct
                            struct error *err) MUST_USE;
 void run_files_close(struct run_files *f);
 
-/* Gives the files without is_left_out the checkpoint's paths, in their order. `out` borrows these, and stays empty if
- * the checkpoint has none. */
+/* Pairs the files without is_left_out, in their order, with the paths that the checkpoint stores. `out` borrows
+ * these, and stays empty if the checkpoint has none. */
 enum status run_files_pair_with_stored(const struct run_files *f, struct ckpt *ckpt, struct former_paths *out,
                                        struct error *err) MUST_USE;
 
-/* Whether a file of the record is gone or has other samples. Unlike lacks_file, it always reads them. */
+/* Whether a file that the checkpoint records is gone, or has other sampled contents. Unlike lacks_file, it always
+ * reads the samples. */
 bool run_files_lack_recorded(const struct run_files *f);
 
-/* Whether the training files are exactly those of the record, by their sizes and samples. */
+/* Whether the training files are exactly those that the checkpoint records, by their sizes and sampled contents. */
 enum status run_files_match_record(struct run_files *f, bool *out, struct error *err) MUST_USE;
 
-/* ST_MISMATCH if a moved file is in another partition folder, and the settings read that column. */
+/* Gives ST_MISMATCH if a moved file is now in another partition folder, such as day=2, and the settings read that
+ * folder's column. */
 enum status run_files_check_partitions(const struct run_files *f, struct error *err) MUST_USE;
 
 /* Appends the files with is_left_out to a list of left_out.h. They also leave data.eval, if it is

@@ -18,7 +18,7 @@ enum { CLOCK_MARGIN_S = 2 };
 struct comparison {
     const struct run_files *files;
     double began; /* the start of the training, in Unix seconds */
-    /* The folder of the last file, and whether it has a new time. */
+    /* The folder of the file that was checked last, and whether it is newer than the training. */
     char folder[PATH_MAX];
     bool is_folder_new;
     struct file_index index; /* an index of all recorded files */
@@ -61,7 +61,8 @@ static bool is_in_new_folder(struct comparison *c, const char *path)
     return c->is_folder_new;
 }
 
-/* Whether the file may have been written since the training began. `stamp` is that of its entry, or 0. */
+/* Whether the file may have been written since the training began. `stamp` is the learnt_stamp() that the checkpoint
+ * records for it, or 0. */
 static bool may_be_rewritten(struct comparison *c, const struct run_file *file, uint64_t stamp)
 {
     if (c->files->now->data.verify) return true;
@@ -71,7 +72,8 @@ static bool may_be_rewritten(struct comparison *c, const struct run_file *file, 
 
 /* ---- contents ---- */
 
-/* Whether the file has the samples of this entry, or of any if that is NULL. An unreadable file is taken to have them. */
+/* Whether the file's sampled contents are those of the recorded file `entry`, or of any recorded file if that is
+ * NULL. An unreadable file is taken to match. */
 static bool has_samples(struct comparison *c, const struct run_file *file, const struct learnt_file *entry)
 {
     struct file_index *x = &c->index;
@@ -90,8 +92,8 @@ static bool is_entry(struct comparison *c, const struct run_file *file, const st
            (!may_be_rewritten(c, file, entry->stamp) || has_samples(c, file, entry));
 }
 
-/* Whether a file may have rows. The record lacks those without, such as a lone header. No converter is run to find
- * that out. */
+/* Whether a file may have rows. A checkpoint does not record files without rows, such as a lone header. No converter
+ * is run to find that out. */
 static bool may_have_rows(const struct run_files *f, const struct run_file *file)
 {
     struct data_cfg data = f->now->data;
@@ -120,7 +122,8 @@ static bool name_unknown(const struct run_file *file, struct buffer *why)
     return true;
 }
 
-/* Appends a clause that names a recorded file that is lost. `next` is the file that has taken its place, or NULL. */
+/* Appends a clause that names a file that the checkpoint records, and that is gone. `next` is the file that has
+ * taken its place, or NULL. */
 static bool name_lost(const struct learnt_file *entry, const struct run_file *next, struct buffer *why)
 {
     buffer_printf(why, "a file of %" PRIu64 " bytes is gone", entry->bytes);
@@ -128,7 +131,8 @@ static bool name_lost(const struct learnt_file *entry, const struct run_file *ne
     return true;
 }
 
-/* Whether the training files differ from the run's own entries in the record, which have the same order. */
+/* Whether the training files differ from those that the checkpoint records for the run itself, which have the same
+ * order. */
 static bool differ_from_own(struct comparison *c, struct buffer *why)
 {
     const struct run_files *f = c->files;
@@ -145,8 +149,8 @@ static bool differ_from_own(struct comparison *c, struct buffer *why)
     return entry < end && name_lost(entry, NULL, why);
 }
 
-/* Whether a training file has rows that no entry of the record describes. This is for a hot start that found no new
- * row, and so has only the entries of earlier runs. */
+/* Whether a training file has rows that no file recorded in the checkpoint has. This is for a hot start that found
+ * no new row, and so records only the files of earlier runs. */
 static bool differ_from_earlier(struct comparison *c, struct buffer *why)
 {
     const struct run_files *f = c->files;

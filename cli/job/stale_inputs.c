@@ -45,7 +45,8 @@ static bool warn_of_pretraining(const struct settings *s, const char *advice)
     return has_changed;
 }
 
-/* Warns if the source of the hot start has changed. One in another place has its own warning (worker/resume.h). */
+/* Warns if the checkpoint that the run was hot-started from has changed. One at another path has its own warning
+ * (worker/resume.h). */
 static bool warn_of_source(const struct run_files *run, struct stale_check check)
 {
     const char *from = run->then->hot_start.from, *run_dir = run->now->run_dir;
@@ -60,7 +61,7 @@ bool stale_inputs_warn(const struct run_files *run, struct stale_check check)
 {
     const struct settings *s = run->now;
     if (!check.advice) return false;
-    /* Moved files have been accepted only because all their samples match. */
+    /* Moved files need no check, since they were accepted only because all their sampled contents match. */
     bool is_stale = s->data.one_pass && !run->former.moved.n && warn_of_files(run, s->run_dir, check.advice);
     const struct remote_patience usual = remote_set_patience((struct remote_patience){.seconds = STORE_PATIENCE_S});
     is_stale |= warn_of_pretraining(s, check.advice);

@@ -20,7 +20,7 @@ struct stale_check {
     const char *source; /* the hot_start.from that the user has named, or NULL */
 };
 
-/* Warns of each input that has changed, and returns whether one has. */
+/* Warns of each input of a finished run that has changed since its training, and returns whether one has. */
 bool stale_inputs_warn(const struct run_files *run, struct stale_check check);
 
 struct settings;

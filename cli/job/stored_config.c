@@ -49,7 +49,8 @@ bool stored_config_has_old_counters(const char *run)
     return has;
 }
 
-/* Adds the keys that make the run's file mean here and today what it meant to the run. */
+/* Adds the keys that make a run's stored config.yaml mean the same in the current folder and release as it did to
+ * the run. */
 static enum status add_keys_of_run(const char *config, const char *run, struct key_changes *keys, struct error *err)
 {
     char home[PATH_MAX];
@@ -115,8 +116,8 @@ static bool is_written_by_run(const struct settings *s)
     return true;
 }
 
-/* Whether the run in s->run_dir publishes to the same place, or has made the version that is served there. A place
- * without a version that can be read is anybody's. */
+/* Whether the run in s->run_dir publishes to the same folder as `s`, or has made the version that is served there. A
+ * folder without a readable version is anybody's. */
 static bool is_publisher(const struct settings *s)
 {
     struct settings *stored = load_stored(s->run_dir);
@@ -127,8 +128,8 @@ static bool is_publisher(const struct settings *s)
     return !*served.run_dir || same_place(served.run_dir, s->run_dir);
 }
 
-/* Refuses a copy of a run's file that would publish over another run's model. A trial and a successor look alike
- * once its run_dir has been edited. */
+/* Refuses a copy of a run's config.yaml that would publish over another run's model. Once its run_dir has been
+ * edited, an experiment and an intended successor look alike. */
 static enum status check_edited_copy(const struct common_args *args, const struct settings *s, struct error *err)
 {
     if (!s->follow.publish || key_changes_typed(args, "follow.publish") || key_changes_typed(args, "follow") ||

@@ -19,11 +19,11 @@ enum status stored_config_check(const struct common_args *args, const struct tra
 enum status stored_config_unpublish(struct common_args *args, struct arena *arena, bool tells,
                                     struct error *err) MUST_USE;
 
-/* Whether the run's file has the former defaults of counters (common/upgrade/stored_counters.h). */
+/* Whether the run's config.yaml has the former defaults of counters (common/upgrade/stored_counters.h). */
 bool stored_config_has_old_counters(const char *run);
 
-/* Loads the command's configuration. If that is a run's own file, the paths of its sources start at the run's home
- * (stored/run_home.h), and a stored default that has changed since becomes today's. */
+/* Loads the command's configuration. If that is a run's own config.yaml, its data paths start at the folder in which
+ * the run was started (stored/run_home.h), and a stored default that has changed since becomes today's. */
 enum status stored_config_load(const struct common_args *args, struct settings **out, struct error *err) MUST_USE;
 
 #endif

@@ -11,15 +11,15 @@ struct training_options {
     enum resume_mode resume;
     bool json, dry_run, requests_only, follow, is_restart, skips_eval;
     bool is_scratch;  /* the run directory is temporary, so it needs no report and no flushing */
-    bool is_trial;    /* it writes only metrics.jsonl; see also run_spec */
-    bool draws_curve; /* see run_spec */
+    bool is_trial;    /* it writes only metrics.jsonl, and ends after its last validation */
+    bool draws_curve; /* the run records a learning curve; see validation_trace() */
     bool fresh;
     const char *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
     const char *replay;
     uint64_t until;           /* the step to stop at; 0: the end */
     uint64_t pause_fd;        /* the descriptor through which `mtps compare` pauses the run; 0: none */
-    bool is_earlier;          /* a training before the run's own: it neither prints nor publishes */
-    struct run_sequel sequel; /* follows the run's own training, which then prints no result */
+    bool is_earlier;          /* a pretraining or first training: it neither prints nor publishes */
+    struct run_sequel sequel; /* work after the run's own training, which then prints no result */
     /* A hook that may call a new run off once its rows are chosen, or NULL. Collective. */
     enum status (*review)(void *arg, struct job *j, bool *is_skipped, struct error *err);
     void *review_arg;

@@ -12,8 +12,8 @@
 /* Gives ST_USAGE if a launcher has started this process. */
 enum status workers_refuse_launcher(struct error *err) MUST_USE;
 
-/* Makes a rank that --workers has started known to its starter, whose arguments and environment it takes. Call it once
- * signals are handled, and before the arguments are read. It does nothing in other processes. */
+/* In a rank that --workers has started: reports to the starting process, and takes its arguments and environment.
+ * Call it once signals are handled, and before the arguments are read. It does nothing in other processes. */
 void workers_enter_rank(int argc, char **argv);
 
 struct workers_spec {

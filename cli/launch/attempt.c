@@ -139,8 +139,8 @@ static bool read_status(const char *run_dir, struct job_status *s)
     return name != NULL;
 }
 
-/* Whether this attempt wrote the status. Until it has locked the run directory, another job
- * may still write there. The hosts' clocks may differ, so times are only tested for change. */
+/* Whether this attempt of the job wrote status.json. Until it has locked the run directory, another job may still
+ * write there. The hosts' clocks may differ, so times are only tested for change. */
 static bool is_new(const struct job_status *s, const struct job_status *before)
 {
     if (!strcmp(s->owner, before->owner)) return false;
@@ -153,7 +153,7 @@ struct relays {
     struct stderr_relay errors, out; /* out.from is -1 if mpirun has our own stdout */
 };
 
-/* Gives the end of a new pipe into which mpirun writes. */
+/* Makes a pipe for forwarding mpirun's output, and gives the end into which mpirun writes. */
 static enum status open_relay(struct stderr_relay *relay, int *end, struct error *err)
 {
     int ends[2];
@@ -170,7 +170,8 @@ static void close_relays(struct relays *r)
     if (r->out.from >= 0) close(r->out.from);
 }
 
-/* Starts mpirun with its stderr in a relay, and also its stdout if that has a result. end_relayed() closes them. */
+/* Starts mpirun with its stderr forwarded through a pipe, and also its stdout if that has a result. end_relayed()
+ * closes the pipes. */
 static enum status start_relayed(const struct mpirun *m, struct mpirun_job job, bool has_result, pid_t *pid,
                                  struct relays *r, struct error *err)
 {
@@ -191,14 +192,15 @@ static void relays_forward(struct relays *r, int ms)
     stderr_relay_forward(&r->out, 1);
 }
 
-/* Whether text waits for a slow reader, as that of one process would. A request to stop ends the wait. */
+/* Whether output is still waiting for a slow reader, as that of a single process would. A request to stop ends the
+ * wait. */
 static bool waits_for_reader(const struct stderr_relay *relay)
 {
     return relay->sent < relay->size && !stop_requested;
 }
 
-/* Forwards the last output, and closes the relays. A result always waits for its reader. The log of a job that may
- * be restarted does so only for a few seconds. */
+/* Forwards mpirun's last output, and closes the pipes. A result on stdout always waits for its reader. The log of a
+ * job that may be restarted does so only for a few seconds. */
 static void end_relayed(struct relays *r, bool log_waits)
 {
     daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
@@ -243,7 +245,7 @@ static double exit_wait_s(const struct attempt *a, const struct job_status *s)
 }
 
 /* Whether `mtps retrain` is still working after its run has ended, as when it cleans the cache and publishes
- * removals. Until it is through, it touches the lock of its runs every second. */
+ * removals. Until it is done, it touches the lock of its folder of runs every second. */
 static bool retrain_goes_on(const struct attempt *a, struct timespec *touched)
 {
     char path[4096];
@@ -301,8 +303,8 @@ static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, con
     return mpirun_exit_code(a->mpirun, end.code);
 }
 
-/* Adds the progress of a training that comes before the run's own, and has its status and checkpoints in this
- * folder. */
+/* Adds the progress of a pretraining or a first training (data.holdout), which has its status and checkpoints in
+ * `folder`. */
 static void add_earlier_training(struct attempt *a, const char *folder, bool own)
 {
     char dir[4000];
@@ -419,8 +421,8 @@ enum status attempt_run(struct attempt *a, struct error *err)
     return a->st == ST_OK ? check_result(&relays, err) : ST_OK;
 }
 
-/* Takes over from an mpirun that hangs: it passes on an overdue request to stop, and gives true once the ranks have been
- * gone for a while. *seen_at is when they were last alive. */
+/* Stands in for an mpirun that hangs: it sends the ranks an overdue request to stop, and returns true once they have
+ * been gone for a while. *seen_at is when they were last alive. */
 static bool watch_ranks(struct rank_watch *watch, double *seen_at, double *stop_sent_at)
 {
     const double now = clock_seconds();
@@ -454,7 +456,7 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     }
     end_relayed(&relays, true);
     if (watch) rank_watch_poll(watch);
-    /* A success needs its result, which mpirun may have kept. */
+    /* The ranks' success counts only if their output has arrived, which a hanging mpirun may have kept. */
     const bool is_told = watch && (watch->code > 0 || (watch->code == 0 && (!hangs || relays.out.heard_at)));
     *code = is_told ? watch->code : hangs ? ATTEMPT_HUNG : mpirun_exit_code(mpirun, end.code);
     warn_of_memory(mpirun, *code, relays.errors.error);

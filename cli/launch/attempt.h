@@ -25,8 +25,8 @@ struct attempt {
     bool dry_run;              /* the job writes no status */
     struct long_wait *storage; /* detects a hung run directory; renewed while that answers */
     struct host_watch *watch;  /* watches the hosts, and may have the job stopped */
-    /* If this is not 0, the job may fail after its training is done, and this exit code is a result and
-     * no failure. */
+    /* If this is not 0, it is an exit code with which the job may end after its training, and which then counts as a
+     * result and not as a failure. */
     int verdict_code;
 
     /* attempt_run() fills in this and the following members. */
@@ -35,7 +35,7 @@ struct attempt {
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
     uint64_t earlier_checkpoints; /* the sum of the checkpoints' steps of `pretrain` and data.holdout */
-    bool trained;                 /* the run's own training, or an earlier one, has begun */
+    bool trained;                 /* the run's own training, its pretraining or its first training has begun */
     double seconds, idle_s;       /* the attempt's time in all, and waiting for a followed log's files */
     char message[600];            /* why the attempt ended */
     bool message_printed;         /* the job has already printed `message` */
@@ -55,11 +55,12 @@ bool attempt_stopping(void);
  * job has ended but mpirun still waits for a lost host, mpirun is killed. */
 enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 
-/* Runs any command on ranks of this host, once, and passes the signals of
- * attempt_signals() on to them. *code is mpirun's exit code, or 128 + signal.
+/* Runs any command on ranks of this host, once, and passes the signals of attempt_signals() on to them. *code is
+ * mpirun's exit code, or 128 + signal.
  *
- * `watch` is NULL unless the ranks join it. Their own exit code then comes first, and an mpirun that outlives them is killed.
- * The code is ATTEMPT_HUNG if they have told none before that, or if their result has not arrived. ST_IO if their result could not be written. */
+ * `watch` is NULL unless the ranks report to it (rank_watch.h). Their own exit code then takes precedence, and an
+ * mpirun that outlives them is killed. The code is ATTEMPT_HUNG if they have reported none before that, or if their
+ * output has not arrived. ST_IO if their output could not be written. */
 enum { ATTEMPT_HUNG = -1 };
 enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
                               int *code, struct error *err) MUST_USE;

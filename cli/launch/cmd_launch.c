@@ -105,9 +105,9 @@ struct launch {
     struct hosts hosts;
     struct host_watch *watch;
     struct restart_policy policy;
-    struct long_wait storage; /* the wait for the run directory; every loop renews it */
+    struct long_wait storage; /* detects a hung run directory; every loop renews it */
     size_t n;                 /* attempts so far */
-    size_t n_healthy;         /* attempts that have waited for files for HEALTHY_IDLE_S */
+    size_t n_healthy;         /* attempts that were idle, awaiting files, for HEALTHY_IDLE_S */
     bool message_printed;     /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
@@ -135,8 +135,8 @@ static void add_option(struct launch *l, char *option)
     l->command[2] = option;
 }
 
-/* Adds --restarted. The job may have been given up for dead and started elsewhere, and its restart must then not
- * take the mirror back. */
+/* Adds --restarted to the ranks' command. The job may have been given up for dead and started elsewhere, and its
+ * restart must then not take the mirror back from that other job. */
 static void mark_as_restart(struct launch *l)
 {
     static char option[] = "--restarted";
@@ -280,8 +280,9 @@ static bool failed_with_newcomers(struct launch *l, const struct attempt *a)
     return has_failed && !a->trained && !a->hosts_join && host_watch_blame_newcomers(l->watch);
 }
 
-/* Decides whether another attempt follows. Ranks of our previous one may hold the lock until they notice that they
- * are alone. Waiting for them uses up no retry. The lock of a dead rank is waited for by the job itself. */
+/* Decides whether the job is started again. Ranks of the previous attempt may hold the run directory's lock until
+ * they notice that they are alone. Waiting for them uses up no retry. The lock of a dead rank is waited for by the
+ * job itself. */
 static bool tries_again(struct launch *l, const struct attempt *a)
 {
     if (a->owned_run_dir) {

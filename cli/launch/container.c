@@ -14,7 +14,7 @@
 #include "common/base/os/child.h"
 
 enum { POLL_MS = 250 };
-/* After the ranks, a login needs a moment to deliver their last lines and its exit code. */
+/* After the ranks have ended, an ssh session needs a moment to deliver their last lines and its exit code. */
 static const double LOGOUT_S = 5;
 
 static bool owns_container;
@@ -69,8 +69,8 @@ static bool is_guard(pid_t pid)
     return n >= program + sizeof arguments && memcmp(words + program, arguments, sizeof arguments) == 0;
 }
 
-/* Whether the process is the guard of a job that ends with us. In our own container all do, however they came in.
- * Elsewhere only our descendants do. */
+/* Whether the process supervises mpirun's daemon (daemon_guard.h) for a job that ends when we do. In our own
+ * container all jobs do, however they came in. Elsewhere only our descendants do. */
 static bool is_our_guard(pid_t pid, pid_t self)
 {
     if (!is_guard(pid)) return false;
@@ -98,14 +98,14 @@ enum status container_run_sshd(char **command, struct error *err)
     sigemptyset(&awaited);
     for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) sigaddset(&awaited, signals[i]);
     sigprocmask(SIG_BLOCK, &awaited, &before);
-    daemon_guard_adopt_orphans(); /* logins outlive the server */
+    daemon_guard_adopt_orphans(); /* ssh sessions outlive the ssh server */
     const struct child_spec spec = {
         .argv = (const char *const *)command, .own_group = true, .death_signal = SIGTERM, .mask = &before};
     pid_t server;
     TRY(child_start(&spec, &server, err));
     int code = 0, sig = SIGCHLD;
     while (sig == SIGCHLD && !reap(server, &code)) sigwait(&awaited, &sig);
-    /* The server ends first, so that the next attempt cannot choose this host. */
+    /* The ssh server ends first, so that the job's next attempt cannot choose this host. */
     if (sig != SIGCHLD) kill(server, SIGTERM);
     stop_jobs();
     if (sig != SIGCHLD) return error_set(err, ST_STOPPED, "stopped on request");

@@ -61,7 +61,7 @@ void daemon_guard_kill_children(void)
     }
 }
 
-/* Sleeps like nap(), but gives one of these blocked signals as soon as it comes. */
+/* Sleeps like nap(), but returns one of the blocked signals that it awaits as soon as it comes. */
 static int await_signal(void)
 {
     sigset_t awaited;
@@ -103,7 +103,8 @@ static int supervise(pid_t daemon)
         bool leaves = await_signal() == DAEMON_GUARD_LEAVE;
         if (leaves && !has_announced) announce_leaving();
         has_announced |= leaves;
-        /* Remote shells that the daemon has started have SIGTERM blocked. */
+        /* SIGTERM to all children of the daemon stops only ranks, since the remote shells that it has started block
+         * that signal. */
         if (leaves ? processes_signal_children(daemon, SIGTERM) : has_ranks(daemon)) {
             had_ranks = true;
             last_seen = clock_seconds();
@@ -116,9 +117,9 @@ static int supervise(pid_t daemon)
 int daemon_guard_run(char **argv)
 {
     daemon_guard_adopt_orphans();
-    /* The connection that started the guard may break before the job ends. */
+    /* The connection that started this supervisor may break before the job ends. */
     signal(SIGHUP, SIG_IGN);
-    /* Slurm sends the signals of these sets to the guard, as it does to any task. */
+    /* Slurm sends these signals to this supervisor, as it does to any task. */
     sigset_t own, inherited;
     sigemptyset(&inherited);
     sigaddset(&inherited, SIGTERM);

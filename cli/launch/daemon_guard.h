@@ -9,8 +9,9 @@
 
 #include <signal.h>
 
-/* This signal tells a guard that its host is about to go. The guard prints DAEMON_GUARD_LEAVING for
- * launch, and asks its ranks to stop at a checkpoint. By default the signal is ignored. */
+/* This signal tells the supervisor of mpirun's daemon that its host is about to shut down. It then prints
+ * DAEMON_GUARD_LEAVING for `mtps launch`, and asks its ranks to stop at a checkpoint. By default the signal is
+ * ignored. */
 enum { DAEMON_GUARD_LEAVE = SIGURG };
 #define DAEMON_GUARD_LEAVING "is shutting down, so the job stops at a checkpoint"
 
@@ -20,7 +21,7 @@ void daemon_guard_adopt_orphans(void);
  * before it first called daemon_guard_adopt_orphans(). */
 void daemon_guard_kill_children(void);
 
-/* Runs the daemon's command line, which ends with NULL, and gives its exit code. */
+/* Runs and supervises mpirun's daemon, whose command line ends with NULL, and gives its exit code. */
 int daemon_guard_run(char **argv);
 
 #endif

@@ -1,5 +1,5 @@
 /* Watches for further hosts (host_watch.h). Hosts are remembered by name, so one that leaves the host file and
- * returns keeps its record. */
+ * returns keeps its history of probes and losses. */
 #include "cli/launch/host_watch.h"
 
 #include <assert.h>
@@ -18,7 +18,8 @@
 enum { NAP_MS = 100 };
 static const double LOOK_S = 1, LOGIN_S = 15;
 static const double REFUSED_PAUSE_S = 900; /* the pause after a host refuses our key, lest the site ban us */
-/* The first start also prepares the data, which a restart finds in the cache. */
+/* The most that the job's first start counts as the cost of a restart. It also prepares the data, which a restart
+ * finds in the cache. */
 static const double LONGEST_FIRST_START_S = 60;
 
 struct known_host {
@@ -92,7 +93,8 @@ void host_watch_read_list(struct host_watch *w)
     struct hosts fresh, *old = w->spec.hosts;
     struct error why;
     struct stat info;
-    /* A pipe can be read only once, and an editor leaves a file empty for a moment. */
+    /* Only a regular file with contents is read again: a pipe can be read only once, and an editor leaves a file
+     * empty for a moment. */
     if (!w->spec.list || shared_file_stat(w->spec.list, &info) || !S_ISREG(info.st_mode) || !info.st_size) return;
     bool was_bad = w->has_bad_list;
     w->has_bad_list = hosts_read(w->spec.list, &fresh, &why) != ST_OK;
@@ -225,7 +227,8 @@ static enum status probe_absent(struct host_watch *w, bool *has_news, struct err
     return st;
 }
 
-/* Estimates the job's pace. One that names no end is expected to train for as long again as it has. */
+/* Estimates the job's speed and remaining time. A job that names no end is expected to train for as long again as it
+ * has. */
 static bool read_pace(const struct host_watch *w, struct job_pace *pace)
 {
     double start_s = w->trains_since - w->started_at;

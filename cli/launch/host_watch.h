@@ -27,8 +27,8 @@ void host_watch_destroy(struct host_watch *w);
 
 /* Reads the host file again. If it is missing or malformed, the old list stays. */
 void host_watch_read_list(struct host_watch *w);
-/* Notes, after probe_hosts(), which hosts were lost and which the attempt gets. Hosts that have left too often
- * become unreachable, unless no other is left. */
+/* Notes, after probe_hosts(), which hosts were lost and which the job's next attempt gets. Hosts that have left too
+ * often count as unreachable, unless no other is left. */
 enum status host_watch_choose(struct host_watch *w, struct error *err) MUST_USE;
 
 /* ---- during it ---- */
@@ -43,7 +43,8 @@ void host_watch_end(struct host_watch *w);
 
 /* The hosts for which a restart was wanted, as "a, b". */
 const char *host_watch_newcomers(const struct host_watch *w);
-/* Leaves hosts out for a while if an attempt that failed before it trained was their first, and then returns true. */
+/* If the job's attempt has failed before it trained, leaves the hosts that were new in it out for a while. Returns
+ * whether there were any. */
 bool host_watch_blame_newcomers(struct host_watch *w);
 
 #endif

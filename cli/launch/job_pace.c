@@ -13,7 +13,7 @@
 enum { TAIL_BYTES = 1 << 20 };
 
 struct reading {
-    struct job_pace *pace; /* NULL if the reports may be those of an earlier attempt */
+    struct job_pace *pace; /* NULL if the log's lines may be from before the job's last restart */
     double save_s;
 };
 

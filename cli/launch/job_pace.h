@@ -6,9 +6,9 @@
 
 #include "cli/launch/join_policy.h"
 
-/* Replaces those guesses in *pace that the job has reported on, and adds the time of saving and loading to
- * restart_s. Returns false unless the job is training, or waiting for the files of a followed log. `until` is the
- * value of --until, or 0. */
+/* Replaces the estimates in *pace by what the job has reported, where it has, and adds the time of saving and
+ * loading to restart_s. Returns false unless the job is training, or waiting for the files of a followed log.
+ * `until` is the value of --until, or 0. */
 bool job_pace_read(const char *run_dir, uint64_t until, struct job_pace *pace);
 
 #endif

@@ -23,10 +23,10 @@ void join_note_unfit(struct host_record *h, double now);
 void join_note_probe(struct host_record *h, bool answers, double now);
 
 bool join_probe_is_due(const struct host_record *h, double now);
-/* Whether the host has left so often that no restart takes it in before it is steady. */
+/* Whether the host has left the job so often that no restart takes it in before join_is_steady() holds. */
 bool join_is_suspect(const struct host_record *h);
-/* Whether the host has answered for long enough: two probes at first, and from its second loss on for ten restarts
- * or a minute, which doubles with each further loss. */
+/* Whether the host has answered for long enough to join the job. Two probes suffice at first. From its second loss
+ * on, it must answer for the time of ten restarts or a minute, which doubles with each further loss. */
 bool join_is_steady(const struct host_record *h, double restart_s);
 
 struct job_pace {
@@ -37,7 +37,7 @@ struct job_pace {
     double restart_s; /* the time to save, stop, start and load */
 };
 
-/* The share of a step that so many further hosts would save. */
+/* Returns the share of a step's time that so many further hosts would save. */
 double join_gain(const struct job_pace *p, size_t added);
 /* Whether a restart for so many further hosts pays. The estimates are rough, so the rest of the run must repay it
  * twice. */

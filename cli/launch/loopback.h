@@ -14,8 +14,9 @@
 extern const unsigned char loopback_library[];
 extern const size_t loopback_library_bytes;
 
-/* Gives the child the library, in its environment and its keep_fd, which the caller closes unless it is 0.
- * It changes nothing where the system forbids code in such a file. */
+/* Makes mpirun preload the library that ties its ports to the loopback device. The library goes into its environment
+ * and its keep_fd, which the caller closes unless it is 0. It changes nothing where the system forbids code in a
+ * file in memory. */
 void loopback_preload(struct child_spec *mpirun, struct arena *arena);
 
 #endif

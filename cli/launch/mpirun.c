@@ -257,11 +257,11 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
     ADD(line, names->option, names->shell, line->shell);
 }
 
-/* Makes Open MPI 4 log in as the probe has: from this host, and by the names as given. */
+/* Makes Open MPI 4 log in to the hosts as launch's probes have: from this host, and by the names as given. */
 static void match_probed_logins(const char *n_ranks)
 {
-    /* Hosts beyond the radix are started by other hosts. With no_tree_spawn alone, they
-     * hang in MPI_Init. All logins stay open during the job. */
+    /* Raises Open MPI's fan-out (radix), since hosts beyond it are started by other hosts. With no_tree_spawn alone,
+     * they hang in MPI_Init. All logins stay open during the job. */
     setenv("OMPI_MCA_routed_radix", n_ranks, 0);
     setenv("OMPI_MCA_plm_rsh_num_concurrent", n_ranks, 0);
 }
@@ -398,7 +398,7 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     return st;
 }
 
-/* Hydra is always given this host by name. */
+/* Only Open MPI needs settings for this, since MPICH's Hydra is always given this host by name. */
 void mpirun_ignore_other_hosts(void)
 {
     setenv("OMPI_MCA_ras", "^slurm,tm,lsf,gridengine,alps", 1);
@@ -431,7 +431,7 @@ bool mpirun_loses_signals(const struct mpirun *m)
     return m->kind != LAUNCHER_HYDRA;
 }
 
-/* Hydra gives the bare number of the signal. mtps has no exit code in that range. */
+/* MPICH's Hydra gives the bare number of the signal. mtps has no exit code in that range. */
 int mpirun_exit_code(const struct mpirun *m, int code)
 {
     bool is_signal = m->kind == LAUNCHER_HYDRA && code > 1 && code <= SIGSYS;

@@ -25,7 +25,7 @@ enum { CONNECTION_TRIES = 3 };
 enum { UNFIT = 126, NOT_FOUND = 127 }; /* exit codes, as those of a shell */
 static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5;
 static const double MARKER_WAIT_S = 5; /* some file systems show a new file late */
-/* Hosts are used in the order given, so a spare replaces only one that is clearly slower. */
+/* Hosts are used in the order given, so a spare host replaces only one that is slower to answer by so many seconds. */
 static const double SPARE_DELAY_S = 2;
 
 static const char GREETING[] = "mtps has started";
@@ -62,7 +62,7 @@ static int check_writable(const char *marker)
 {
     char folder[MARKER_SIZE];
     const char *slash = strrchr(marker, '/');
-    if (!slash || slash == marker) return 0; /* without a folder, launch could not write a marker either */
+    if (!slash || slash == marker) return 0; /* without a folder, launch could not write its test file either */
     snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
     if (access(folder, W_OK) == 0) return 0;
     fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));
@@ -295,8 +295,8 @@ static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
     return fd >= 0;
 }
 
-/* Admits the hosts that lack our folder if no other is reachable. They may share one among themselves, which the job
- * checks. */
+/* Admits the hosts that do not see our run directory if no other is reachable. They may share one among themselves,
+ * which the job checks. */
 static void admit_hosts_with_own_folder(struct round *r)
 {
     for (size_t i = 0; i < r->hosts->n; i++)

@@ -26,8 +26,8 @@ struct probe_spec {
 
 bool probe_is_called_off(const struct probe_spec *spec);
 
-/* Sets `reachable` and `reason` of each host, and logs whom it is waiting for. It returns early
- * if it is called off, as by a stop. */
+/* Probes the hosts, sets `reachable` and `reason` of each, and logs whom it is waiting for. It returns early if it
+ * is called off, as by a stop. */
 enum status probe_hosts(struct hosts *h, const struct probe_spec *spec, struct error *err) MUST_USE;
 
 /* Answers a probe on the other host, as `mtps launch --probe FILE [DAEMON]`. Returns an exit code. */

@@ -53,7 +53,8 @@ void rank_variables_use_place(const char *place)
     if (address_is(place) && address_parse(place, &parts, NULL) == ST_OK) used_stores |= 1U << parts.store;
 }
 
-/* Proxies and certificates stay, because they are no keys of a store, and the way to other hosts may need them. */
+/* Variables for proxies and certificates stay: they are no credentials of an object store, and the way to other
+ * hosts may need them. */
 void rank_variables_drop_unused_keys(void)
 {
     for (size_t i = 0; environ[i];) {
@@ -97,8 +98,8 @@ bool rank_variables_is_of_job(const char *entry)
            raw_text_begins_with(entry, TERMINAL_VARIABLES);
 }
 
-/* Copies the chosen variables to the names under which they travel. The loops use indices, because a new variable
- * may move `environ`. */
+/* Copies the chosen environment variables to the OMPI_ names under which mpirun passes them on. The loops use
+ * indices, because a new variable may move `environ`. */
 static enum status send_chosen(bool (*is_chosen)(const char *entry), struct error *err)
 {
     for (size_t i = 0; environ[i]; i++) {

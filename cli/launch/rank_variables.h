@@ -25,7 +25,8 @@ void rank_variables_drop_unused_keys(void);
 void rank_variables_set_plan(struct planned_hosts plan);
 enum status rank_variables_send(struct error *err) MUST_USE;
 
-/* For a rank, before it has threads: gives the variables their own names back. */
+/* For a rank, before it has threads: gives the environment variables that launch has sent under other names their
+ * own names back. */
 void rank_variables_receive(void);
 /* Whether this NAME=VALUE describes a rank or its job, and so is not the user's. */
 bool rank_variables_is_of_job(const char *entry);

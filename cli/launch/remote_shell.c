@@ -29,8 +29,8 @@ void remote_shell_prepare_srun(void)
     setenv("SLURM_OVERLAP", "1", 0);
     /* Steps inherit sbatch's --export=NONE, and would lose the modules that the script loaded. */
     setenv("SLURM_EXPORT_ENV", "ALL", 1);
-    /* A step has one task on each host, which starts all ranks there. Each of these stands for
-     * --cpus-per-task or --exact in some release, and would give it the cores of one rank. */
+    /* The variables to unset. A Slurm step has one task on each host, which starts all ranks there. Each of these
+     * stands for --cpus-per-task or --exact in some release, and would give that task the cores of only one rank. */
     static const char *const limits[] = {"SLURM_CPUS_PER_TASK", "SRUN_CPUS_PER_TASK", "SLURM_TRES_PER_TASK",
                                          "SLURM_EXACT"};
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) unsetenv(limits[i]);

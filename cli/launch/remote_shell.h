@@ -35,9 +35,9 @@ enum status remote_shell_start(const char *options, const char *host, const char
  * `mtps launch --shell COMMAND...` becomes the command, with SIGTERM blocked. mpirun ends
  * the job at once when one of its remote shells ends. */
 int remote_shell_run(char **argv);
-/* `mtps launch --proxy PID HOST COMMAND...` runs Hydra's proxy on a host, under the guard
- * of daemon_guard.h. Hydra takes no notice when a remote shell fails while the job runs, so
- * the process PID is then sent REMOTE_SHELL_LOST. */
+/* `mtps launch --proxy PID HOST COMMAND...` runs the proxy of MPICH's Hydra on a host, supervised as in
+ * daemon_guard.h. Hydra takes no notice when a remote shell fails while the job runs, so the process PID is then
+ * sent REMOTE_SHELL_LOST. */
 int remote_shell_proxy(char **argv);
 
 #endif

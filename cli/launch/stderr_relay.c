@@ -49,8 +49,8 @@ static bool is_about_exit_code(char *banner, const char *end)
            find(banner, end, "one or more processes exited with non-zero status");
 }
 
-/* Removes mpirun's banners about exit codes, and returns the new size. It writes each in one piece, between two
- * rulers. */
+/* Removes mpirun's banners about exit codes, and returns the new size. mpirun writes each in one piece, between two
+ * lines of dashes. */
 static size_t drop_banners(char *text, size_t size)
 {
     char *end = text + size;
@@ -85,7 +85,7 @@ static size_t drop_signal_lines(char *text, size_t size)
     return (size_t)(end - text);
 }
 
-/* Reads all that the pipe holds, so that no banner is cut in two. */
+/* Reads all that the pipe holds, so that no banner of mpirun is cut in two. */
 static void receive(struct stderr_relay *relay)
 {
     ssize_t n = read(relay->from, relay->text, sizeof relay->text);

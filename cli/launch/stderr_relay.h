@@ -16,7 +16,7 @@ struct stderr_relay {
     char line[STDERR_RELAY_LINE]; /* the incomplete current line, of n bytes */
     size_t n;
     char error[STDERR_RELAY_LINE];      /* the text of the last "error: " line */
-    bool host_leaves;                   /* a guard has said that its host shuts down (daemon_guard.h) */
+    bool host_leaves;                   /* some host has said that it shuts down (daemon_guard.h) */
     double heard_at;                    /* when text last came, by clock_seconds() */
     char text[STDERR_RELAY_PIPE_BYTES]; /* read from the pipe; [sent, size) is still to be written */
     size_t sent, size;

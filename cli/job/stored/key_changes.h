@@ -32,8 +32,8 @@ const char *key_changes_typed(const struct common_args *args, const char *key);
 /* Like key_changes_typed(), but without the value's quotes, and NULL unless it is a scalar. `key` may be NULL. */
 const char *key_changes_typed_scalar(struct arena *arena, const struct common_args *args, const char *key);
 
-/* Keeps the new model out of the old run's place to publish, from which a server may be loading.
- * Gives that place, or NULL if there is none or the command line has a key for it. */
+/* Adds a key that keeps the new model from being published in the old run's folder of versions, from which `mtps
+ * serve` may be loading. Returns that folder, or NULL if there is none or the command line has a key for it. */
 const char *key_changes_unpublish(const struct settings *old, const struct common_args *typed,
                                   struct key_changes *keys);
 

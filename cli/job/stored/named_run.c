@@ -108,7 +108,8 @@ static enum status refuse_other_path(const struct named_run *r, struct error *er
                       "configuration file; a bundle cannot be trained further");
 }
 
-/* Refuses a run that is a part of something larger, which only its own command keeps whole. */
+/* Refuses a run that belongs to another run, to `mtps compare` or to `mtps retrain`, which only their own commands
+ * keep consistent. */
 static enum status check_owner(const struct named_run *r, const struct common_args *typed, struct error *err)
 {
     const char *whole = run_above(r->arena, r->folder, "*/" RUN_HOLDOUT, 1);
@@ -145,7 +146,8 @@ static enum status check_stdin(const struct named_run *r, const struct settings 
     return error_hint(err, ST_NOINPUT, "pipe the same rows into this command");
 }
 
-/* The run in whose place this one began, if that still has a model. Otherwise NULL. */
+/* For a copied run: returns the original run directory, which its configuration still names, if that has a model.
+ * Otherwise NULL. */
 static const char *original_of(const struct named_run *r, const struct settings *stored, const struct run_home *home)
 {
     const char *path =
@@ -192,7 +194,8 @@ static enum status load(struct opening *o, struct error *err)
 {
     const struct named_run *r = o->run;
     TRY(settings_load(o->config, NULL, 0, &o->stored, err));
-    /* A run that stays in its place keeps the spelling by which its home can be found. */
+    /* Sets run_dir only if needed. A run that has not moved keeps its stored path, which tells the folder that it
+     * was started in. */
     if (!same_place(o->stored->run_dir, r->folder) || key_changes_typed(o->typed, "name"))
         key_changes_put_text(&o->keys, "run_dir", r->folder);
     if (r->options->fresh) stored_keys_unresolve(o->stored, &o->keys);
@@ -218,7 +221,8 @@ static void warn_of_guess(const struct opening *o)
              files->v[0]);
 }
 
-/* Prepares to train in the run's home folder, where the paths of the command line must keep their meaning. */
+/* Prepares to train in the folder that the run was started in. The paths on the command line must keep their meaning
+ * there. */
 static enum status prepare_move(struct opening *o, const char **home, struct error *err)
 {
     char here[PATH_MAX], run[PATH_MAX];

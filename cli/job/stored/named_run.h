@@ -9,9 +9,10 @@
 const char *named_run_config(struct arena *arena, const char *folder);
 /* The run directory that a checkpoint's folder lies in, or NULL. */
 const char *named_run_of_checkpoint(struct arena *arena, const char *checkpoint);
-/* That directory if the source of a hot start is such a checkpoint, and otherwise the source itself. */
+/* Returns the run directory of a hot start's source if that is a checkpoint inside one, and otherwise the source
+ * itself. */
 const char *named_run_of_source(struct arena *arena, const char *source);
-/* Whether the run is one of a comparison. */
+/* Whether the run belongs to `mtps compare`. */
 bool named_run_is_trial(const char *folder);
 
 struct named_run {

@@ -152,7 +152,8 @@ static enum status read_absent(const struct settling *x, const struct settings *
     return st;
 }
 
-/* Gives the absent columns that old labels read. Without any other column, the training must fail. */
+/* Gives the columns that the old tasks' labels read and the new rows lack. If the rows lack any other column, the
+ * training must fail. */
 static enum status find_absent(struct settling *x, const struct settings *s, struct name_list *columns,
                                struct error *err)
 {
@@ -211,8 +212,9 @@ static enum status allow_absent(struct settling *x, const struct settings *s, st
     for (size_t i = 0; i < optional->n; i++) TRY(push(x->arena, &columns, optional->v[i], err));
     qsort((void *)columns.v, columns.n, sizeof *columns.v, by_text);
     key_changes_put_texts(&x->keys, "data.optional_columns", columns.v, columns.n);
-    /* Nothing would hold a task without labels in place while the shared layers move. The tasks of lr share nothing,
-     * and a new one has its weights in the old tables. */
+    /* Freezes the old weights, since nothing would keep an old task without labels intact while the shared layers
+     * move. That does not apply to lr, whose tasks share nothing, and where a new one has its weights in the old
+     * tables. */
     x->found.is_frozen = x->n_tasks && s->hot_start.mode == HOT_ALL && !preset_lacks_embeddings(&s->model);
     if (x->found.is_frozen) key_changes_put(&x->keys, ONLY_NEW, arena_printf(x->arena, "%llu", TASK_COLUMNS_WHOLE_RUN));
     const char *typed = key_changes_typed_scalar(x->arena, x->spec->typed, ONLY_NEW);
@@ -302,9 +304,11 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun = x->spec->begun; /* a resume may change the epochs, but not this */
+    const struct settings *begun =
+        x->spec->begun; /* a resume may change the epochs, but not whether the embeddings restart */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
-    /* An unfinished epoch would keep only a part of the rows, and a linear model has nothing else that could learn. */
+    /* The embeddings restart only with whole epochs, since an unfinished one would keep only a part of the rows, and
+     * not in a linear model, which has nothing else that could learn. */
     const bool ends_with_epoch = s->train.epochs == floor(s->train.epochs) && !s->train.has_max_steps;
     return ends_with_epoch && !preset_lacks_embeddings(&s->model) && shape_counted_epochs(s, false) > 1;
 }
@@ -327,8 +331,8 @@ static void settle_epochs(struct settling *x)
 
 /* ---- own embeddings ---- */
 
-/* Vectors do not say which tasks they were trained for. So only the command shows which tasks are new to them, and
- * need embeddings of their own. */
+/* Gives the added tasks embeddings of their own (own_dim) if the run starts from imported vectors. Those do not say
+ * which tasks they were trained for, so only the command shows which tasks are new. */
 static enum status settle_own_dims(struct settling *x, struct error *err)
 {
     struct settings *s = NULL;
@@ -380,7 +384,8 @@ void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels
     struct buffer names = {0};
     for (size_t i = 0; i < found->unlabelled.n; i++)
         buffer_printf(&names, "%s%s", i ? ", " : "", found->unlabelled.v[i]);
-    /* Rows with only the new labels are a way to freeze the old weights. Some old labels may be left out by mistake. */
+    /* Rows with only the new labels are a deliberate way to freeze the old weights. If only some old labels are
+     * absent, that may be a mistake, and gets a warning. */
     const bool is_meant = found->is_frozen && !found->keeps_some;
     if (names.n && !(is_meant && spec->typed->verbosity < 0))
         log_line(is_meant ? LOG_INFO : LOG_WARN, "hot", "the rows have no labels of %s, so %s", names.text,

@@ -12,8 +12,8 @@ struct new_labels_spec {
     const struct settings *old;      /* the settings of the file `config` */
     const struct settings *begun;    /* of the run that the command resumes, or NULL */
     const struct common_args *typed; /* the user's own keys, which the caller applies last */
-    /* Whether the rules see the configuration with those keys. Otherwise they do so only if it fails without them,
-     * or if a part of the model is not loaded. */
+    /* Whether the rules see the configuration with the keys of `typed`. Otherwise they do so only if it fails
+     * without them, or if a part of the model is not loaded. */
     bool typed_come_first;
     bool tells;
 };
@@ -23,14 +23,14 @@ struct new_labels {
     struct list_cfg unlabelled; /* old tasks that the rows have no labels of */
     bool keeps_some;            /* another old task has labels */
     bool is_frozen;             /* only the new weights learn */
-    bool restarts_tables;       /* in each epoch */
+    bool restarts_tables;       /* the embeddings return to their loaded values in each epoch */
 };
 
-/* Applies the rules, and appends their assignments to `keys`, which name the source and the rows. ST_DATA if absent
- * labels would ruin the old tasks. */
+/* Decides the tasks' settings for `mtps train --from`, and appends them to `keys`, which already name the old model
+ * and the rows. ST_DATA if absent labels would ruin the old tasks. */
 enum status new_labels_settle(const struct new_labels_spec *spec, struct key_changes *keys, struct new_labels *out,
                               struct error *err) MUST_USE;
-/* Logs what becomes of the tasks without labels, and of the tables. */
+/* Logs what becomes of the old tasks without labels, and whether the embeddings restart in each epoch. */
 void new_labels_tell(const struct new_labels_spec *spec, const struct new_labels *found);
 /* Makes an error in an added task's label name --add-task, although such tasks reach the configuration as keys of
  * --set. */

@@ -36,7 +36,7 @@ enum status next_run_inherit(const char *run, const struct settings *stored, con
     TRY(spec.config ? run_home_find(&spec, &home, err) : config_no_memory(err));
     *is_guess = home.is_guess;
     key_changes_add(keys, of_the_job, sizeof of_the_job / sizeof *of_the_job);
-    /* A comparison has chosen these for its own runs. */
+    /* The keys that `mtps compare` has chosen for its own runs, and that are not inherited from one. */
     static const char *const of_a_trial[] = {"cluster.threads=null", "log.every=null"};
     if (named_run_is_trial(run)) key_changes_add(keys, of_a_trial, sizeof of_a_trial / sizeof *of_a_trial);
     stored_keys_unresolve(stored, keys);
@@ -114,7 +114,7 @@ void next_run_start(const struct next_run *next, const struct settings *old, con
                     struct key_changes *keys)
 {
     key_changes_put_text(keys, "hot_start.from", next->source);
-    /* The run's name has a hash of these keys, and two words for one start must find the same run. */
+    /* Normalizes the value of --load: the run's name has a hash of these keys, and synonyms must find the same run. */
     if (next->load) key_changes_put_text(keys, "hot_start.mode", hot_words_plain(next->load));
     if (!next->n_files) return;
     const struct data_cfg *d = &old->data;
@@ -158,7 +158,7 @@ static struct settings *settings_of_run(const char *run)
     return then;
 }
 
-/* Those of the run that --run-dir names, if it began from this source. */
+/* Returns the stored settings of the run that --run-dir names, if it was hot-started from `source`. */
 static struct settings *settings_of_begun(const char *source, const struct common_args *typed, struct arena *arena)
 {
     struct settings *then = settings_of_run(key_changes_typed_scalar(arena, typed, "run_dir"));
@@ -271,8 +271,8 @@ static enum status take_stored_config(struct opening *o, struct error *err)
     return ST_OK;
 }
 
-/* Starts from the configuration file that the user has given. The command line may have keys for the new tasks, so
- * it is left out unless the file needs it. */
+/* Starts from the configuration file that the user has given. The command line may have keys for tasks that are yet
+ * to be added, so its keys are left out unless the file does not load without them. */
 static enum status take_own_config(struct opening *o, struct error *err)
 {
     struct key_changes keys = {.arena = o->keys.arena};

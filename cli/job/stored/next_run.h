@@ -10,37 +10,38 @@ enum { NEXT_RUN_MAX_TASKS = 256 };
 struct next_run {
     const char *source;                    /* becomes hot_start.from */
     const char *load;                      /* becomes hot_start.mode; NULL: the default */
-    const char *const *files;              /* the new training rows; none: the old ones */
+    const char *const *files;              /* the files of the new training rows; none: those of the old run */
     const char *tasks[NEXT_RUN_MAX_TASKS]; /* each NAME=LABEL, or a column */
     size_t n_files, n_tasks;
-    bool is_fresh; /* a run in its folder will be moved aside */
+    bool is_fresh; /* --fresh: a run in the new run's folder will be moved aside */
 };
 
 /* Refuses a value of --load that hot_start.mode does not take. It may be NULL. */
 enum status next_run_check_load(struct cli_parser *p, const char *word) MUST_USE;
 
-/* Gives `args` the configuration of the new run. That is the source's own unless `args` has one already. The keys of the
- * command line come last. With `tells`, it logs what the user may not expect. */
+/* Gives `args` the configuration of the new run of `mtps train --from`. That is the old run's own unless `args` has
+ * one already. The keys of the command line come last. With `tells`, it logs what the user may not expect. */
 enum status next_run_open(const struct next_run *next, struct arena *arena, bool tells, struct common_args *args,
                           struct error *err) MUST_USE;
 
-/* Gives ST_USAGE if the command has named a run directory whose run began from another source. `typed` is the
- * command line as it was parsed. */
+/* Gives ST_USAGE if the command has named a run directory whose run was hot-started from another model. `typed` is
+ * the command line as it was parsed. */
 enum status next_run_check_folder(const struct common_args *typed, const struct settings *s,
                                   struct error *err) MUST_USE;
 
-/* The length of a run's name without the ending that a hot start has given it. */
+/* Returns the length of a run's name without the ending -from-XXXXXX that a hot start has given it. */
 size_t next_run_stem(const char *name);
 
 /* ---- the parts of next_run_open() ---- */
 
-/* Appends the keys that turn a run's configuration into one for a new run in the current folder. `likely_home` is as
- * in run_home.h. *is_guess says that the run's relative paths may lead to other files here. */
+/* Appends the keys that turn a run's configuration into one for a new run in the current folder. `likely_home` is
+ * the folder that the run was probably started in (run_home.h). *is_guess says that the run's relative paths may
+ * lead to other files here. */
 enum status next_run_inherit(const char *run, const struct settings *stored, const char *likely_home,
                              struct key_changes *keys, bool *is_guess, struct error *err) MUST_USE;
 
-/* Appends the keys that name the source, what is loaded, and the new rows. A source that `later` gives files is left
- * to it. `old` is read only if there are new rows. */
+/* Appends the keys that name the old model, what is loaded of it, and the new rows. A data source whose files the
+ * command line `later` sets is left to that. `old` is read only if there are new rows. */
 void next_run_start(const struct next_run *next, const struct settings *old, const struct common_args *later,
                     struct key_changes *keys);
 

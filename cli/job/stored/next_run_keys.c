@@ -52,7 +52,7 @@ static const struct cli_syntax command_line = {.options = options,
 struct answer {
     struct key_changes keys;
     struct new_labels found;
-    const char *unpublished; /* the old run's place to publish, or NULL */
+    const char *unpublished; /* the old run's folder of versions, or NULL */
 };
 
 static enum status derive(const struct args *a, const struct settings *old, struct answer *out, struct error *err)

@@ -38,7 +38,7 @@ static bool is_added(const struct task_cfg *task, const struct settings *then)
     return true;
 }
 
-/* 0 unless each pattern has a file. */
+/* Returns the number of the source's files, or 0 unless each pattern matches one. */
 static size_t count_files(const struct source_cfg *source)
 {
     const char **files;

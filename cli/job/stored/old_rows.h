@@ -6,18 +6,19 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
-/* All texts are in the caller's arena. */
+/* How the rows of a hot start's old run relate to those of the new run. All texts are in the caller's arena. */
 struct old_rows {
-    bool are_gone;        /* the source names files that cannot be listed any more */
+    bool are_gone;        /* the old run names files that cannot be listed any more */
     bool are_left_out;    /* the run does not train on all old rows; only then are the next members set */
     struct list_cfg old;  /* the patterns of the old files, as seen from the current folder */
     struct list_cfg both; /* the patterns of the old and the new files */
     const char *where;    /* chooses the old and the new rows in `both`; NULL for all rows */
-    bool is_loose;        /* files and conditions both differ, so `where` may choose further rows */
+    bool is_loose;        /* the runs differ in both files and filter, so `where` may choose further rows */
     const char *labelled; /* an added task that has positive labels in the old rows, or NULL */
 };
 
-/* `now` has the settings of a new hot start. A source that is no run directory, or has read a stream, has no rows. */
+/* Finds the rows that the old model of a hot start was trained on. `now` has the settings of the new run. A source
+ * that is no run directory, or has read a stream, has no rows. */
 enum status old_rows_find(const struct settings *now, struct arena *arena, struct old_rows *out,
                           struct error *err) MUST_USE;
 

@@ -28,7 +28,8 @@ struct search {
 
 typedef bool folder_test(const struct search *x, const char *folder);
 
-/* Whether the stored run_dir leads from here to the run. Many folders would pass with a path that goes up. */
+/* Whether the stored run_dir leads from `folder` to the run. A path with ".." would do so from many folders, so it
+ * counts only for the likely one. */
 static bool has_run(const struct search *x, const char *folder)
 {
     char path[2 * PATH_MAX];
@@ -38,7 +39,8 @@ static bool has_run(const struct search *x, const char *folder)
     return file_is_same(path, x->run);
 }
 
-/* Whether the training files that are found from here include all of the run's, by their sizes and samples. */
+/* Whether the training files that are found from `folder` include all of the run's, by their sizes and sampled
+ * contents. */
 static bool has_same_rows(const struct search *x, const char *folder)
 {
     struct arena arena = {0};
@@ -87,8 +89,9 @@ static bool try_near_run(const struct search *x, folder_test *test)
     return try_folder(x, x->likely, test) || try_above(x, x->run, test) || try_above(x, x->real_run, test);
 }
 
-/* Opens a checkpoint that knows the training files, if their paths are relative: only those tell one folder from
- * another. Until a run has one, that of the first training of data.holdout serves. */
+/* Opens a checkpoint that records the training files, if their paths are relative: only then can they identify the
+ * folder that the run was started in. Until a run has a checkpoint, that of the first training of data.holdout
+ * serves. */
 static bool open_checkpoint(struct search *x)
 {
     char first[PATH_MAX];
@@ -100,7 +103,7 @@ static bool open_checkpoint(struct search *x)
     return ckpt_peek_state(x->run, &x->ckpt, &ignored) == ST_OK || ckpt_peek_state(first, &x->ckpt, &ignored) == ST_OK;
 }
 
-/* Reads the home that the run has recorded. `out` is empty if it has none. */
+/* Reads the folder in which the run was started, as the run has recorded it. `out` is empty if it has not. */
 static void read_recorded(const char *run, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -119,7 +122,7 @@ static bool find(struct search *x)
     read_recorded(x->run, recorded);
     if (try_near_run(x, has_run)) memcpy(by_run, x->found, sizeof by_run);
     const bool agree = file_is_same(recorded, *by_run ? by_run : x->likely);
-    /* A run that has been copied together with its files takes the copies. */
+    /* A run that has been copied together with its data files uses the copies. */
     if (!agree && open_checkpoint(x) &&
         (try_folder(x, by_run, has_same_rows) || try_folder(x, recorded, has_same_rows) ||
          try_near_run(x, has_same_rows)))
@@ -156,8 +159,8 @@ static bool find_run(const char *path, char run[PATH_MAX], char config[PATH_MAX]
     return file_exists(run_dir_path(config, run, RUN_CONFIG));
 }
 
-/* Finds the home of a checkpoint's run. A merged checkpoint has no configuration file, but may have the home of its
- * source. */
+/* Finds the folder in which a checkpoint's run was started. A merged checkpoint has no configuration file, but may
+ * record that folder of the checkpoint that it was made from. */
 static enum status find_for_checkpoint(const char *path, struct run_home *out, struct error *err)
 {
     char run[PATH_MAX] = "", config[PATH_MAX], recorded[PATH_MAX] = "";

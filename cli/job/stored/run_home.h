@@ -21,11 +21,12 @@ struct run_home_spec {
 
 enum status run_home_find(const struct run_home_spec *spec, struct run_home *out, struct error *err) MUST_USE;
 
-/* The home of a run, or of the run that has this checkpoint. For any other path it is the current folder. */
+/* Gives the folder in which a run, or the run that has this checkpoint, was started. For any other path it is the
+ * current folder. */
 enum status run_home_of_checkpoint(const char *path, char out[PATH_MAX], struct error *err) MUST_USE;
-/* Records the checkpoint's home, if it is known, in the folder of a merged copy. */
+/* Records the folder in which the checkpoint's run was started, if it is known, in the folder of a merged copy. */
 enum status run_home_pass_on(const char *checkpoint, const char *copy, struct error *err) MUST_USE;
-/* Makes the relative paths of a checkpoint's settings start at its home. */
+/* Makes the relative paths of a checkpoint's settings start at the folder in which its run was started. */
 enum status run_home_anchor(struct settings *s, const char *checkpoint, struct error *err) MUST_USE;
 
 /* The folder in which a followed job was started last. It is empty if the journal names none. */

@@ -9,7 +9,7 @@ void stored_keys_anchor_sources(const struct settings *s, const char *folder, st
 /* Makes the relative paths that the command line has given start at `folder`. */
 void stored_keys_anchor_typed(const struct settings *s, const char *folder, struct key_changes *out);
 
-/* Lets each condition with newest() find its limit again, in place of the one that the run has found. */
+/* Lets each condition with newest() find its cutoff again, in place of the one that the run has found. */
 void stored_keys_unresolve(const struct settings *s, struct key_changes *out);
 
 #endif

@@ -196,7 +196,8 @@ static enum status try_pretraining(struct trial *run, bool prints, struct error 
     return st == ST_OK ? st : error_wrap(err, st, "pretrain");
 }
 
-/* Checks the place to publish. A dry run must not create the folder, or take it from a job that publishes there. */
+/* Checks the folder or address to publish to. A dry run must not create it, or take it over from a job that
+ * publishes there. */
 static enum status check_destination(const struct settings *s, struct error *err)
 {
     enum status st = s->follow.publish ? destination_check(s->follow.publish, err) : ST_OK;

@@ -9,8 +9,8 @@
 /* `mtps train --dry-run`: prints the job's needs and its decisions. */
 enum status dry_run_print(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
-/* Gives in advance the error with which training would refuse a command that displaces stored work. It logs nothing,
- * and leaves the job and its settings as they were. */
+/* Gives in advance the error that training would give, for a command that would first move aside or discard stored
+ * work. It logs nothing, and leaves the job and its settings as they were. */
 enum status dry_run_check(const struct training_options *a, struct job *j, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,5 @@
-/* The leader plans each stage, and tells the other ranks what they need as JSON. */
+/* The leader plans each stage of a followed job (worker/follow/stage.h), and tells the other ranks what they need as
+ * JSON. */
 #include "cli/job/training/follow_job.h"
 
 #include <stdio.h>
@@ -26,16 +27,17 @@
 #include "worker/report/model_file.h"
 #include "worker/session/signals.h"
 
-/* What all ranks know of a stage from its beginning. */
+/* What all ranks know of a stage (worker/follow/stage.h) from its beginning. */
 struct shared_plan {
     const char *checkpoint, *config;
     bool configures;
     uint64_t lanes;
 };
-/* What all ranks know of a stage once the leader has waited for what the model is built from. */
+/* What all ranks know of a stage (worker/follow/stage.h) once the leader has waited for the data that the model is
+ * built from. */
 struct shared_start {
     bool ready, postponed, over; /* if none is set, the leader is still waiting */
-    bool settles;                /* the stage is postponed because the first file changes the settings */
+    bool settles;                /* the stage is postponed because the log's first file changes the settings */
     struct text_list columns;
     uint64_t pass;
     const char *hot;
@@ -74,7 +76,8 @@ struct following {
     struct prometheus *prometheus;
     struct hot_start_cfg wanted_hot_start; /* a copy of wanted->hot_start, which a stage may adapt */
     struct stage stage;
-    char first_file[PATH_MAX]; /* set if that file changes the settings; the intake writes it before INTAKE_END */
+    char first_file
+        [PATH_MAX]; /* the log's first file, if it changes the settings; the intake writes it before INTAKE_END */
 };
 
 /* Gives every rank the leader's value, as codec_parse() does, or the leader's failure. */
@@ -346,7 +349,7 @@ static bool changes_settings(void *following, const char *path)
     return true;
 }
 
-/* Gives all ranks the settings that they would have if the file had been there at the start. */
+/* Gives all ranks the settings that they would have if the log's first file had been there at the job's start. */
 static enum status settle_by_first_file(struct following *g, struct error *err)
 {
     struct job *j = g->j;
@@ -390,7 +393,7 @@ static enum status open_journal(struct following *g, struct error *err)
     return journal_add(g->journal, &start, err);
 }
 
-/* Records an orderly stop in the journal. Without this record the next start only keeps its lanes. */
+/* Records an orderly stop in the journal. A failure only means that the next start cannot raise the number of lanes. */
 static void record_stop(struct journal *journal)
 {
     struct error why;
@@ -422,7 +425,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     enum status st = job_agree(j, j->leader ? open_journal(&g, err) : ST_OK, "opening the journal", err);
     for (bool again = true; st == ST_OK && again;) {
         st = run_stage(&g, &again, result, err);
-        /* Closing a stage ends its waits, which the next start may have to go on with. */
+        /* Writes the metrics first: closing a stage ends its reported waits, which the next start may have to go on
+         * with. */
         if (g.prometheus) prometheus_write(g.prometheus);
         const bool settles = st == ST_OK && g.start->settles;
         close_stage(&g);
@@ -434,7 +438,8 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     journal_close(g.journal);
     text_set_close(&g.change.files);
     TRY(st);
-    /* No file has had the columns, so a mistake in their names must not look like a success. */
+    /* If no file of the log has had the needed columns, the job fails, so that a mistake in their names does not
+     * look like a success. */
     bool fits_no_file = g.change.active && g.change.why.text[0];
     if (fits_no_file) *err = g.change.why;
     return job_agree(j, fits_no_file ? ST_USAGE : ST_OK, "the new configuration", err);

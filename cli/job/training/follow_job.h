@@ -11,9 +11,10 @@ struct follow_job {
     struct job *job; /* the leader has locked its run directory */
     const char *replay;
     bool follows;        /* the job follows the log after the journal's end */
-    bool requests_only;  /* the job ends once it has served the requests */
+    bool requests_only;  /* the job ends once it has carried out the requests of `mtps passes` */
     struct run_spec run; /* the run's options that all stages share */
-    /* Each stage opens the report and the hot start anew. The caller closes the last ones. */
+    /* The report and the hot start, which each stage (worker/follow/stage.h) opens anew. The caller closes the last
+     * ones. */
     struct report **report;
     struct hot_start *hot;
     struct settings **settings; /* gets a stage's own settings, if any; they outlive the job */

@@ -45,7 +45,7 @@ static bool has_rows(const struct settings *s)
     return !d->one_pass && can_be_read_again(&d->train);
 }
 
-/* Returns today's source with the keys by which the old model reads values. */
+/* Returns the new run's data source `now`, with the settings by which the old model reads values. */
 static struct source_cfg as_read_by(const struct source_cfg *then, struct source_cfg now)
 {
     now.values = then->values;
@@ -74,8 +74,8 @@ static void take_rows(const struct data_cfg *now, bool is_on_eval, struct data_c
             then->joins[i].source.files = now->joins[i].source.files;
 }
 
-/* Lets the old model's counters go on as in a hot start of the unchanged model, since today's training files follow
- * the old run's. If the run is such a one, the cache then already has these rows. */
+/* Lets the old model's counters continue from its stored states, as in a hot start of the unchanged model, since the
+ * new training files follow the old run's. If the new run is such a hot start, the cache already has these rows. */
 static enum status continue_counters(struct measuring *m, struct error *err)
 {
     struct settings *then = m->job.settings, unchanged = *then;
@@ -122,8 +122,8 @@ static enum status load(struct measuring *m, struct dataset *data, struct error 
     if (st == ST_OK) st = saver_load_keys(j->session, j->client, m->ckpt, keys, err);
     arena_close(&arena);
     TRY(st);
-    /* The files of vectors are meant for the new model, which checks them. Their vectors may have another length
-     * than the old model's. */
+    /* Loads the present files of vectors. A mismatch is no error: they are meant for the new model, which checks
+     * them, and may have another length than the old model's. */
     st = vectors_refresh(j->session, j->client, m->ckpt, err);
     return st == ST_DATA ? ST_OK : st;
 }
@@ -188,7 +188,7 @@ enum status old_model_measure(struct job *j, const char *path, struct error *err
     m.job.settings = NULL;
     m.job.session = NULL;
     if (st == ST_OK && told) {
-        job_log_level(j, LOG_ERROR); /* the run has said all there is about these rows */
+        job_log_level(j, LOG_ERROR); /* the new run has already logged its warnings about these rows */
         st = measure(&m, told, s, err);
         job_log_level(j, (enum log_level)s->log.level);
     }

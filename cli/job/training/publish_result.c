@@ -43,7 +43,7 @@ static const char *failed_metric(const struct task_cfg *t, const json_t *metrics
     const char *order = is_binary ? "auc" : "xauc", *loss = is_binary ? "logloss" : "rmse";
     const double error_of_guessing = sqrt(rows / (12 * positives * (rows - positives)));
     if (number_in(metrics, order) < 0.5 - CERTAIN_ALWAYS * error_of_guessing) return order;
-    /* Other losses do not aim at the mean, so a good model may lose to it. */
+    /* Other losses do not aim at the mean label, so a good model may lose to that constant. */
     if (t->list_weight > 0 || !(is_binary || (loss_outputs_label(t->loss) && loss_entries[t->loss]->is_squared)))
         return NULL;
     const double constant = number_in(statistics, is_binary ? "constant_logloss" : "constant_rmse");

@@ -9,7 +9,7 @@
 #include "cli/job/place.h"
 
 /* Judges and publishes a training's result, as a run_publisher (worker/run.h) whose argument is the struct place. A
- * worse model is no failure here, so that the run can end in order. The leader's place then has the refusal. */
+ * worse model is no failure here, so that the run can end in order. The leader then finds it in place.refusal. */
 enum status publish_result(void *place, struct train_run *r, uint64_t step, json_t *result, struct error *err) MUST_USE;
 
 #endif

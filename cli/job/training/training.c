@@ -30,8 +30,8 @@ static enum status train(const struct training_options *a, struct job *j, struct
 
 /* ---- the run directory ---- */
 
-/* Checks the job and locks the run directory, at the leader. `own` keeps --fresh only if there is something for it
- * to do. */
+/* Checks the job and locks the run directory, at the leader. It clears own->fresh if --fresh has already been
+ * carried out. *displaces says whether stored work may be moved aside or discarded. */
 static enum status lock(struct training_options *own, const struct settings *s, struct place *p, bool *displaces,
                         struct error *err)
 {
@@ -92,7 +92,8 @@ static enum status take_place(const struct training_options *a, struct job *j, s
 
 /* ---- the trainings before the run's own ---- */
 
-/* Runs an earlier training on the same ranks, while the run's session waits. It resumes as any other. */
+/* Runs a pretraining, or the first training of data.holdout, on the same ranks, while the run's session waits. It
+ * resumes like any other training. */
 static enum status train_earlier(const struct training_options *a, struct job *j, struct settings *earlier,
                                  struct place *place, struct error *err)
 {
@@ -134,8 +135,8 @@ static enum status pretrain(const struct training_options *a, struct job *j, str
                      "opening the pretrained checkpoint", err);
 }
 
-/* Looks for the stored result of the first training, at the leader. That training has to run if p->held_out stays
- * NULL. */
+/* Looks for the stored result of the first training of data.holdout, at the leader. That training has to run if
+ * p->held_out stays NULL. */
 static enum status plan_holdout(void *training, struct error *err)
 {
     const struct training *t = training;
@@ -164,7 +165,8 @@ static enum status take_held_out(const struct settings *s, struct place *p, stru
 
 static enum status skip_holdout(struct job *j, struct place *p, struct error *err)
 {
-    TRY(job_agree(j, ST_OK, "data.holdout", err)); /* all ranks have closed their logs in its folder */
+    TRY(job_agree(j, ST_OK, "data.holdout",
+                  err)); /* waits until all ranks have closed their logs in the first training's folder */
     report_state(p->report, "preparing", 0, NULL);
     return job_agree(j, j->leader ? holdout_skip(j->settings, err) : ST_OK, "data.holdout", err);
 }
@@ -179,7 +181,7 @@ static enum status train_first(const struct training_options *a, struct job *j, 
     return job_agree(j, j->leader ? take_held_out(s, p, err) : ST_OK, "data.holdout", err);
 }
 
-/* Gives the leader p->held_out, unless the first training is skipped. */
+/* Gives the leader the result of the first training of data.holdout in p->held_out, unless that training is skipped. */
 static enum status hold_out(const struct training_options *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -219,8 +221,8 @@ static void describe(const struct job *j)
              has_few_steps(j) ? ", which may be too few; try --set train.batch_size=128" : "");
 }
 
-/* Returns the step at which --until stops. A user who names no batch may have counted steps of the base batch. If
- * only those come as far as --until, it refers to them. */
+/* Returns the step at which --until stops. A user who sets no batch size may have counted in steps of the base
+ * batch. So `until` is read in that way if the actual steps end before it, and those of the base batch do not. */
 static uint64_t step_to_stop(const struct job *j, uint64_t until, uint64_t first_step)
 {
     const struct train_cfg *t = &j->settings->train;
@@ -260,8 +262,8 @@ static enum status commit(const struct job *j, struct place *p, struct error *er
     return report_settings(p->report, err);
 }
 
-/* Writes the decisions again, at the leader: the first training may have been skipped, and a damaged source may have
- * given way to an older one. */
+/* Writes the run's decisions again, at the leader: the first training of data.holdout may have been skipped, and a
+ * damaged checkpoint of the hot start may have been replaced by an older one. */
 static void complete_decisions(const struct job *j, const struct run_start *start)
 {
     if (start->then.keeps_settings || (!start->hot.plan && !j->settings->holdout)) return;
@@ -352,7 +354,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
 }
 
 /* Trains, and tells all ranks if the hot start could not be loaded. Damage in a large checkpoint shows only when its
- * rows are read. The caller may then have another source. */
+ * rows are read. The caller may then try another checkpoint. */
 static enum status train_or_give_way(const struct training_options *a, struct job *j, struct place *p,
                                      struct error *err)
 {

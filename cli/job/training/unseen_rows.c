@@ -11,7 +11,7 @@
 #include "data/raw/raw.h"
 #include "worker/learnt/held_out.h"
 
-/* Whether the file has not been written since the version was. */
+/* Whether the file has not been modified since the published version was written. */
 static bool precedes(const char *path, const struct mtps_model *version)
 {
     struct stat a, b;
@@ -72,7 +72,8 @@ enum status unseen_rows_survey(struct session *s, const struct mtps_model *serve
     return st;
 }
 
-/* The time up to which the model may know the rows. It is INFINITY if their times cannot tell. */
+/* Returns the time up to which the model may have learnt or counted the test rows. It is INFINITY if their times
+ * cannot tell. */
 static double known_until(const struct mtps_model *m, bool has_learnt_none, bool has_dates)
 {
     double until = -INFINITY;
@@ -92,6 +93,6 @@ bool unseen_rows_find(const struct unseen_rows *u, const struct session *s, cons
     *old_until = NAN;
     if (has_dates ? until < u->times.first : until < 0) return true;
     *old_until = until;
-    /* The lists of a retrieval task are measured on all rows. */
+    /* A retrieval task can only be measured on all test rows, and not on the newer ones alone. */
     return has_dates && until < u->times.last && !s->spec.settings->retrieve;
 }

@@ -27,13 +27,14 @@ struct reading {
     struct raw_wanted want;
     const char **wanted;
     enum column_use *uses;
-    size_t id, key, count, last_step; /* places among the wanted columns, or ABSENT */
+    size_t id, key, count, last_step; /* indexes among the columns that are read, or ABSENT */
     size_t weights, n_weights;        /* the first column of weights, and the number of such columns */
     bool is_list;
     struct bad_rows bad;
     struct raw_reader *reader;
     const struct raw_field *fields; /* the fields of the current row; NULL at the end */
-    struct keyed_place *respelt;    /* [n_respelt] the normalized keys that differ, if the model is unknown */
+    struct keyed_place *
+        respelt; /* [n_respelt] Without a model: a second key for each id such as 1005.0 whose normalized form hashes differently. */
     size_t n_respelt, max_respelt;
     struct arena arena;
     struct error *err;
@@ -204,7 +205,7 @@ static enum status next_row(struct reading *r)
     return ST_OK;
 }
 
-/* Puts the current row's place before the error. */
+/* Prefixes the error with the current row's location in the file. */
 static enum status in_row(const struct reading *r, enum status st)
 {
     if (st != ST_DATA) return st;
@@ -360,8 +361,8 @@ static enum status refuse_repeat(const struct reading *r, size_t first, size_t s
     return error_hint(r->err, ST_DATA, "keep one row for each; ids such as 7 and 7.0 may count as the same");
 }
 
-/* Sorts the rows by key, and refuses repeated ids. An id that the file has itself keeps its own vector, so a
- * normalized key gives way. */
+/* Sorts the rows by key, and refuses repeated ids. If the normalized form of one id is itself an id in the file, the
+ * latter keeps its own vector. */
 static enum status sort_rows(struct reading *r, struct keyed_rows *t)
 {
     if (!keyed_rows_sort(t)) return mem_error(r->err, r->file.path, t->n_places * sizeof *t->places);

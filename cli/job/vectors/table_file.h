@@ -16,9 +16,9 @@ struct table_file {
     const char *table, *path;
 };
 
-/* Reads the file into sorted rows. Their dim is 0 if the file has a list column and no rows. ST_DATA names the row
- * of a number that is not finite, of a vector of another length, or of a repeated id. If the rule has no model, an
- * id such as 1005.0 gets its vector both as written and normalized. */
+/* Reads the file into embedding rows, sorted by key. Their dim is 0 if the file has a list column and no rows.
+ * ST_DATA names the row of a number that is not finite, of a vector of another length, or of a repeated id. If
+ * `rule` comes from no model, an id such as 1005.0 gets its vector both as written and as 1005. */
 enum status table_file_read(struct table_file file, struct id_rule rule, struct keyed_rows *out,
                             struct error *err) MUST_USE;
 

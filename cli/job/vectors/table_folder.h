@@ -21,10 +21,10 @@ struct table_folder {
 
 /* Whether the path has files of tables, and is neither a run nor a checkpoint. */
 bool table_folder_is(const char *path);
-/* Lists the files of the tables. ST_NOINPUT if there is no table, and ST_DATA if one has two files, or if all files
- * are foreign. */
+/* Lists the files of the embedding tables in a folder. ST_NOINPUT if there is none, and ST_DATA if a table has two
+ * files, or if all files are in other programs' formats. */
 enum status table_folder_list(const char *path, struct table_folder *out, struct error *err) MUST_USE;
-/* Gives ST_DATA for f->foreign. */
+/* Gives ST_DATA for f->foreign, a file in another program's format. */
 enum status table_folder_refuse_foreign(const struct table_folder *f, struct error *err) MUST_USE;
 /* Adds a file under a name of the caller's choice. Both texts are borrowed. */
 enum status table_folder_add(struct table_folder *f, struct table_file file, struct error *err) MUST_USE;

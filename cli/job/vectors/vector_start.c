@@ -210,7 +210,7 @@ static enum status take_dims(struct settings *s, const struct schema *schema, st
                              struct table_dim *dims, struct error *err)
 {
     size_t n = 0;
-    size_t others = schema->n_tables; /* the other free tables fill `dims` from its end */
+    size_t others = schema->n_tables; /* tables without vectors whose dim may follow fill `dims` from its end */
     for (size_t t = 0; t < schema->n_tables; t++) {
         const struct table_dim d = {schema->table_names[t], wanted_dim(s, schema, source, t)};
         if (d.dim)

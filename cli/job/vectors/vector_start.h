@@ -5,18 +5,20 @@
 
 #include "worker/hot/hot_start.h"
 
-/* Whether a local path has only vectors: it is such a folder, or was imported without a model. */
+/* Whether the local source of a hot start has only vectors: it is a folder of vector files, or a checkpoint that was
+ * imported without a model. */
 bool vector_start_is(const char *from);
 
 /* Does what hot_start_find() does, but hot_start.from may also name a folder of vectors. */
 enum status vector_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err) MUST_USE;
 
-/* For those who only look at a source, and often. A readable folder of vectors is imported once for each process, and
- * the result is `folder`, a temporary run directory. For any other source, it is `from`. */
+/* Returns a path at which a hot start's source can be inspected as a run, cheaply and often. A readable folder of
+ * vectors is imported once for each process, and the result is `folder`, a temporary run directory. For any other
+ * source, it is `from`. */
 const char *vector_start_as_run(const char *from, char folder[PATH_MAX]);
 
-/* Gives each table whose vectors were imported into `source` their dim, unless the configuration has one for that very
- * table, or resizes. If the model needs equal dims, the other tables follow. */
+/* Gives each embedding table the dim of the vectors that were imported for it into `source`, unless the
+ * configuration sets a dim for that very table, or resizes. If the model needs equal dims, the other tables follow. */
 enum status vector_start_take_dims(struct settings *s, struct ckpt *source, struct error *err) MUST_USE;
 
 /* Whether `from` is a folder that has other vectors than those which the run began from. */

@@ -7,7 +7,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* The runtimes of Open MPI 4 and 5. A wrapper has neither, and passes this library on to the program that it starts. */
+/* Weak symbols of the runtimes of Open MPI 4 and 5. A wrapper around mpirun has neither, and passes this library on
+ * to the program that it starts. */
 extern void orte_init(void) __attribute__((weak));
 extern void prte_init(void) __attribute__((weak));
 
