@@ -26,13 +26,13 @@
 
 enum {
     MAX_ROWS = 64,     /* the most options of a command, with the common ones */
-    FIRST_KEY = 1000,  /* argp's key of row i is its letter, or else FIRST_KEY + i */
+    FIRST_KEY = 1000,  /* argp's key of option i is its letter, or else FIRST_KEY + i */
     COMMON_GROUP = -2, /* argp lists this group after the command's own options */
     KEY_ROOM = 64      /* bytes that an assignment may need besides its value */
 };
 
 struct parser {
-    struct cli_parser shared; /* first, so that the two pointers convert */
+    struct cli_parser shared; /* first, so that a pointer to it converts to one to this struct */
     const struct cli_syntax *syntax;
     const struct cli_option *rows[MAX_ROWS];
     bool given[MAX_ROWS];
@@ -301,12 +301,12 @@ static struct argp_option add_row(struct parser *p, const struct cli_option *row
     assert(p->n_rows < MAX_ROWS);
     p->rows[p->n_rows++] = row;
     int flags = (row->help ? 0 : OPTION_HIDDEN) | (row->value_optional ? OPTION_ARG_OPTIONAL : 0);
-    /* An alias without a key has that of the row above. */
+    /* An alias without a letter has argp's key of the option above it. */
     if (row->type == CLI_ALIAS) return (struct argp_option){.name = row->name, .flags = flags | OPTION_ALIAS};
     return (struct argp_option){row->name, key_of(p, p->n_rows - 1), row->value, flags, row->help, group};
 }
 
-/* Returns the index of the row with this name, or n_rows if there is none. */
+/* Returns the index of the option with this name, or n_rows if there is none. */
 static size_t find_row(const struct parser *p, const char *name)
 {
     size_t i = 0;
@@ -314,7 +314,7 @@ static size_t find_row(const struct parser *p, const char *name)
     return i;
 }
 
-/* Builds argp's table of options. A command's own row replaces a common one of the same name. */
+/* Builds argp's table of options. A command's own option replaces a common one of the same name. */
 static void make_table(struct parser *p)
 {
     struct argp_option *out = p->table;
@@ -327,7 +327,7 @@ static void make_table(struct parser *p)
     }
 }
 
-/* Returns the index of the row with this name, which must exist. */
+/* Returns the index of the option with this name, which must exist. */
 static size_t row_named(const struct parser *p, const char *name)
 {
     const size_t i = find_row(p, name);

@@ -71,8 +71,8 @@ struct cli_option {
     const int *codes;    /* what each choice stores, if not its position */
     bool value_optional;
     bool address; /* the value may be an address; all other options refuse one */
-    /* A list takes the words that follow its value too. CONFIG_WORD leaves further
-     * configurations to the next row instead of refusing them. */
+    /* A list option also takes the words that follow its value. With CONFIG_WORD, further configuration files go to
+     * the next entry of the table, instead of being refused. */
     bool several;
 
     /* The AS_ macros fill this and the following members. */
@@ -98,7 +98,7 @@ struct cli_option {
 #define AS_POSITIVE(field, max) .type = CLI_POSITIVE, .at = CLI_AT(field, double: 0), .most = (max)
 /* A duration, such as 30s or 10min. */
 #define AS_SECONDS(field) .type = CLI_SECONDS, .at = CLI_AT(field, double: 0)
-/* One of the words "a|b|c" of the row's value. The field is an enum or an int. */
+/* The value is one of the words "a|b|c" in the option's `value`. The field is an enum or an int. */
 #define AS_CHOICE(field) .type = CLI_CHOICE, .at = CLI_AT(field, int: 0, unsigned: 0)
 /* Each use appends its value to an array. */
 #define AS_LIST(array, count, items) .type = CLI_LIST, CLI_ARRAY(array, count, items)
@@ -108,15 +108,15 @@ struct cli_option {
 #define AS_KEY(path) .type = CLI_KEY, .what = (path)
 /* A function of the command checks and stores the value. */
 #define AS_CUSTOM(function) .type = CLI_CUSTOM, .read = (function)
-/* Another name for the row above, which the help does not show. */
+/* Another name for the option above it in the table, which the help does not show. */
 #define AS_ALIAS .type = CLI_ALIAS
-/* Among the words: one that ends with .yaml or .yml is the configuration. */
+/* An entry for positional arguments: one that ends with .yaml or .yml is the configuration. */
 #define CONFIG_WORD .type = CLI_CONFIG
 
-/* The rows of `words`, in place. */
+/* Makes the table of positional arguments, cli_syntax.words, in place. */
 #define WORDS(...) ((const struct cli_option[]){__VA_ARGS__, {0}})
 
-/* Rows that several commands have. */
+/* Options that several commands have. */
 #define RUN_DIR_OPTION(letter)                                                          \
     {"run-dir", letter, "DIR", AS_KEY("run_dir"),                                       \
      .help = "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}
@@ -125,7 +125,7 @@ struct cli_option {
      .help = "under mpirun: number of ranks that act as parameter servers"}
 /* clang-format on */
 
-/* The codes of "f32|bf16": flags of mtps_open(). */
+/* The flags of mtps_open() that the choices "f32|bf16" store. */
 extern const int cli_precisions[2];
 #define CLI_PRECISION_HELP                                                                                             \
     "precision of the matrix products; bf16 is faster on CPUs with AMX or AVX-512 BF16 "                               \
@@ -136,8 +136,8 @@ extern const int cli_precisions[2];
 
 struct cli_syntax {
     const struct cli_option *options; /* the command's options; ends with {0}; may be NULL */
-    /* Words without an option are read after all options, wherever they stand. Each goes
-     * to the first of these rows that takes it; a text that has its value takes no more. */
+    /* The positional arguments, which are read after all options, wherever they stand. Each goes to the first entry
+     * of this table that takes it. An entry for a text takes only one. */
     const struct cli_option *words;
     enum common_options common;
     /* Rules between options that `missing` and `needs` cannot state; may be NULL. */
@@ -156,7 +156,7 @@ enum status cli_parse(const struct cli_syntax *syntax, int argc, char **argv, vo
 
 /* Gives ST_USAGE with this message. */
 enum status cli_refuse(struct cli_parser *p, const char *format, ...) __attribute__((format(printf, 2, 3))) MUST_USE;
-/* Stores a value as this row would. Its name is used in messages as it is. */
+/* Checks and stores a value as the option `row` would. The option's name is used in messages as it is. */
 enum status cli_store(struct cli_parser *p, const struct cli_option *row, char *value) MUST_USE;
 /* Appends KEY=VALUE to common->sets. There is room for one for each word of argv. */
 void cli_assign(struct cli_parser *p, const char *format, ...) __attribute__((format(printf, 2, 3)));

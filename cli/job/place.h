@@ -21,10 +21,9 @@ struct place {
     /* Not ST_OK, at the leader: the result is worse than the served model, and is not published. */
     enum status refusal;
     struct error refusal_error;
-    const struct job *job; /* set from place_open() on */
-    json_t *held_out;      /* the result of the first training of data.holdout */
-    struct settings *
-        stage_settings; /* settings of a followed job's current stage (worker/follow/stage.h), or NULL; the caller destroys them */
+    const struct job *job;           /* set from place_open() on */
+    json_t *held_out;                /* the result of the first training of data.holdout */
+    struct settings *stage_settings; /* a followed job's current settings, or NULL; the caller destroys them */
 };
 
 /* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.

@@ -12,7 +12,7 @@ struct training_options {
     bool json, dry_run, requests_only, follow, is_restart, skips_eval;
     bool is_scratch;  /* the run directory is temporary, so it needs no report and no flushing */
     bool is_trial;    /* it writes only metrics.jsonl, and ends after its last validation */
-    bool draws_curve; /* the run records a learning curve; see validation_trace() */
+    bool draws_curve; /* the run reports test metrics at a few steps, for a learning curve */
     bool fresh;
     const char *fresh_id; /* from mtps launch, the same in all its attempts (fresh.h); or NULL */
     const char *replay;

@@ -66,7 +66,7 @@ static struct request request_of(const struct args *a)
     return (struct request){.kind = accepts ? REQUEST_ACCEPT : REQUEST_ROLLBACK, .pass = a->pass, .last = a->last};
 }
 
-/* What the journal says since the newest record of the request. */
+/* What the job's journal says after its newest record of the user's request. */
 struct outcome {
     const struct args *args;
     uint64_t last, version;

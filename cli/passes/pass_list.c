@@ -105,7 +105,7 @@ static const char *outcome_of(const struct pass_event *e)
     return e->accepted ? "accepted" : "learnt";
 }
 
-/* The finding about the pass, or else that about its model, or NULL. */
+/* Returns the guard's objection to the pass, or else to the model after it, or NULL. */
 static const char *why_of(const struct pass_event *e)
 {
     const struct pass_record *p = &e->record->pass;
@@ -132,7 +132,7 @@ static struct listed_pass describe(const struct pass_event *e, uint64_t newest, 
                                 .files = files};
 }
 
-/* Lists the passes of the history. An accepted pass takes the place of its earlier entry. */
+/* Lists the passes of the journal. A pass that was set aside and later accepted is listed only as accepted. */
 static enum status collect(const struct history *h, uint64_t newest, bool findings_only, struct arena *arena,
                            struct pass_list *out, struct error *err)
 {

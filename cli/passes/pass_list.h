@@ -6,7 +6,7 @@
 
 #include "common/base/status.h"
 
-/* Prints the run's passes. findings_only leaves out those that were learnt without a finding. */
+/* Prints the run's passes. findings_only leaves out those that were learnt without any objection of the guard. */
 enum status pass_list_print(const char *run_dir, bool findings_only, bool json, struct error *err) MUST_USE;
 
 #endif

@@ -189,8 +189,8 @@ static enum status measure(void *arg, size_t hosts, bool auto_batch, struct step
     return ST_OK;
 }
 
-/* Returns the assignment that makes the network stale, or NULL with a raised batch, where that costs too much
- * quality. */
+/* Returns the assignment that gives the dense parameters a staleness of 1, or NULL with a raised batch, where that
+ * costs too much quality. */
 static const char *stale_network(const struct train_cfg *t)
 {
     if (t->batch_size > t->base_batch_size) return NULL;
@@ -295,7 +295,7 @@ static enum status find_memory(struct planner *p, const struct hot_plan *hot, st
     return peak_memory(&p->estimate, &layout, &p->peak, err);
 }
 
-/* Whether the command that is advised for so many hosts has this change. */
+/* Whether the command that is advised for so many hosts includes this change for speed. */
 static bool advises(const struct planner *p, size_t hosts, enum step_change change)
 {
     size_t option = 0;
@@ -363,7 +363,7 @@ static void advise_command(const struct planner *p, size_t hosts)
     /* `mtps launch` starts two ranks on each host, and one of them must be a worker. */
     const bool has_too_many_servers = hosts > 1 && p->settings->cluster.servers > hosts;
     if (has_too_many_servers) print_option("--set", AUTO_SERVERS);
-    /* The changes were chosen for the hosts that were asked for. */
+    /* The changes for speed were chosen for the number of hosts that the user asked for. */
     for (size_t i = 1; i < speed->n; i++) {
         if (hosts == 1 && !step_advice_helps_one(speed, i)) continue;
         if (has_too_many_servers && speed->options[i].set == AUTO_SERVERS) continue;
@@ -386,7 +386,7 @@ static void advise_lanes(const struct planner *p, size_t advised_hosts)
     size_t more = settings_lanes_for(p->settings, a->hosts);
     if (used >= cores) return;
     printf("advice            only %zu of %zu cores would be used", used, cores);
-    /* If twice the advised hosts had lanes and did not pay, more lanes do not help. */
+    /* More lanes do not help if there were already enough for twice the advised hosts, and those did not pay. */
     const bool lacks_lanes = lanes < smaller(a->hosts, 2 * advised_hosts);
     if (lacks_lanes && more > lanes && !changes_batch && shape.base % more == 0)
         printf(": plan again with --set train.lanes=%zu", more);
@@ -430,7 +430,7 @@ static enum status advise_more_memory(const struct planner *p, struct host_advic
     return ST_OK;
 }
 
-/* Gives the limit of the advised command, unless it is the one that the plan has already shown. */
+/* Prints the memory limit of the advised command, unless it is the one that the plan has already shown. */
 static enum status advise_limit(const struct planner *p, size_t hosts, struct error *err)
 {
     const uint64_t memory = p->args->memory << 30;
@@ -528,8 +528,8 @@ static void print_plan(const struct planner *p)
     whole_job_print(&p->whole);
 }
 
-/* Prepares and measures the data. Each thread that counts holds the states of its own groups, so counters get all
- * the threads that a host will have, even if this machine has fewer cores. */
+/* Prepares and measures the data. Each thread that computes counters holds the states of its own groups, so counters
+ * get all the threads that a host will have, even if this machine has fewer cores. */
 static enum status prepare(struct planner *p, struct run_start *start, struct error *err)
 {
     struct settings *s = p->settings;

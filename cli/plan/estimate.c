@@ -24,8 +24,8 @@
 
 enum {
     COUNTERS = 3 * sizeof(uint64_t), /* bytes of a row's key, last step and count */
-    /* A snapshot takes so many bytes for each row, and copies the rows that training changes meanwhile,
-     * up to this part of the tables (ps/table/snapshot.h). */
+    /* A snapshot for a checkpoint takes SNAPSHOT_ROW bytes for each embedding row. It also copies the rows that
+     * training changes meanwhile, up to 1 / SNAPSHOT_DIVISOR of the tables (ps/table/snapshot.h). */
     SNAPSHOT_ROW = 5,
     SNAPSHOT_DIVISOR = 4,
     TALLIED_KEY = 24,      /* bytes of a key in a set, with its count */

@@ -33,14 +33,16 @@ struct estimate {
     struct table_bytes bytes;
     struct table_bytes full_bytes; /* the tables' bytes at train.table_memory; zeroed without that key */
     uint64_t file;                 /* bytes of a checkpoint, without its stale parameters */
-    /* Two parts of `file`, in bytes: the counters' states; and the catalogue, the histories and the learnt rows. */
+    /* Two parts of a checkpoint's `file`, in bytes: the counters' states; and the catalogue, the histories and the
+     * record of learnt rows. */
     uint64_t counters, remembered;
-    /* The leader's bytes in a hot start: for the old network, and for finding the ids that it covers. */
+    /* The leader's bytes in a hot start: for the old model's dense parameters, and for finding which of the data's
+     * ids the old model knows. */
     uint64_t hot_dense, hot_coverage;
 };
 
-/* Makes the estimate, for which it reads the training rows once. Call it after session_model(). The session and the
- * origins must outlive the estimate. */
+/* Estimates the sizes of a run, for which it reads the training rows once. Call it after session_model(). The
+ * session and `from` must outlive the estimate. */
 enum status estimate_make(const struct session *s, const struct row_origins *from, const struct memory_facts *facts,
                           struct estimate *out, struct error *err) MUST_USE;
 void estimate_close(struct estimate *e);

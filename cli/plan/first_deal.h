@@ -5,10 +5,11 @@
 #include "common/base/partition.h"
 #include "common/base/status.h"
 
-/* How the lanes are first divided among the workers. A worker sends one *part* for each subtree of its lanes. */
+/* How the lanes are first divided among the workers. A worker sends one partial sum of gradients, a *part*, for each
+ * whole subtree that its lanes form in the tree of sums. */
 struct first_deal {
-    struct range lanes; /* the lanes of the busiest worker (most lanes, then most parts) */
-    size_t parts;       /* of the busiest worker */
+    struct range lanes; /* the lanes of the busiest worker (most lanes, then most partial sums) */
+    size_t parts;       /* the partial sums of gradients that the busiest worker sends */
     size_t all_parts;
 };
 

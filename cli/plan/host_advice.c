@@ -7,7 +7,8 @@ enum {
     EXACT_HOSTS = 64 /* each number of hosts up to this is tried; then the steps grow */
 };
 
-/* Goes from `hosts` up or down to `last`, until a number fits. It does nothing once one has. */
+/* Tries the numbers of hosts from `hosts` up or down to `last`, until the job fits into memory. It does nothing once
+ * out->fits is set. */
 static enum status search(const struct host_advice_spec *spec, size_t hosts, size_t last, struct host_advice *out,
                           struct error *err)
 {

@@ -23,8 +23,9 @@ struct host_advice {
     bool fits;
 };
 
-/* Takes the first that fits of: the fastest number, more of the given hosts, fewer of them, and more than
- * are given. If none fits, it takes one host or all given ones, whichever needs less. */
+/* Chooses the first number of hosts on which the job fits into memory, in this order: the fastest number, more of
+ * the given hosts, fewer of them, and more than are given. If none fits, it takes one host or all given ones,
+ * whichever needs less. */
 enum status host_advice(const struct host_advice_spec *spec, struct host_advice *out, struct error *err) MUST_USE;
 
 #endif

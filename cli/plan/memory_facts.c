@@ -111,8 +111,9 @@ static bool parses_later(const struct session *s)
     return c->follow.enabled || (c->data.valid.source.files.n && !s->valid) || (c->data.eval.files.n && !s->eval);
 }
 
-/* Measures what a full cache has spared this process, but will not spare the job. Publishing and the served
- * lists read the side tables again. One process alone would need more to count than each of several. */
+/* Reads the files again to measure the memory that a full cache has spared this process, but will not spare the job.
+ * Publishing and the test of served recommendations read the side tables again. One process alone would need more
+ * for the counters than each of several. */
 static void rehearse(struct memory_facts *f, const struct session *s)
 {
     struct error why;

@@ -15,19 +15,20 @@ struct scored_rows {
     uint64_t more_ids;
 };
 
-/* Measured memory needs. Each figure is the largest of the job's trainings. Bytes leave out the pages of files. */
+/* Measured memory needs. Each figure is the largest of the job's trainings. Bytes leave out the pages of mapped
+ * files. */
 struct memory_facts {
     uint64_t preparing; /* the peak bytes so far, while preparing the data */
     uint64_t kept;      /* what stays in use: the catalogue, the histories, the statistics */
     size_t threads;     /* the threads that have prepared the data */
     bool has_mpi;       /* the bytes include MPI's own */
-    bool has_rehearsed; /* the files were read again, if the cache had their rows */
+    bool has_rehearsed; /* the files were parsed again to measure that, if the cache had their rows */
     struct raw_join_bytes sides;
     struct parquet_memory parquet;
     struct scored_rows valid, test;
 };
 
-/* Adds a training to facts that began zeroed. Call it as soon as the session has its model. */
+/* Adds the memory needs of one training to `f`, which began zeroed. Call it as soon as the session has its model. */
 void memory_facts_add(struct memory_facts *f, const struct session *s);
 
 /* The size of a source's files; 0 for objects in a store, a stream or the output of a command. */

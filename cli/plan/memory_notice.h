@@ -11,10 +11,10 @@
 /* A memory_listener (common/base/os/memory_use.h). It logs a line if the process will hold more than it has said so
  * far. That line is a warning if the host or the control group lacks the memory. */
 void memory_notice(uint64_t bytes, const char *what, const char *path);
-/* Like memory_notice(), but ignores allocations without a name. In a server these are requests, which have their own
- * limit. */
+/* Like memory_notice(), but ignores allocations whose `what` is not given. In `mtps serve` these are requests, which
+ * have their own limit. */
 void memory_notice_named(uint64_t bytes, const char *what, const char *path);
-/* Like memory_notice_named(), for a training. Its allocations without a name are tables and buffers, which a plan
+/* Like memory_notice_named(), for a training. Its unnamed allocations are tables and buffers, which `mtps plan`
  * covers. */
 void memory_notice_in_training(uint64_t bytes, const char *what, const char *path);
 

@@ -20,7 +20,7 @@ enum {
     TRAINING_BYTES = 3 * MIB,
     WRITER_BYTES = 4 * MIB,
     PARSER_BYTES = 3 * MIB,
-    RANK_MARGIN = 8 * MIB /* bytes that a limit adds for each rank, beside the host's margin */
+    RANK_MARGIN = 8 * MIB /* bytes that the advised limit adds for each rank, beside the host's margin */
 };
 
 static const struct {
@@ -88,16 +88,17 @@ static void fill_server(const struct job_sizes *z, const struct table_bytes *tab
     out[JOB_SAVING] = out[JOB_VALIDATION] = out[JOB_STEPS] + tables->snapshot / l->servers;
 }
 
-/* What a worker needs only while it parses: side tables, buffers, and all Parquet connections but one. */
+/* Returns the bytes that a worker needs only while it parses: side tables, buffers, and all but one of its
+ * connections to the Parquet reader. */
 static uint64_t parsing_bytes(const struct job_sizes *z)
 {
     const struct memory_facts *facts = &z->e->facts;
     const struct memory_layout *l = z->layout;
-    /* A thread that this machine lacks would parse too, if the rows are enough. */
+    /* A host with more threads than this machine would parse on those too, if there are enough rows. */
     const size_t parsers =
         smaller(l->threads, dataset_expected_rows(z->e->session->train) / l->workers / (8 * PAGE_ROWS));
     const size_t more = parsers - smaller(parsers, facts->threads);
-    /* Fewer connections than threads show that the files have no more parts to share. */
+    /* Fewer connections to the Parquet reader than threads show that the files cannot be divided further. */
     const size_t seen = facts->parquet.connections;
     const size_t connections = smaller(seen, l->threads) + (seen < facts->threads ? 0 : more);
     return larger(facts->preparing, facts->kept) - facts->kept + more * PARSER_BYTES +
@@ -112,7 +113,7 @@ static void fill_worker(const struct job_sizes *z, uint64_t out[JOB_PHASES])
     const uint64_t mpi = facts->has_mpi ? smaller(MPI_BYTES, facts->kept) : 0;
     const uint64_t kept = facts->kept - mpi + facts->parquet.library + facts->parquet.connection;
     const uint64_t always = kept + TRAINING_BYTES + z->step.worker_messages;
-    /* One pass parses during its steps, and prepares the test rows after them. */
+    /* With data.one_pass, a worker parses during its steps, and prepares the test rows after them. */
     const uint64_t parsing = c->data.one_pass ? parsing_bytes(z) : 0;
     out[JOB_PREPARING] = kept + parsing_bytes(z);
     out[JOB_LOADING] = always + z->step.stale;
@@ -130,7 +131,8 @@ static uint64_t version_bytes(const struct session *s)
     return model_n_params(s->model) * sizeof(float);
 }
 
-/* What reading and writing side tables takes beyond their size. It was measured at up to half of the largest. */
+/* Returns the bytes that reading and writing side tables takes beyond their size. That was measured at up to half of
+ * the largest table. */
 static uint64_t side_growth_bytes(const struct job_sizes *z)
 {
     return z->e->facts.sides.largest / 2;
@@ -149,7 +151,7 @@ static uint64_t publishing_bytes(const struct job_sizes *z, const struct table_b
 }
 
 /* Gives the bytes in each phase of the leader, a worker that also loads and saves. A validation may begin while it
- * still writes a checkpoint. The servers free their vectors before it makes the served lists. */
+ * still writes a checkpoint. The servers free their vectors before it tests recommendations as they would be served. */
 static void fill_leader(const struct job_sizes *z, const struct table_bytes *tables, uint64_t out[JOB_PHASES])
 {
     const struct estimate *e = z->e;
@@ -157,7 +159,8 @@ static void fill_leader(const struct job_sizes *z, const struct table_bytes *tab
     const struct scoring_memory *scoring = &z->scoring;
     const uint64_t dense = dense_bytes(e->session);
     const uint64_t copy = dense + z->step.stale + e->remembered;
-    /* The served lists come from an export, which reads all side tables, and unpacks what the checkpoint remembers. */
+    /* The test of served recommendations needs an export, which reads all side tables, and unpacks the checkpoint's
+     * catalogue and histories. */
     const uint64_t exported = larger(e->facts.sides.together + side_growth_bytes(z), 2 * e->remembered);
     const uint64_t served = scoring->served_lists ? scoring->served_lists + exported : 0;
     const uint64_t freed = smaller(served, e->bytes.vectors * l->own_servers / l->servers);

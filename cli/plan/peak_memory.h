@@ -9,9 +9,9 @@
 #include "cli/plan/memory_layout.h"
 
 enum {
-    /* The bytes that a limit adds for the programs' code, the launcher, page tables and sockets. */
+    /* The bytes that the advised memory limit adds for the programs' code, the launcher, page tables and sockets. */
     PEAK_MEMORY_HOST_MARGIN = 128 << 20,
-    /* A limit adds the peak divided by this, for the estimate's error. */
+    /* The advised memory limit adds the peak divided by this, for the estimate's error. */
     PEAK_MEMORY_MARGIN_DIVISOR = 5
 };
 
@@ -34,7 +34,7 @@ struct peak_memory {
     uint64_t limit;                  /* for a scheduler, in whole MiB: `host` with a margin */
     /* `host` and `limit` once the tables have grown to train.table_memory; 0 without that key. */
     uint64_t full_host, full_limit;
-    uint64_t stale, traffic; /* as in struct step_memory */
+    uint64_t stale, traffic; /* bytes of stale parameters in a checkpoint, and sent in a step */
 };
 
 /* Estimates the host's peak memory for the batch settings that the session has now. */

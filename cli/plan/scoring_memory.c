@@ -14,7 +14,7 @@
 
 enum {
     THREAD_BYTES = 256 << 10, /* the small buffers of a scoring thread, and its stack */
-    /* The measured bytes of an item with a short id, beside its vector, while the served lists are made. */
+    /* The measured bytes of an item with a short id, beside its vector, while served recommendations are tested. */
     SERVED_ITEM = 220
 };
 
@@ -44,14 +44,14 @@ static uint64_t scorer_bytes(const struct scoring_sizes *z, uint64_t rows, size_
                             all = table_ids_expected(z->s, z->ids, busy * block);
     const uint64_t each =
         smaller(rows, PAGE_ROWS / 2) * z->example.stored + 2 * block * z->example.batched + own.floats * sizeof(float);
-    /* The rows of a round lie in the servers' replies, and in the buffers that receive them. */
+    /* The embedding rows of one pull lie both in the servers' replies and in the buffers that receive them. */
     const uint64_t pulled =
         z->layout->is_one_process ? 0 : 2 * (all.floats * sizeof(float) + all.keys * sizeof(uint64_t));
     return infer_in_place_bytes(m) + threads * activation_bytes(m, watches) + busy * each + pulled;
 }
 
-/* The bytes for evaluating the ranking tasks. The metrics keep all scores while the scorer works. They sort one task
- * at a time once it has closed. */
+/* Returns the bytes for evaluating the ranking tasks. The metrics keep all scores while the scorer works. Once it
+ * has closed, they sort the scores of one task at a time. */
 static uint64_t ranking_bytes(const struct scoring_sizes *z, uint64_t rows, size_t outputs)
 {
     const struct settings *c = z->s->spec.settings;

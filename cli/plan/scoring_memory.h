@@ -9,7 +9,7 @@
 struct scoring_memory {
     uint64_t sample; /* bytes for the sample that the leader scores before each checkpoint */
     uint64_t valid, test;
-    uint64_t baseline, served_lists; /* bytes for what the leader measures after the test */
+    uint64_t baseline, served_lists; /* bytes for the leader's tests of a baseline, and of served recommendations */
 };
 
 enum status scoring_memory(const struct session *s, const struct table_ids *ids, const struct memory_facts *facts,

@@ -1,4 +1,4 @@
-/* Times a few blocks, and counts the keys of one round (scoring_trial.h). */
+/* Times the scoring of a few blocks of rows, and counts the keys of one pull (scoring_trial.h). */
 #include "cli/plan/scoring_trial.h"
 
 #include <math.h>

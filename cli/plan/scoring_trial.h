@@ -5,8 +5,8 @@
 #include "cli/plan/step_model.h"
 #include "worker/session/session.h"
 
-/* Sets all of the cost but byte_s, for a worker with so many threads. The trial itself uses one thread.
- * The settings are the session's, and must have a ranking task. */
+/* Measures the cost of scoring, except out->byte_s, for a worker with so many threads. The measurement itself uses
+ * one thread. The settings are the session's, and must have a ranking task. */
 enum status scoring_trial(struct session *session, struct settings *settings, size_t threads, struct scoring_cost *out,
                           struct error *err) MUST_USE;
 

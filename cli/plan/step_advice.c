@@ -8,7 +8,7 @@
 
 static const double MIN_SPEEDUP = 1.1, MIN_EFFICIENCY = 0.5;
 
-/* The measurements of one batch: on the hosts that were asked for, and in one process. */
+/* The measurements of a job with one batch size: on the hosts that were asked for, and in one process. */
 struct job_pair {
     struct step_job asked, alone;
 };
@@ -34,7 +34,7 @@ static struct step_speed speed_of(struct step_job j, const bool takes[STEP_CHANG
                                .speedup = step_model(&alone->cost, &alone->setup).step / time.step};
 }
 
-/* Takes the change if it is clearly faster than those so far. */
+/* Adds a change of settings to the advice if it makes the job clearly faster than the changes so far do. */
 static enum status consider(const struct step_advice_spec *spec, enum step_change change, struct job_pair *best,
                             struct step_advice *a, struct error *err)
 {
@@ -54,8 +54,8 @@ static enum status consider(const struct step_advice_spec *spec, enum step_chang
     return ST_OK;
 }
 
-/* Adds the speed on some number of hosts, and returns whether they are efficient. If not, more of them are not
- * either. */
+/* Adds the speed on some number of hosts to the advice, and returns whether they keep enough of each host's speed.
+ * If not, more hosts do not either. */
 static bool add_hosts(struct step_advice *a, struct step_speed speed)
 {
     assert(a->n_by_hosts < sizeof a->by_hosts / sizeof *a->by_hosts);

@@ -13,8 +13,8 @@
  * with a raised batch. */
 enum { STEP_ADVICE_MIN_STALE_STEPS = 1000 };
 
-/* The changes that may speed a job up, in the order in which they are tried. The automatic batch brings its own wire
- * and staleness, unless the configuration names them. */
+/* The changes that may speed a job up, in the order in which they are tried. The automatic batch brings its own
+ * message precision and staleness, unless the configuration names them. */
 enum step_change {
     STEP_CHANGE_NONE,
     STEP_CHANGE_SERVERS,
@@ -55,7 +55,8 @@ struct step_advice {
     struct step_speed options[STEP_CHANGES];
     size_t n;
     bool takes[STEP_CHANGES];
-    /* The speeds with all of `options` on 1, 2, 4, ... hosts, until they no longer pay, and on the spec's. */
+    /* The speeds with all changes of `options` on 1, 2, 4, ... hosts, until more no longer pay, and on the hosts
+     * that were asked for. */
     struct step_speed by_hosts[STEP_ADVICE_MOST_DOUBLINGS + 2];
     size_t n_by_hosts;
     /* The entry of `by_hosts` with the most hosts that are 10 % faster than fewer, and keep half of each host's
@@ -65,9 +66,9 @@ struct step_advice {
 
 enum status step_advice(const struct step_advice_spec *spec, struct step_advice *out, struct error *err) MUST_USE;
 
-/* The hosts to use, of those that were asked for: no more than pay. */
+/* Returns how many of the hosts that were asked for to use: no more than still speed the job up. */
 size_t step_advice_hosts(const struct step_advice *a);
-/* Whether option i > 0 also makes a single process clearly faster. */
+/* Whether the change a->options[i], with i > 0, also makes a single process clearly faster. */
 bool step_advice_helps_one(const struct step_advice *a, size_t i);
 
 void step_advice_print(const struct step_advice *a);

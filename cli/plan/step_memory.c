@@ -33,8 +33,8 @@ struct step_sizes {
     struct key_counts lane, own; /* the keys of one lane, and of all lanes of the worker */
 };
 
-/* Estimates the distinct keys of so many lanes. A log that is sorted by user has fewer ids in a batch than chance
- * would give it, so the upper bound may be the lower figure. */
+/* Estimates the distinct keys of so many lanes. A log that is sorted by user has fewer ids in a batch than random
+ * rows would have, so it takes the lower of the upper bound and the expected number. */
 static struct key_counts keys_of_lanes(const struct step_sizes *z, size_t lanes)
 {
     const struct key_counts most = table_ids_most(z->s, z->ids, lanes);
@@ -68,8 +68,8 @@ struct example_bytes step_memory_longer(struct example_bytes example, uint64_t i
     return (struct example_bytes){example.stored + ids * sizeof(uint64_t), example.batched + ids * BATCH_KEY};
 }
 
-/* The rows of each lane's two windows (data/prepared/stream/windows.h), of which the second may be of the
- * next epoch. In one pass, several workers also hold a window while they deal it. */
+/* Returns the rows of each lane's two shuffle windows (data/prepared/stream/windows.h), of which the second may be
+ * of the next epoch. With data.one_pass, several workers also hold a window while they distribute its rows. */
 static uint64_t window_rows(const struct step_sizes *z)
 {
     const struct settings *c = z->s->spec.settings;
@@ -98,7 +98,8 @@ uint64_t step_memory_rounding(uint64_t bytes)
     return larger((bytes + MEM_HUGE_PAGE / 2) / MEM_HUGE_PAGE * MEM_HUGE_PAGE, bytes) - bytes;
 }
 
-/* What huge pages add to a group's weights, each matrix of which is packed for both directions. */
+/* Returns the bytes that huge pages add to the net's weight matrices, each of which is packed for the forward and
+ * the backward pass. */
 static uint64_t rounding_of_weights(const struct net *net)
 {
     uint64_t bytes = 0;
@@ -152,7 +153,7 @@ static enum status trainer_bytes(const struct step_sizes *z, uint64_t *out, stru
 
 /* ---- messages ---- */
 
-/* The bytes between one sender and all servers in a step. */
+/* The bytes between one worker or relay and all servers in a step. */
 struct exchange_bytes {
     uint64_t push, answer;
     uint64_t widened; /* bytes of the row gradients as floats, if they travel as bf16 */
@@ -174,13 +175,14 @@ static uint64_t shared_bytes(const struct step_sizes *z, struct exchange_bytes x
            (shared_capacity(x.push / servers) + shared_capacity(x.answer / servers));
 }
 
-/* The buffers at one end of a link between hosts. A synchronous step sends floats from where they lie. */
+/* Returns the bytes of the buffers at one end of a link between hosts. A synchronous step sends f32 values without a
+ * copy. */
 static uint64_t remote_bytes(const struct step_sizes *z, uint64_t sent, uint64_t received)
 {
     return (z->stale.network ? 2 : 1) * received + (z->depth > 1 || z->bf16 ? sent : 0);
 }
 
-/* A sender's buffers for all servers. */
+/* Returns the bytes of a worker's or relay's message buffers for all servers. */
 static uint64_t sender_bytes(const struct step_sizes *z, struct exchange_bytes x)
 {
     const struct memory_layout *l = z->layout;
@@ -188,7 +190,8 @@ static uint64_t sender_bytes(const struct step_sizes *z, struct exchange_bytes x
            remote_bytes(z, x.push, x.answer) * (l->servers - l->own_servers) / l->servers;
 }
 
-/* What all servers keep of a sender's pulls: the answer, and the first values of new rows until their update. */
+/* Returns the bytes that all servers keep of one worker's or relay's pulls of embedding rows: the answer, and the
+ * initial values of new rows until their update. */
 static uint64_t pulled_bytes(const struct step_sizes *z, struct key_counts rows)
 {
     const uint64_t values = rows.floats * sizeof(float);

@@ -14,7 +14,7 @@ static const double PACK_FLOAT = 4; /* cost of packing or unpacking a float, in 
 static const double JOIN_FLOAT = 4; /* cost of adding a float of one gradient, in byte copies */
 static const double JOIN_KEY = 50;  /* cost of a key on one level of the merge, in byte copies */
 static const double FIND_KEY = 500; /* cost of a look-up in a server's table, in byte copies */
-/* The metrics of one score of one row: on any thread, and on a worker's main thread. */
+/* The cost, in byte copies, of the metrics of one score of one row: on any thread, and on a worker's main thread. */
 static const double MEASURE_SCORE = 1000, MEASURE_SERIAL = 100;
 static const struct tcp_cost {
     double byte, message;
@@ -31,7 +31,7 @@ struct transfer {
     double worker_link, server_link; /* seconds on the links of the worker's and the server's hosts */
 };
 
-/* The hosts that run a server. */
+/* Returns the number of hosts that run a server. */
 static double serving(const struct step_setup *s)
 {
     return fmin((double)s->servers, (double)s->hosts);
@@ -100,7 +100,7 @@ struct round {
     struct transfer there, back;
     double packing, serve; /* seconds on the threads of a worker, and of a server */
     double copy;           /* processor time in MPI and the kernel */
-    double beside;         /* what the server and `copy` take from each core of a host */
+    double beside;         /* seconds that the server and `copy` take from each core of a host */
     double trip;           /* seconds from the first byte sent to the last one received */
 };
 
@@ -133,15 +133,16 @@ static struct step_time overlap_all(struct step_time t, const struct round *r, s
     return t;
 }
 
-/* How long a worker still waits for a trip of this length, once it has done what needs no reply. */
+/* Returns how long a worker still waits for a round trip of `trip` seconds, once it has done the work that needs no
+ * reply. */
 static double idle_s(const struct step_cost *c, double trip)
 {
     const double left = fmax(trip - c->keys_s, 0);
     return left - fmin(c->building * left, c->build_s);
 }
 
-/* Turns the times of a synchronous step into those of a step in two halves, with stale rows
- * (common/net/step_halves.h). */
+/* Turns the times of a synchronous step into those of a step with stale embedding rows, whose dense and sparse
+ * halves travel apart (common/net/step_halves.h). */
 static struct step_time overlap_rows(struct step_time t, const struct step_cost *c, const struct step_setup *s)
 {
     struct step_cost of_dense = *c, of_rows = *c;
@@ -152,7 +153,8 @@ static struct step_time overlap_rows(struct step_time t, const struct step_cost 
     const double wait = fmax(idle_s(c, dense.trip - rows.packing), dense.beside);
     t.copy = dense.copy + rows.copy;
     t.wire += 2 * s->latency_s;
-    /* A server takes the halves in turn, so the rows must be done before the next dense half. */
+    /* A server takes a step's dense and sparse halves in turn, so the embedding rows must be done before the next
+     * dense half. */
     t.step = fmax(t.compute + t.slowest + wait + rows.beside, dense.trip + rows.trip);
     return t;
 }
@@ -179,8 +181,8 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
 
 /* ---- scoring ---- */
 
-/* Returns the seconds for pulling embedding rows while scoring. Nothing overlaps a round's pull, and its rows travel
- * as f32 with any cluster.wire. */
+/* Returns the seconds for pulling embedding rows while scoring. No work overlaps such a pull, and its rows travel as
+ * f32 with any cluster.wire. */
 static double pull_s(const struct scoring_cost *c, const struct step_setup *s)
 {
     const struct step_cost copying = {.byte_s = c->byte_s};

@@ -10,16 +10,17 @@
 /* The cost of the busiest worker's share of a batch. Times are in seconds. */
 struct step_cost {
     double compute_s; /* on a host's cores: batch building, model and gradient sums */
-    /* The parts of compute_s that need no dense parameters, as means over all steps: keys and the sums of
-     * rows' gradients; building batches, which only the fraction `building` of the steps does. */
+    /* The parts of compute_s that need no dense parameters, as means over all steps. keys_s is for keys and for
+     * summing the gradients of embedding rows. build_s is for building batches, which only the fraction `building`
+     * of the steps does. */
     double keys_s, build_s, building;
-    double apply_s;          /* optimizers on one core: all dense parameters and these rows */
-    double apply_path_s;     /* the time of that work on a host's cores */
+    double apply_s;          /* the optimizers on one core: all dense parameters, and this worker's rows */
+    double apply_path_s;     /* the time of the optimizers' work on all cores of a host */
     double spread;           /* standard deviation of the compute time, relative to that time */
     double byte_s;           /* seconds for copying a byte that is in no cache */
     double params;           /* the number of dense parameters */
     double keys, row_floats; /* distinct keys, and the floats of their rows */
-    double shares;           /* all lanes, as a multiple of this worker's */
+    double shares;           /* all lanes, as a multiple of this worker's lanes */
     double parts, all_parts; /* dense gradients that this worker sends, and that all do */
 };
 
@@ -27,9 +28,9 @@ struct step_setup {
     size_t hosts, cores;
     size_t servers, server_threads;
     double bytes_per_s, latency_s; /* the bandwidth and latency of a host's link, each way */
-    size_t staleness;              /* of both rows and the dense part */
+    size_t staleness;              /* of both the embedding rows and the dense part */
     double synchronous;            /* fraction of steps that run synchronously */
-    bool stale_rows;               /* with a staleness of 0, steps then travel in halves */
+    bool stale_rows;               /* with a staleness of 0, dense and embedding gradients then travel apart */
     bool bf16;
 };
 
@@ -52,8 +53,8 @@ struct scoring_cost {
     /* The remaining members are for one row. */
     double compute_s;        /* seconds on one core for reading, look-ups and the forward pass */
     double scores;           /* a row's scores that get metrics */
-    double block_keys;       /* keys that are distinct in their thread's block */
-    double keys, row_floats; /* keys that are distinct in their round, and the floats of their embedding rows */
+    double block_keys;       /* keys that are distinct in one thread's block of rows */
+    double keys, row_floats; /* keys that are distinct in one pull, and the floats of their embedding rows */
 };
 
 /* The seconds that each row adds to an evaluation on all hosts. */

@@ -20,7 +20,7 @@
 enum { WARM_STEPS = 2, MIN_STEPS = 5, MAX_STEPS = 64, MAX_THREADS = 256 };
 static const double TRIAL_S = 0.5;
 
-/* One sample for each step with a full batch, but for the first ones, which touch fresh memory. */
+/* The measured times of each step with a full batch, except the first ones, which touch fresh memory. */
 struct samples {
     double compute[MAX_STEPS], apply[MAX_STEPS], apply_path[MAX_STEPS];
     double of_keys[MAX_STEPS]; /* the part of `compute` for step_cost.keys_s */

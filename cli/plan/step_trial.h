@@ -7,7 +7,7 @@
 #include "worker/session/session.h"
 
 struct step_trial_spec {
-    const struct session *session; /* with its model */
+    const struct session *session; /* a session whose model has been built */
     struct settings *settings;     /* the session's; they have `shape` during the trial */
     struct run_shape shape;
     size_t hosts, threads;
@@ -18,8 +18,9 @@ struct step_trial {
     uint64_t steps, fresh_steps; /* all steps, and those without staleness, of a run with these batch settings */
 };
 
-/* Trains the lanes of the busiest host against a temporary server, with all its threads. The time of
- * a step is its critical path (worker/bench/bench_phases.h), so this machine may have fewer cores. */
+/* Measures a step by training the lanes of the busiest host against a temporary server, with all of that host's
+ * threads. The time of a step is its critical path (worker/bench/bench_phases.h), so this machine may have fewer
+ * cores. */
 enum status step_trial(const struct step_trial_spec *spec, struct step_trial *out, struct error *err) MUST_USE;
 /* Measures the seconds for copying a byte, which is step_cost.byte_s. */
 enum status step_trial_copies(double *byte_s, struct error *err) MUST_USE;

@@ -50,7 +50,8 @@ size_t table_ids_negatives(const struct session *s)
     return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
-/* Adds the ids of the items that can be drawn as negatives. The batch has the items from place `first` on. */
+/* Adds the ids of the items that can be drawn as negatives. The batch has the catalogue's items from index `first`
+ * on. */
 static enum status add_drawable(const struct session *s, const struct batch *b, size_t first, struct table_ids *ids,
                                 struct error *err)
 {

@@ -7,7 +7,8 @@
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 
-/* Limits what is read of a large table to some buckets. Keys are hashes, so these stand for all. */
+/* Limits what is read of a large embedding table to some ranges of its keys. Keys are hashes, so these stand for
+ * all. */
 enum { MOST_READ_KEYS = 1 << 20 };
 
 /* One table of the model, with the ids that the data has for it. */
@@ -32,7 +33,8 @@ static struct counting count_fresh(const struct session *s, const struct table_i
                          .ids = &ids[s->tables->source[table]],
                          .least_times = (uint64_t)ceil((double)cfg.admit.min_count / epochs),
                          .restores = cfg.evict.each_epoch};
-    /* The counts say too little about the whole log of one pass, and about items that are drawn. */
+    /* Ignores admission where the counts say too little: with data.one_pass they cover only a sample, and items also
+     * occur as sampled negatives. */
     if (s->spec.settings->data.one_pass || c.ids->pool_keys) c.least_times = 0;
     for (size_t i = 0; i < c.ids->distinct; i++) c.fresh.waiting += c.ids->times[i] < c.least_times;
     c.fresh.all = c.fresh.trained = c.ids->distinct - c.fresh.waiting;
@@ -47,8 +49,8 @@ static void add_loaded(const struct counting *c, uint64_t key, struct loaded_row
     loaded->admitted += i != SET_NONE && c->ids->times[i] >= c->least_times;
 }
 
-/* Sets *most to the table that a run has with these rows, unless it is larger already. `waiting` counts the
- * loaded ids without a row that the data lacks. */
+/* Sets *most to the table's row counts after loading `loaded` and training, unless it is larger already. `waiting`
+ * counts the loaded ids that await admission, and that the data lack. */
 static void keep_larger(const struct counting *c, struct loaded_rows loaded, uint64_t waiting, struct table_rows *most)
 {
     const uint64_t added = c->fresh.all - smaller(loaded.admitted, c->fresh.all);
@@ -66,10 +68,10 @@ struct stored_table {
     struct ckpt *ckpt;
     size_t place;
     uint64_t min_count, min_step;
-    bool is_earlier_run; /* its counts add to those of the data */
+    bool is_earlier_run; /* the table's counts of ids add to those of the data */
 };
 
-/* The place of the table whose name is `name` and then `ending`, or SIZE_MAX. */
+/* Returns the index of the checkpoint's table whose name is `name` followed by `ending`, or SIZE_MAX. */
 static size_t find_stored(const struct ckpt *ckpt, const char *name, const char *ending)
 {
     const size_t n = strlen(name);
@@ -120,7 +122,7 @@ static void add_stored(const struct counting *c, struct stored_table t, struct t
     t.place = find_stored(t.ckpt, ckpt_table(t.ckpt, t.place)->name, CKPT_WAITING);
     t.min_count = 0;
     if (t.place != SIZE_MAX) waiting = count_stored(c, t);
-    /* A waiting id that occurs again is taken to get its row. */
+    /* An id that awaits admission, and occurs again, is taken to get its row. */
     if (t.is_earlier_run) loaded.all += waiting.in_data - waiting.admitted;
     keep_larger(c, loaded, waiting.all - waiting.in_data, out);
 }
@@ -162,7 +164,7 @@ enum status table_rows_count(const struct session *s, const struct table_ids *id
     const enum status st = earlier ? table_ids_count(earlier, earlier_ids, err) : ST_OK;
     for (size_t t = 0; st == ST_OK && t < s->tables->n; t++) {
         struct counting c = count_fresh(s, ids, t);
-        /* A run that began without rows has none to return to. */
+        /* Without a hot start, evict.each_epoch has no loaded rows to restore. */
         c.restores &= s->spec.settings->hot_start.given;
         out[t] = s->tables->is_given[t] ? (struct table_rows){.all = c.ids->n_vectors} : c.fresh;
         if (s->tables->is_given[t]) continue;

@@ -72,8 +72,8 @@ static struct planned_training training_of(const struct session *s)
     return t;
 }
 
-/* Measures a training that comes before the run's own. Training skips a holdout that leaves no rows, and it reports
- * any other fault itself. */
+/* Measures a pretraining, or the first training of data.holdout. A failure is ignored: training skips a holdout that
+ * leaves no rows, and reports any other fault itself. */
 static enum status measure_earlier(struct whole_job *w, struct settings *s, const struct settings *run, size_t hosts,
                                    struct error *err)
 {
@@ -129,7 +129,7 @@ enum status whole_job_measure(struct whole_job *w, struct session *run, size_t h
 
 /* ---- estimating ---- */
 
-/* How often a period ends in a training, whose end counts too. */
+/* Returns how often the interval `every` comes due in a training, whose end counts too. */
 static double times_due(const struct every_cfg *every, const struct planned_training *t, double seconds)
 {
     double n = 0;
@@ -166,8 +166,8 @@ static dev_t device_of(const char *folder)
     return found.st_dev;
 }
 
-/* The bytes of n checkpoints. Large files of counters are linked, so the checkpoints of a training have at most two
- * copies of them. On one file system, the first is the cache's own. */
+/* Returns the bytes of n checkpoints. Large files of counter states are hard links, so the checkpoints of a training
+ * have at most two copies of them. On one file system, the first copy is the cache's own. */
 static uint64_t bytes_of_checkpoints(const struct whole_job *w, const struct settings *s, const struct estimate *e,
                                      uint64_t n)
 {
@@ -182,9 +182,9 @@ static void add_checkpoints(struct whole_job *w, const struct settings *s, const
     w->run_bytes += bytes_of_checkpoints(w, s, e, n);
 }
 
-/* Estimates the bytes of prepared rows that the hosts fetch from the shared disk. A host keeps what it has read or
- * written, as far as its memory reaches. So it has its own share from the start, and fetches no row twice if all
- * fit. */
+/* Estimates the bytes of prepared rows that the hosts fetch from the shared disk. A host's page cache keeps what it
+ * has read or written, as far as its memory reaches. So it has the rows that it prepared from the start, and fetches
+ * no row twice if all fit. */
 static double fetched_rows(const struct whole_job *w, double hosts, uint64_t memory)
 {
     const double bytes = (double)w->row_bytes;

@@ -51,7 +51,8 @@ struct job_hosts {
 
 /* Begins to measure the job. Call it before the run's data is opened. */
 void whole_job_begin(struct whole_job *w, const struct settings *s);
-/* Prepares and measures the data of the job's tests and earlier trainings. Call it once the run's model is made. */
+/* Prepares and measures the job's test data, and the data of its pretraining and first training. Call it once the
+ * run's model is made. */
 enum status whole_job_measure(struct whole_job *w, struct session *run, size_t hosts, struct error *err) MUST_USE;
 /* Estimates the job's times and its use of the disk. `peak` and `speed` are those of the job as configured. */
 void whole_job_estimate(struct whole_job *w, const struct settings *s, const struct estimate *e,

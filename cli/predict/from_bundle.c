@@ -35,7 +35,7 @@ struct predicting {
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
     float *values;                             /* the scores of one row, then its named scores */
     uint64_t n_rows;
-    bool allows_early_rows; /* rows from the period of the states are scored, with missing counters */
+    bool allows_early_rows; /* rows that the bundle's counter states already cover are scored, with missing counters */
     struct bad_rows bad;
     struct arena arena; /* owns the arrays */
 };
@@ -69,7 +69,7 @@ static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, 
     return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
 }
 
-/* Gives the model the keys that -c and --set may change, and the settings their paths. */
+/* Gives the bundle's model the keys that -c and --set may change, and makes the paths of the settings `now` usable. */
 static enum status adopt_keys(const struct common_args *common, struct settings *now, unsigned flags,
                               struct mtps_model **model, struct error *err)
 {
@@ -284,7 +284,7 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
         log_line(LOG_INFO, "data",
                  "a bundle does not list its training files, so it is unknown whether these "
                  "rows are held out; `mtps eval RUN FILE` checks that");
-    /* Rows that are only scored may well have labels that are all the same. */
+    /* When a file of scores is written, the labels may well all be the same, which gets no warning. */
     if (spec->file)
         warn_ungrouped(s, results, spec->what);
     else
@@ -348,8 +348,8 @@ enum status from_bundle_check_commands(const struct mtps_model *model, const str
     return ST_OK;
 }
 
-/* Lets the counters of the scored rows go on from the bundle's states. Requests take theirs from the states without
- * being counted. */
+/* Lets the counters of the scored rows go on from the bundle's stored states. Rows that are scored as requests only
+ * read those states, and are not counted. */
 static enum status continue_counters(const struct from_bundle_spec *spec, struct settings *settings, struct error *err)
 {
     const struct data_cfg *data = &settings->data;
@@ -387,7 +387,8 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     if (spec->as_requests && !wants_vectors(spec) && like_its_run_recounts(spec->model)) {
         const struct hot_start_cfg *hot = &spec->model->settings->hot_start;
         const double early = like_its_run_early_share(spec->model, &settings, spec->source);
-        /* The files of a hot start may lack earlier days. Counting them for a few late rows would spoil all others. */
+        /* The files of a hot start may lack earlier days. Recomputing the counters from them, for the few rows that
+         * the stored states already cover, would spoil all other rows. */
         p.allows_early_rows = hot->given && hot->from && early > 0 && early <= MOST_COVERED;
         continued.as_requests = early == 0 || p.allows_early_rows;
     }

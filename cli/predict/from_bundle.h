@@ -30,8 +30,8 @@ struct from_bundle_spec {
     const struct score_file_spec *file; /* NULL: only the metrics are wanted */
 };
 
-/* Scores all rows. *metrics (mem_free) has settings->n_scores results. Beside a file it is NULL
- * if no row has a label, or if the file has vectors or is standard output. */
+/* Scores all rows. *metrics (mem_free) has settings->n_scores results. If a file of scores is written too, *metrics
+ * is NULL if no row has a label, or if that file has vectors or is standard output. */
 enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *rows, struct metric_result **metrics,
                               struct error *err) MUST_USE;
 

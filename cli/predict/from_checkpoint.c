@@ -12,12 +12,12 @@
 #include "worker/eval/named_scores.h"
 
 enum {
-    STRIPE_VALUES = 1 << 18, /* scores in a stripe: about 3 MB of text */
+    STRIPE_VALUES = 1 << 18, /* scores in a stripe, the rows that a worker formats at once: about 3 MB of text */
     MOST_STRIPE_BLOCKS = 64,
     LEAST_THREAD_BLOCKS = 4 /* a thread's fewest blocks, which repay opening a scan */
 };
 
-/* What the rounds so far have cost, in processor time of the main thread. */
+/* What scoring and writing have cost so far, in processor time of the main thread. */
 struct costs {
     double scoring_s, writing_s;
     size_t blocks, writes;
@@ -30,7 +30,7 @@ struct prediction {
     struct team team;
     struct scorer *scorer;
     size_t width;                 /* floats of a row */
-    size_t stripe_blocks;         /* blocks in a stripe of rows, as the leader has chosen */
+    size_t stripe_blocks;         /* blocks of rows that a worker scores at once, as the leader has chosen */
     struct formatter *formatters; /* [n_threads] */
     size_t n_threads;
     bool has_warned; /* a bad input of the named scores has been reported */
@@ -49,8 +49,8 @@ struct formatter {
     struct named_scores named;
 };
 
-/* Returns the number of rows that cannot be scored, and get a line with empty scores. None does where rows are
- * selected, since nobody knows whether they would have been. */
+/* Returns the number of rows that cannot be scored, and get a line with empty scores. It is 0 if a filter selects
+ * the rows, since nobody knows whether these would have passed it. */
 static size_t n_skipped_lines(const struct prediction *p)
 {
     return p->spec->every_row ? dataset_skipped(p->scoring->data) : 0;
@@ -117,7 +117,8 @@ static enum status format_block(void *formatter, uint64_t block, const struct ba
     return block + 1 == scorer_n_blocks(scoring->data) ? end_last_block(f, err) : ST_OK;
 }
 
-/* Scores and formats `length` blocks from `first` on. Data without rows has one empty stripe. */
+/* Scores and formats a stripe: `length` blocks of rows from block `first` on. Data without rows has one empty
+ * stripe. */
 static enum status make_stripe(struct prediction *p, size_t first, size_t length, struct error *err)
 {
     const size_t n_blocks = scorer_n_blocks(p->scoring->data);
@@ -130,7 +131,8 @@ static enum status make_stripe(struct prediction *p, size_t first, size_t length
     return ST_OK;
 }
 
-/* Returns the blocks of a stripe: enough to keep all threads busy, and few enough to give every worker a stripe. */
+/* Returns how many blocks of rows a worker scores at once: enough to keep all its threads busy, and few enough to
+ * give every worker some. */
 static size_t choose_stripe_blocks(const struct prediction *p)
 {
     const struct scorer_spec *scorer = p->scoring;
@@ -175,7 +177,8 @@ static size_t choose_leader_blocks(const struct prediction *p)
     return blocks < 1 ? 1 : (size_t)blocks;
 }
 
-/* Scores the round that begins at block `first`, and sets *leader_blocks for the next. */
+/* Lets each worker score its next blocks of rows, beginning at block `first`, and sets the leader's share of the
+ * next round in *leader_blocks. */
 static enum status run_round(struct prediction *p, size_t first, size_t *leader_blocks, struct error *err)
 {
     size_t self = p->team.self, length = self ? p->stripe_blocks : *leader_blocks;

@@ -86,7 +86,8 @@ static double share_before(double time, const struct score_columns *rows)
     return n_early ? (double)n_early / (double)n_rows : 0;
 }
 
-/* The states keep the rows of their latest time apart, so a row of that very time does not see itself. */
+/* Counter states keep the rows of their latest time apart, so a row of that very time does not see itself, and does
+ * not count here. */
 double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source)
 {
     const struct score_rows_spec spec = {.settings = s, .source = source, .model = m, .joins_files = true};

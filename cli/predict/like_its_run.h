@@ -1,11 +1,13 @@
-/* A default bundle has side tables and counters for requests. Files are still scored as its run would score them: with
- * the present side tables, and without counters that hold a row's own label. */
+/* A bundle that was exported with the defaults has side tables and counter states for requests. Files are still
+ * scored as its run would score them: with the present side tables, and without counters that hold a row's own
+ * label. */
 #ifndef MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 #define MTPS_CLI_PREDICT_LIKE_ITS_RUN_H
 
 #include "serve/infer/loaded.h"
 
-/* Logs have some late rows, so this share of a later file may be older than a bundle's counters. */
+/* Logs have some late rows, so this share of a new file's rows may lie in the period that a bundle's counters
+ * already cover. */
 static const double MOST_COVERED = 0.1;
 
 /* Makes the paths of the bundle's settings start in its run's folder, if that is found. Otherwise they start in the
@@ -16,9 +18,10 @@ enum status like_its_run_anchor(const struct mtps_model *m, struct settings *s, 
 enum status like_its_run_joins_files(const struct mtps_model *m, const struct settings *s, bool *joins_files,
                                      struct error *err) MUST_USE;
 
-/* Whether a row from the period of the bundle's states must not get its counters from them. */
+/* Whether a row from the period that the bundle's counter states cover must have its counters recomputed from the
+ * files. */
 bool like_its_run_recounts(const struct mtps_model *m);
-/* Returns the share of the files' rows that are from the period of the bundle's states. */
+/* Returns the share of the files' rows that are from the period that the bundle's counter states cover. */
 double like_its_run_early_share(struct mtps_model *m, const struct settings *s, const struct source_cfg *source);
 
 #endif

@@ -45,7 +45,8 @@ static int count_values(const char *option, const char *next)
     return is_among(name, with_one);
 }
 
-/* Whether this word, which stands before mtps, treats all ranks alike. Any unknown program may tell them apart. */
+/* Whether this word, which stands before mtps in the launcher's command, treats all ranks alike. Any unknown program
+ * may tell them apart. */
 static bool is_neutral(const char *word)
 {
     static const char *const wrappers[] = {"time",    "timeout", "env", "nice", "nohup", "numactl",
@@ -130,7 +131,8 @@ static bool reads_input_of_mpirun(const char *const *inputs, size_t n_inputs)
     return false;
 }
 
-/* Whether this rank prints, if the launcher's command does not settle that. */
+/* Whether this rank prints its output, when the launcher's command does not show whether other ranks do the same
+ * work. */
 static bool prints_own_work(struct copies_of_command copies, const char *const *inputs, size_t n_inputs)
 {
     const bool is_one_host = launcher_host().size == launcher_size();
@@ -138,7 +140,7 @@ static bool prints_own_work(struct copies_of_command copies, const char *const *
         warn(copies.work ? EACH_HOST : EVERY_RANK);
     if (!copies.work) return true;
     const bool works = reads_input_of_mpirun(inputs, n_inputs) ? launcher_rank() == 0 : work_claim_take(copies.work);
-    /* The warning is claimed too, so that only one idle rank gives it. */
+    /* The warning has a claim of its own (work_claim.h), so that only one idle rank gives it. */
     if (!works && is_one_host && work_claim_take(~copies.work))
         warn("only one of the ranks with the same folder and arguments works");
     return works;

@@ -1,6 +1,6 @@
 /* A bundle is scored in one process. If mpirun starts such a command several times, each rank would print all rows.
- * But equal words are not equal work: a script may give each rank its own folder, and each host has its own disks.
- * So a rank stays idle only if another one certainly does its work. */
+ * But equal command lines are not equal work: a script may give each rank its own folder, and each host has its own
+ * disks. So a rank stays idle only if another one certainly does its work. */
 #ifndef MTPS_CLI_PREDICT_ONE_RANK_H
 #define MTPS_CLI_PREDICT_ONE_RANK_H
 
@@ -16,7 +16,7 @@ struct copies_of_command {
     uint64_t work;                 /* the hash from work_claim_identify() */
 };
 
-/* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes the words. */
+/* Finds out whether other ranks run the same command. Call it before cli_parse(), which changes argv. */
 struct copies_of_command one_rank_find_copies(int argc, char **argv);
 /* Whether this process writes the output, which is a path or "-". `inputs` are the files on the command line.
  * The first of several ranks warns. */

@@ -145,7 +145,7 @@ static void write_bytes(struct score_file *f, struct text bytes)
     if (f->written == ST_OK) f->written = row_file_write(f->output, bytes, &f->write_error);
 }
 
-/* Makes all members of the team agree on one status. Collective. */
+/* Makes all scoring processes agree on one status. Collective. */
 static enum status agree(struct score_file *f, enum status mine, struct error *err)
 {
     for (size_t i = 0; mine == ST_OK && i < f->n_threads; i++)
@@ -162,7 +162,7 @@ static struct text bytes_of(const struct score_lines *l)
     return (struct text){l->encoder.bytes.text, l->encoder.bytes.n};
 }
 
-/* Moves all threads' bytes to the first thread, because a member sends one message. */
+/* Moves all threads' output to the first thread, because each process sends the leader one message. */
 static void join_threads(struct score_file *f)
 {
     for (size_t i = 1; i < f->n_threads; i++) {
@@ -171,7 +171,7 @@ static void join_threads(struct score_file *f)
     }
 }
 
-/* The other members go on while the leader writes, and hear of a failure the next time. */
+/* The other processes go on while the leader writes, and hear of a failure at the next call. */
 enum status score_file_write(struct score_file *f, enum status mine, struct error *err)
 {
     const struct team *team = f->team;

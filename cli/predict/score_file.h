@@ -31,14 +31,14 @@ struct score_file;
 struct score_source {
     const struct model *model;
     const struct team *team; /* the processes that share the rows; NULL: this one alone */
-    /* Passes all rows to the file, with the score_lines functions. All members of the team return the same status. */
+    /* Passes all rows to the file, with the score_lines functions. All processes of `team` return the same status. */
     enum status (*give_rows)(void *arg, struct score_file *file, struct error *err);
     void *arg;
     size_t n_threads; /* the threads that give rows at the same time; at least 1 */
 };
 
-/* Writes the whole file. Collective over the team, whose leader writes. After a failure, an earlier file of this
- * name is left as it was. */
+/* Writes the whole file of scores. Collective over source->team, whose leader writes. After a failure, an earlier
+ * file of this name is left as it was. */
 enum status score_file_make(const struct score_file_spec *spec, const struct score_source *source,
                             struct error *err) MUST_USE;
 
@@ -49,16 +49,16 @@ size_t score_file_width(const struct score_file *f);
 /* The lines that one thread has given since the last write. */
 struct score_lines;
 struct score_lines *score_file_lines(struct score_file *f, size_t thread);
-/* Append a row: the text of each kept column in turn, then its values[width]. A row that cannot be scored has NULL
- * for them. */
+/* Append a row: the text of each column of --keep in turn, then its values[width]. A row that cannot be scored has
+ * NULL for them. */
 void score_lines_put_kept(struct score_lines *l, struct text text);
 void score_lines_put_values(struct score_lines *l, const float *values);
 /* Ends a block of rows, which is compressed by itself. A source ends its blocks at rows that do not depend on the
  * number of processes or threads, so that the file's bytes do not either. */
 void score_lines_end_block(struct score_lines *l);
-/* Collective. Writes the blocks that have ended, in the order of the team's members and of their threads.
- * `mine` is how this member's rows went; if any member has failed, all do, and nothing is written.
- * A failed write is returned by the next call, or by score_file_make(). */
+/* Writes the blocks of rows that have ended, in the order of the processes and of their threads. Collective. `mine`
+ * is this process's status. If any has failed, all do, and nothing is written. A failed write is returned by the
+ * next call, or by score_file_make(). */
 enum status score_file_write(struct score_file *f, enum status mine, struct error *err) MUST_USE;
 
 #endif

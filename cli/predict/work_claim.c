@@ -1,5 +1,5 @@
-/* Lets ranks claim work (work_claim.h). A claim is a symbolic link whose name is the work, and whose target is the
- * rank. */
+/* Lets ranks claim work (work_claim.h). A claim is a symbolic link whose name is the work's hash, and whose target
+ * is the rank. */
 #include "cli/predict/work_claim.h"
 
 #include <glob.h>
@@ -53,8 +53,8 @@ bool work_claim_has_own_input(void)
     return !is_file("/dev/null", &in) && !has_open(launcher_ancestors().daemon, "*", &in);
 }
 
-/* Hashes a word and the file that it names. Each rank may see another file under one name, as with /dev/fd/3 or in
- * its own container. */
+/* Hashes an argument and the file that it names. Each rank may see another file under one name, as with /dev/fd/3 or
+ * in its own container. */
 static uint64_t add_word(uint64_t hash, const char *word)
 {
     struct stat file;
@@ -74,8 +74,8 @@ static bool has_key(const char *text, const char *key)
     return false;
 }
 
-/* Whether the word may give a source a command, which may choose its rows by the rank. The settings would tell, but
- * only after every rank had loaded the bundle. */
+/* Whether the argument may make a data source read from a command, which may choose its rows by the rank. The
+ * settings would tell, but only after every rank had loaded the bundle. */
 static bool may_give_command(const char *word)
 {
     enum { MOST_BYTES = 1 << 20 };

@@ -6,8 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A hash of the launch, the current folder, the words and the files that they name. It is 0 if
- * the output does not go to mpirun, or if the words may mean something else on another rank. */
+/* Returns a hash that identifies this rank's work: the launch, the current folder, the arguments and the files that
+ * they name. It is 0 if the output does not go to mpirun, or if the arguments may mean something else on another
+ * rank. */
 uint64_t work_claim_identify(int argc, char **argv);
 
 /* Whether the standard input is known not to be the one that mpirun has given to this rank. */

@@ -130,7 +130,8 @@ static enum status make_list(const struct listing *l, size_t row, struct recomme
     related.is_for_user = id >= 0 && t->row[id].kind != MTPS_MISSING;
     if (spec->explore) {
         how = *spec->explore;
-        /* Rows that are alike, such as those of guests, still get lists of their own. */
+        /* Each row gets its own seed, so that rows that are alike, such as those of guests, still get different
+         * random lists. */
         how.seed = hash_pair(how.seed, l->block->index * SCORE_ROWS_BLOCK + row);
         order.page.explore = &how;
     }

@@ -15,7 +15,7 @@ struct list_file_spec {
     const char *const *keep; /* columns of the users' files to copy to the output */
     size_t n_keep;
     struct mtps_query query;                /* the query for every user, with the user left unset */
-    const struct mtps_exploration *explore; /* how lists are explored, or NULL */
+    const struct mtps_exploration *explore; /* how recommendations are randomized for exploration, or NULL */
     bool is_similar;
     struct row_form form;
 };

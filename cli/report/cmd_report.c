@@ -50,7 +50,7 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps report runs/my"};
 
-/* Makes an array with the sliced metrics of each run. run_slices() sets *code. */
+/* Makes an array with each run's metrics by the values of --by. run_slices() sets *code. */
 static enum status measure(const struct args *a, json_t **out, int *code, struct error *err)
 {
     *out = json_array();

@@ -35,7 +35,8 @@ static json_t *read_json(const char *run_dir, const char *name)
 json_t *run_importance_read(const char *run_dir)
 {
     json_t *doc = read_json(run_dir, RUN_IMPORTANCE);
-    /* The output of --json, which a user may save under this name, lacks these members. */
+    /* These members show that mtps has stored the file. The output of --json, which a user may save under this name,
+     * lacks them. */
     if (json_is_integer(json_object_get(doc, "step")) && json_is_boolean(json_object_get(doc, "has_other_settings")))
         return doc;
     json_decref(doc);
@@ -80,7 +81,7 @@ static bool is_done(const char *run_dir)
 }
 
 /* Whether report.html may be written again. A page that is missing may be too costly to make. A new page would lose
- * the further runs or the slices of `mtps report`, and all of a page that the user has written. */
+ * the further runs or the metrics of --by that `mtps report` has added, and all of a page that the user has written. */
 static bool may_renew(const char *page)
 {
     static const char mark[] = "id=\"data\">";

@@ -171,14 +171,14 @@ enum status run_summary_thin(json_t *lines, const char *kind, size_t max, struct
     json_t *line, *before = NULL, *kept = json_array();
     if (!kept) return mem_error(err, "curves", 1);
     json_array_foreach (lines, i, line) n += !strcmp(json_string_value(json_object_get(line, "kind")), kind);
-    double first_step = 0; /* where the group of lines that become one begins */
+    double first_step = 0; /* the first step of the lines that are being merged into one */
     json_array_foreach (lines, i, line) {
         bool ours = !strcmp(json_string_value(json_object_get(line, "kind")), kind);
         if (ours && n > max) {
             if (before) merge_lines(line, before, first_step);
             before = line;
             seen++;
-            /* Group g of max ends with line (g + 1) n / max. */
+            /* The n lines are merged into `max` groups, and group g ends with line (g + 1) n / max. */
             if (seen * max / n == (seen - 1) * max / n) continue;
             first_step = number_at(line, "step");
             before = NULL;

@@ -31,14 +31,16 @@ void broken_tables_describe(const struct dataset *test, json_t *description)
     json_object_set_new(description, "filled", filled);
 }
 
-/* The shares of the test rows that one table has matched, or that one feature has filled. */
+/* The shares of the test rows that one side table has matched, or that one feature has filled, in this and earlier
+ * retrainings. */
 struct shares {
     struct point tonight;
     struct series earlier;
-    float last; /* the share in the last earlier test, or 0 */
+    float last; /* the share in the previous retraining's test, or 0 */
 };
 
-/* Collects the shares of one table or feature from all tests. `last` is 1 after a test that has stored no shares. */
+/* Collects the shares of the test rows that one side table has matched, or one feature has filled, in all recent
+ * tests. `last` is 1 after a test that has stored no shares. */
 static struct shares shares_of(const json_t *tests, const char *kind, const char *name)
 {
     const size_t n_tests = json_array_size(tests);
@@ -60,8 +62,8 @@ static bool has_fallen(const struct shares *s)
     return side_watch_may_be_cut((uint64_t)(s->last * s->tonight.n), (uint64_t)(s->tonight.value * s->tonight.n));
 }
 
-/* Whether most earlier shares are like the last. Refused retrainings are among the earlier tests, so not all must
- * agree. */
+/* Whether the share of test rows in most earlier retrainings is like that in the previous one. Refused retrainings
+ * are among them, so not all must agree. */
 static bool is_steady(const struct shares *s)
 {
     size_t n_alike = 0;
@@ -76,8 +78,8 @@ static bool is_sparse(const struct shares *s)
     return 2 * n_complete < s->earlier.n && !(s->last > MOST && is_steady(s));
 }
 
-/* Whether the side table is sparse and unsteady, so that it may shrink on any day. A table of members is sparse too,
- * since guests have no row. But its share is steady, or mostly above a half. */
+/* Whether the side table matches only some test rows, and an unsteady share, so that it may shrink on any day. A
+ * table of members also misses rows, those of guests, but its share is steady, or mostly above a half. */
 static bool may_shrink(const struct shares *matched)
 {
     size_t n_most = 0;
@@ -99,7 +101,8 @@ static bool is_cut(const struct data_cfg *data, size_t join, const json_t *tests
               "%s: this side table has far fewer keys than the served one, and matches only "
               "%.3g%% of the test rows, so it may be cut off",
               table->files.v[0], 100 * (double)matched.tonight.value);
-    /* Without earlier shares, the lost keys are taken to be as frequent as the others. */
+    /* Without earlier tests to compare with, the keys that the table has lost are taken to be as frequent as the
+     * others. */
     if (matched.earlier.n ? may_shrink(&matched) : matched.tonight.value <= MOST * (float)kept) {
         log_line(LOG_WARN, "retrain", "%s; the comparison of the models decides", doubt.text);
         return false;
@@ -114,8 +117,8 @@ static json_t *of_tonight(const json_t *tests, const char *kind)
     return json_object_get(json_array_get(tests, json_array_size(tests) - 1), kind);
 }
 
-/* Whether a feature's share of filled rows may fall, as that of a sparse column may. But if it has no value at all,
- * a sparse table must have lost that many matches. */
+/* Whether a feature's share of filled test rows may fall without a fault, as that of a mostly empty column may. If
+ * it has no value at all, that must be explained by a side table of few keys that has lost as many matches. */
 static bool may_vary(const struct shares *filled, const json_t *tests)
 {
     const char *name;

@@ -28,7 +28,7 @@ struct retraining {
     struct promotion promotion;
     bool is_final;        /* the run is chosen for good; see runs_choose() */
     bool is_from_scratch; /* it trains from scratch in spite of --hot */
-    uint64_t reissue;     /* the reissued version, or 0 */
+    uint64_t reissue;     /* the version that was published again without removed ids, or 0 */
     struct buffer typed;  /* the command line without --hot */
 };
 
@@ -45,8 +45,8 @@ static enum status share_path(struct job *j, char path[PATH_MAX], struct error *
     return ST_OK;
 }
 
-/* Leader. `out` gets the model that --hot starts from, or stays empty. The served run keeps the source
- * that it began with, since its resume would warn of any other. */
+/* At the leader: `out` gets the model that --hot starts from, or stays empty. The served run keeps the model that it
+ * began with, since its resume would warn of any other. */
 static void find_source(const struct run_series *runs, char out[PATH_MAX])
 {
     char path[PATH_MAX];
@@ -70,9 +70,9 @@ static enum status load_settings(struct retraining *r, const char *source, struc
     return ST_OK;
 }
 
-/* Leader. Gives the facts that decide whether a night may train from scratch instead of by a hot start. They are empty
- * if the user has set hot_start.from, with --force, where no test would guard a model from scratch, and if
- * a training from scratch would refuse train.early_stop. */
+/* At the leader: gives the facts that decide whether a retraining may train from scratch instead of by a hot start.
+ * They are empty in three cases: the user has set hot_start.from; --force is given, so that no test would guard a
+ * model from scratch; or a training from scratch would refuse train.early_stop. */
 static struct scratch_facts scratch_facts_of(const struct retraining *r)
 {
     const struct retrain_config *c = &r->config;
@@ -135,7 +135,7 @@ static enum status train_once(struct retraining *r, bool *is_skipped, struct err
 }
 
 /* Trains the current run. If its hot start is called off, which stores nothing, a training from scratch takes the
- * same run. */
+ * same run directory. */
 static enum status train_current(struct retraining *r, struct error *err)
 {
     bool is_skipped = false;
@@ -187,9 +187,9 @@ static enum status retry_if_due(struct retraining *r, struct error *err)
 
 /* ---- removals ---- */
 
-/* Leader. Publishes the served model again without erased ids and unlisted items, if that is due and this night has
- * published nothing. `night` is the night's status. A failure here is only a warning, unless the night has succeeded
- * without a new model. */
+/* At the leader: publishes the served model again without erased ids and unlisted items, if that is due and this
+ * retraining has published nothing. `night` is the retraining's status. A failure here is only a warning, unless the
+ * retraining has succeeded without a new model. */
 static enum status reissue(struct retraining *r, enum status night, struct error *err)
 {
     struct promotion *p = &r->promotion;

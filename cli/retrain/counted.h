@@ -1,16 +1,18 @@
-/* The test rows that --count-test has added to a version are in no checkpoint, and their files may be moved or
- * rewritten by the next night. So the run keeps a copy, from which the version can be made again (reissue.h).
- * It also keeps the side tables that these rows were joined with, since counters and labels may read them. */
+/* The test rows that --count-test has added to a version's counters are in no checkpoint, and their files may be
+ * moved or rewritten by the next retraining. So the run keeps a copy, from which the version can be made again
+ * (reissue.h). It also keeps the side tables that these rows were joined with, since counters and labels may read
+ * them. */
 #ifndef MTPS_CLI_RETRAIN_COUNTED_H
 #define MTPS_CLI_RETRAIN_COUNTED_H
 
 #include "common/config/settings.h"
 
-/* Replaces the run's copy by the files of `test`, or by nothing if that is NULL. Objects are not copied. */
+/* Replaces the run's copy of the files of --count-test by those of `test`, or by nothing if that is NULL. Files in
+ * object storage are not copied. */
 enum status counted_keep(const struct settings *s, const struct source_cfg *test, struct error *err) MUST_USE;
-/* Lists the copies in the arena, in their order. There may be none. */
+/* Lists the run's copies of the files of --count-test, in their order, in the arena. There may be none. */
 enum status counted_list(const char *run, struct arena *arena, struct list_cfg *out, struct error *err) MUST_USE;
-/* Lets the joins read the run's copies, where it has any. */
+/* Lets the joins read the run's copies of their side tables, where it has any. */
 enum status counted_attach_tables(const char *run, struct settings *s, struct error *err) MUST_USE;
 
 #endif

@@ -16,8 +16,9 @@ static const double MOST_MISSING = 0.05;
 
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 {
-    /* A second training is a run too, so this gives the nights 2, 5, 8, ... or 4, 7, 10, ... A broken day may cost
-     * two nights: as the test, and as training rows. */
+    /* Chooses after which refusals to train from scratch. That second training is a run too, so this gives the
+     * retrainings 2, 5, 8, ... or 4, 7, 10, ... A broken day may spoil two retrainings: as the test, and as training
+     * rows. */
     const bool is_time = f->is_refused ? f->n_unpublished % 4 == (f->repeats_some ? 2 : 0)
                                        : f->repeats_most && f->files.reading == READ_ALL_FROM_ZERO;
     if (!f->n_unpublished || f->follows_scratch || !is_time) return SCRATCH_IS_NEEDLESS;
@@ -27,8 +28,8 @@ enum scratch_verdict from_scratch_decide(const struct scratch_facts *f)
 /* How many of the learnt rows are still in the files, as estimated from the samples. */
 struct found_rows {
     double n_learnt, n_found;
-    double n_unknown;                 /* rows from the learnt time that are not learnt */
-    double n_inserted;                /* unknown rows that stand before a learnt row */
+    double n_unknown;                 /* rows from the learnt period that the model has not learnt */
+    double n_inserted;                /* such unlearnt rows that stand before a learnt row */
     uint64_t labelled_tasks;          /* a learnt_task_bit() for each task with labels */
     double first_learnt, first_found; /* the times of the first learnt and first found row, or NaN */
 };
@@ -100,8 +101,8 @@ static enum status find_rows(const struct session *session, bool only_trained, s
     return st;
 }
 
-/* Whether the record can tell which learnt rows the files still give. Rows that are in the files are lost all the
- * same if `where` no longer selects them. */
+/* Whether the record of learnt rows can tell which of them the files still give. Rows that are in the files are lost
+ * all the same if `where` no longer selects them. */
 static bool can_tell(const struct learnt *l, const char *where)
 {
     for (size_t i = 0; where && i < l->n_splits; i++)
@@ -152,7 +153,8 @@ static enum status survey_labels(const struct session *s, bool have_moved, struc
     return st;
 }
 
-/* Compares the prepared rows with the inherited samples of learnt rows. Unread files are learnt and unchanged. */
+/* Checks whether the files still hold the learnt rows, by comparing the prepared rows with the checkpoint's samples
+ * of those. Files that the run does not read are learnt and unchanged. */
 static enum status survey_rows(const struct session *s, struct scratch_facts *f, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
@@ -161,8 +163,8 @@ static enum status survey_rows(const struct session *s, struct scratch_facts *f,
     if (!f->holds_rows) return ST_OK;
     if (f->files.reading == READ_NEW_FILES) return survey_labels(s, false, f, err);
     TRY(find_rows(s, false, &rows, err));
-    /* A corrected row comes back as an unknown one, and a deleted row does not. The factor allows for the sample's
-     * noise. Once nights are refused, a few deleted rows no longer stand in the way. */
+    /* A corrected row comes back as an unlearnt one, and a deleted row does not. The factor 2 allows for the
+     * sample's noise. Once retrainings are refused, a few deleted rows no longer prevent a training from scratch. */
     const double n_missing = rows.n_learnt - rows.n_found;
     f->holds_rows = n_missing <= MOST_MISSING * rows.n_learnt && (f->is_refused || n_missing <= 2 * rows.n_unknown) &&
                     !(rows.first_found > rows.first_learnt);
@@ -197,7 +199,8 @@ static const char *removed_feature(const struct hot_changes *c)
     return NULL;
 }
 
-/* Names the way out for a refused hot start that has lost a feature. Later nights would be refused too. */
+/* Tells the user how to go on after a refused hot start whose model has lost a feature. Later retrainings would be
+ * refused too. */
 static void advise_relearning(const struct session *s)
 {
     const struct decision *skipped = decisions_find(s->spec.settings, "rows.skipped");

@@ -14,15 +14,17 @@
 #include "worker/session/session.h"
 
 struct scratch_facts {
-    /* The number of runs since the source, with tonight's; 0 if the run must stay a hot start. */
+    /* The number of runs since the one that the hot start begins from, with the current one; 0 if the run must stay
+     * a hot start. */
     uint64_t n_unpublished;
     bool follows_scratch; /* the previous run trained from scratch and was refused */
     bool is_refused;      /* the current hot start was refused; else it has not trained yet */
 
     struct file_decision files;
-    bool repeats_most; /* the hot start trains on more learnt rows than it skips */
-    bool repeats_some; /* the hot start trains on more than a few learnt rows */
-    /* Whether data.train has the learnt rows and labels, and all parts would learn. */
+    bool repeats_most; /* of the rows that the old model has learnt, the hot start repeats more than it skips */
+    bool repeats_some; /* the hot start repeats more than a few rows that the old model has learnt */
+    /* Whether a training from scratch would lose nothing: data.train still has the learnt rows and labels, and no
+     * part of the model is frozen. */
     bool holds_rows;
 };
 
@@ -30,7 +32,7 @@ enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f);
 
 /* Decides whether to train from scratch, and tells the user. The leader calls it once a hot start has chosen its
- * rows. `f` has its first three members, and the session gives the others. */
+ * rows. The caller sets the first three members of `f`, and the session gives the others. */
 enum status from_scratch_is_due(const struct session *s, struct scratch_facts f, bool *out, struct error *err) MUST_USE;
 
 #endif

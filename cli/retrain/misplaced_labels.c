@@ -14,7 +14,7 @@ bool misplaced_labels_show(struct label_signal tonight, double usual)
     return is_upside_down || tonight.candidate < CERTAIN_FOR_PROOF * tonight.standard_error;
 }
 
-/* A small test may have been lucky, so only a lower bound is kept. */
+/* A small test may have been lucky, so only a lower bound of how well its labels were ordered is kept. */
 json_t *misplaced_labels_describe(const struct settings *s, const struct label_signal *signals)
 {
     json_t *bounds = json_object();
@@ -24,7 +24,8 @@ json_t *misplaced_labels_describe(const struct settings *s, const struct label_s
     return bounds;
 }
 
-/* Returns the task's least signal in the tests, or NaN if none has signals. One that lacks the task counts as 0. */
+/* Returns the lowest figure, over the recent tests, of how well the task's labels were ordered, or NaN if no test
+ * has such figures. A test that lacks the task counts as 0. */
 static double least_signal(const json_t *tests, const char *task)
 {
     double least = NAN;

@@ -10,15 +10,17 @@
 
 #include "cli/eval/against.h"
 
-#define MISPLACED_LABELS_KEY "signal" /* the label signal's key in the description of a test (survey.h) */
+#define MISPLACED_LABELS_KEY "signal" /* key in a test's description (survey.h): how well its labels were ordered */
 
-/* Whether the current test's signal shows misplaced labels. `usual` is the least signal of the recent tests. */
+/* Whether the labels of the current test seem to be on the wrong rows, by how well the models order them
+ * (`tonight`). `usual` is the least such figure of the recent tests. */
 bool misplaced_labels_show(struct label_signal tonight, double usual);
 
-/* Returns the value of MISPLACED_LABELS_KEY for the comparison's signals[FACTS_TASKS], or NULL without memory. */
+/* Returns the JSON that records how well the new model orders each task's labels, from signals[FACTS_TASKS], or NULL
+ * without memory. */
 json_t *misplaced_labels_describe(const struct settings *s, const struct label_signal *signals);
 
-/* Whether some task's labels seem misplaced, which *why then describes. */
+/* Whether some task's labels seem to be on the wrong rows, or inverted, which *why then describes. */
 bool misplaced_labels_find(const struct settings *s, const json_t *tests, const struct label_signal *signals,
                            struct error *why);
 

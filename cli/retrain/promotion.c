@@ -45,7 +45,7 @@ static enum status agree(const struct work *w, enum status mine, struct error *e
     return mine == ST_PEER ? mine : team_agree(w->session->team, mine, err);
 }
 
-/* Begins a phase of the promotion. Collective. A request to stop takes effect here. */
+/* Begins a phase of testing and publishing the model. Collective. A request to stop takes effect here. */
 static enum status begin_phase(const struct work *w, const char *what, struct error *err)
 {
 #ifdef __GLIBC__
@@ -123,7 +123,7 @@ static bool has_learnt_few(struct learnt_share test)
     return test.learnt && FEW_ONE_IN * test.learnt <= test.rows;
 }
 
-/* Surveys the test rows (survey.h), at the leader. */
+/* Checks the test rows' times and labels against the log and earlier tests (survey.h), at the leader. */
 static enum status survey(struct work *w, struct error *err)
 {
     const enum cpu_growth before = cpu_account_mark(CPU_CAPPED);
@@ -210,8 +210,8 @@ static enum status stage(struct work *w, bool counts_test, struct error *err)
     return st;
 }
 
-/* Stages the version to be compared. Counters that had the test rows would know their outcomes, so only --force adds
- * them at once. */
+/* Writes the new version where no server sees it yet, for the comparison. Counters that had the test rows would know
+ * their outcomes, so only --force adds them at once. */
 static enum status stage_first(void *work, struct error *err)
 {
     struct work *w = work;
@@ -236,8 +236,8 @@ static void keep_for_inspection(const struct work *w)
         log_line(LOG_WARN, "retrain", "the refused version is not kept: %s", why.text);
 }
 
-/* Whether the test rows look sound, as they must, since the version with their counts is published without a test of
- * its own. */
+/* Whether the test rows look sound. They must, since the version whose counters include them is published without a
+ * test of its own. */
 static bool trusts_test_rows(const struct work *w)
 {
     const char *task = findings_doubted_task(w->p->comparison);
@@ -348,8 +348,8 @@ static enum status compare_with(const struct work *w, const char *stand_in, stru
     return st;
 }
 
-/* Runs the comparison. A served version that has counted today's test would know its outcomes, so a copy without
- * those rows takes its place. */
+/* Compares the new version with the served one. A served version whose counters include today's test rows would know
+ * their outcomes, so a copy without those rows takes its place. */
 static enum status compare(const struct work *w, struct error *err)
 {
     char copy[PATH_MAX];
@@ -405,8 +405,8 @@ static enum status share_outcome(const struct work *w, enum status mine, struct 
     return crew_tell(w->run->spec->crew, &w->p->outcome, sizeof w->p->outcome, "the verdict", err);
 }
 
-/* Runs the leader's staging `work`. Collective. `counts_test` is what that gives stage(), since the other workers
- * read the same files. */
+/* Runs `work`, in which the leader writes the unpublished version. Collective. `counts_test` says whether that adds
+ * the test rows to the counters, since the other workers read the same files. */
 static enum status lead_staging(struct work *w, packing_work *work, bool counts_test, struct error *err)
 {
     const bool attaches = counts_test && !leads(w->run);

@@ -23,8 +23,9 @@ struct promotion {
     const struct common_args *run_args; /* the options that gave the job its settings */
     struct job *job;
     struct run_series *runs;      /* the series of runs; open only at the leader */
-    struct scratch_facts scratch; /* the facts for from_scratch.h, at the leader */
-    /* The listener that replaces the training's, because no memory plan covers the comparison. */
+    struct scratch_facts scratch; /* what decides on a training from scratch (from_scratch.h), at the leader */
+    /* The listener for memory use that replaces the training's, because `mtps plan` does not cover the comparison of
+     * the models. */
     memory_listener *memory_listener;
 
     /* A failure that all workers know of. It does not make the training a failed one. */

@@ -52,7 +52,8 @@ static enum status open_served(struct reissue *g, bool removes, struct error *er
     return take_tables(g, g->served, removes, err);
 }
 
-/* Returns the mark of the erasure that the version has, or 0. Only a reissue names one. */
+/* Returns the number that identifies the erasure which the version includes, or 0. Only a version that was exported
+ * again for a removal has one. */
 static uint64_t erasure_of(const struct mtps_model *version)
 {
     uint64_t mark;
@@ -119,7 +120,8 @@ static enum status add_counted(struct reissue *g, struct export_spec *spec, stru
     return collect_counted(g, test, err);
 }
 
-/* Exports the run with its counted test rows, or else without them: the removals matter more than the newest counts. */
+/* Exports the run with the rows of --count-test, or without them if that fails: removing ids matters more than the
+ * newest counts. */
 static enum status export_with_counted(struct reissue *g, const struct export_spec *plain, struct export_result *out,
                                        struct error *err)
 {
@@ -142,7 +144,7 @@ static struct export_spec spec_of_run(const struct reissue *g, const char *dir)
     spec.build = MTPS_BUILD_ID;
     spec.skips_newer_files = true;
     spec.tables = g->tables.v;
-    /* Today's configuration says whether the folder may hold histories. */
+    /* Today's configuration says whether the published versions may hold counter states, such as histories. */
     spec.with_counters = g->runs->config->written->publish.with_counters;
     spec.recounts_early_rows = g->runs->config->written->publish.recounts;
     return spec;

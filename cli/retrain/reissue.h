@@ -1,21 +1,23 @@
-/* Removals must not wait for a better model. If a night publishes nothing, and the served version still has
- * ids that were erased from its run, or items that their side table no longer lists, then that run is exported
- * again. This *reissue* has the same weights, counts and side tables, less those ids. */
+/* Removals must not wait for a better model. If a retraining publishes nothing, and the served version still has ids
+ * that were erased from its run, or items that their side table no longer lists, then that run is exported again.
+ * This *reissue* has the same weights, counts and side tables, less those ids. */
 #ifndef MTPS_CLI_RETRAIN_REISSUE_H
 #define MTPS_CLI_RETRAIN_REISSUE_H
 
 #include "cli/retrain/runs.h"
 
-/* Publishes a reissue if one is due. The leader calls it once the folder of versions is free. *version is the new
- * one, or 0 if none was due. A broken table of items is an error, but the erasures are published all the same. */
+/* Publishes the served model again, without erased ids and unlisted items, if it has any. The leader calls it once
+ * the folder of versions is free. *version is the new one, or 0 if none was due. A broken table of items is an
+ * error, but the erasures are published all the same. */
 enum status reissue_if_due(const struct run_series *r, uint64_t *version, struct error *err) MUST_USE;
 
-/* Reissues the earlier versions that have erased ids, under their own numbers, so that a rollback still finds them.
- * Those whose runs are gone are deleted. The leader calls it once this command has published the version `newest`. */
+/* Exports the earlier versions that have erased ids again without them, under their own numbers, so that a rollback
+ * still finds them. Those whose runs are gone are deleted. The leader calls it once this command has published the
+ * version `newest`. */
 void reissue_earlier(const struct run_series *r, uint64_t newest);
 
-/* Leader. Exports the served run into `dir` without the rows of --count-test. This copy stands in for the
- * served version when a night is repeated with the same test, for instance after a repair. */
+/* At the leader: exports the served run into `dir` without the rows of --count-test. This copy stands in for the
+ * served version when a retraining is repeated with the same test, for instance after a repair. */
 enum status reissue_without_test(const struct run_series *r, const char *dir, struct error *err) MUST_USE;
 
 #endif

@@ -62,7 +62,8 @@ static const struct cli_syntax command_line = {
 
 /* ---- the settings ---- */
 
-/* The user's options, without the keys that --test and --publish replace. There is room for more. */
+/* Gives `out` the user's options, without the keys that --test and --publish replace, and with room for more
+ * assignments. */
 static enum status begin_sets(struct retrain_config *c, struct common_args *out, struct error *err)
 {
     const struct common_args *given = &c->options.common;
@@ -87,8 +88,8 @@ static void add_text(struct arena *a, struct common_args *to, const char *key, c
     to->sets[to->n_sets++] = set;
 }
 
-/* Loads the user's configuration. Its keys under hot_start may be meant for the later days, and would be refused
- * without a source. */
+/* Loads the user's configuration. Its keys under hot_start may be meant for later retrainings, and would be refused
+ * without a model to start from. */
 static enum status load_written(struct retrain_config *c, struct error *err)
 {
     struct common_args args;
@@ -127,8 +128,8 @@ void retrain_config_close(struct retrain_config *c)
     arena_close(&c->arena);
 }
 
-/* Makes the run a hot start from the served one. A mode that stands beside a source of its own says only how the
- * first day loads that source. */
+/* Makes the run a hot start from the served one. If the configuration names a model of its own to start from, its
+ * hot_start.mode applies only to the first retraining, which loads that model. */
 static void start_from_served(struct retrain_config *c, const char *served, struct common_args *args)
 {
     const struct settings *s = c->written;

@@ -27,9 +27,10 @@ static inline int retrain_exit_worse(const struct retrain_options *o)
 struct retrain_config {
     struct retrain_options options;
     struct settings *written;
-    /* Whether the file follows a log until it is idle. An ordinary training on those files then takes its place. */
+    /* Whether the configuration follows a log until it is idle. An ordinary training on those files then takes its
+     * place. */
     bool replaces_following;
-    bool lacks_source; /* the file has keys under hot_start, but nothing to start from */
+    bool lacks_source; /* the configuration has keys under hot_start, but no model to start from */
     struct arena arena;
 };
 

@@ -26,7 +26,7 @@ char *run_note_read(const char *dir, const char *name)
     struct error why;
     runs_path(path, dir, name);
     if (file_read_all(path, &note, &n, 1 << 16, &why) == ST_OK) return note;
-    /* A run whose whole folder is closed gets one warning elsewhere, and not one for each note. */
+    /* A run whose whole folder is unreadable gets one warning elsewhere, and not one for each file. */
     if (file_exists(path)) presence_warn(&why, "without this note, the run may be repeated, even after a rollback");
     return NULL;
 }
@@ -54,7 +54,7 @@ static bool find_working_folder(const char *run, char out[PATH_MAX])
     return is_found;
 }
 
-/* Takes the folder or address from the text of a note `settings`. */
+/* Takes the folder or address of the versions from the text of a run's file `settings`. */
 static bool parse_place(const char *note, char out[PATH_MAX])
 {
     const char *space = upgrade_end_of_hash(note, SHA256_HEX - 1);

@@ -8,11 +8,13 @@
 #include "common/base/status.h"
 
 enum status run_note_write(const char *dir, const char *name, const char *text, struct error *err) MUST_USE;
-/* Returns the text of a note, which the caller frees, or NULL if it cannot be read. */
+/* Returns the text of the small file `name` in a run directory, which the caller frees, or NULL if it cannot be
+ * read. */
 char *run_note_read(const char *dir, const char *name);
 bool run_note_begins_with(const char *dir, const char *name, const char *text);
 
-/* Whether the text of the run's note `settings` names this folder or address, under any spelling. */
+/* Whether `note`, the text of the run's file `settings`, names this folder or address of versions, under any
+ * spelling. */
 bool run_note_names_place(const char *run, const char *note, const char *place);
 
 /* Finds where a run with these settings has published, by `mtps retrain` or by --publish. False if it has not, if that

@@ -47,14 +47,14 @@ static const char *path_of_run(char out[PATH_MAX], const struct run_series *r, u
     return out;
 }
 
-/* Gives the numbers of a note, which may be NULL, one by one, and then 0. */
+/* Returns the numbers in the text of a run's file, which may be NULL, one by one, and then 0. */
 static uint64_t next_number(char **at)
 {
     return *at ? strtoull(*at, at, 10) : 0;
 }
 
-/* Whether this command has made the folder. A run whose notes cannot be seen counts. Older runs have only `settings`,
- * which begins with a checksum. */
+/* Whether `mtps retrain` has made this run directory, as its small files (runs.h) show. A run counts if those cannot
+ * be seen. Older runs have only `settings`, which begins with a checksum. */
 static bool is_own_run(const char *run)
 {
     char path[PATH_MAX];
@@ -66,7 +66,8 @@ static bool is_own_run(const char *run)
     return is_own;
 }
 
-/* Removes a run. It is renamed first, because a run that has lost only its notes would stay for ever. */
+/* Removes a run. It is renamed first, because a run that has lost only the files that mark it as ours would stay for
+ * ever. */
 static enum status remove_run(const struct run_series *r, const char *run, struct error *err)
 {
     char aside[PATH_MAX];
@@ -230,7 +231,7 @@ double runs_tested_until(const struct run_series *r)
 
 /* ---- what --hot starts from ---- */
 
-/* The number of the version that the run has published there, or 0. */
+/* Returns the number of the version that the run has published at --publish, or 0. */
 static uint64_t version_of_run(const struct run_series *r, const char *run)
 {
     char *version = is_published_here(r, run) ? run_note_read(run, "version") : NULL;
@@ -245,8 +246,8 @@ static const char *name_reissue(char out[NOTE_SIZE], uint64_t version)
     return out;
 }
 
-/* Whether the version has another id than the run's reissue of that number. After a rollback, an export may take the
- * number of a reissue. */
+/* Whether the version has another id than the one that the run was exported again as, under that number. After a
+ * rollback, another export may take that number. */
 static bool has_other_id(const char *run, const struct served_version *v)
 {
     char name[NOTE_SIZE];
@@ -279,8 +280,8 @@ static bool has_published(const struct run_series *r, const char *run, const str
            (run_note_begins_with(run, "version", name_version(note, v)) || has_reissued(run, v));
 }
 
-/* A reissue never takes the number of a version that was rolled back, because at an address only the number tells which
- * run a version belongs to. */
+/* Skips the numbers of versions that were rolled back, because at an address only the number tells which run a
+ * version belongs to. */
 uint64_t runs_next_reissue(const struct run_series *r)
 {
     const uint64_t of_served = *r->served ? version_of_run(r, r->served) : 0;
@@ -313,7 +314,8 @@ static bool is_gone_from_address(const char *address, uint64_t number)
     return is_gone;
 }
 
-/* Whether the run's version is gone from a place that still has parts, or has given its number to another. */
+/* Whether the run's version is gone from a folder of versions that still has its shared files, or another version
+ * has taken its number. */
 static bool has_lost_version(const struct run_series *r, const char *run)
 {
     char parts[PATH_MAX];
@@ -350,7 +352,8 @@ static enum status find_live(struct run_series *r, const struct served_version *
     return ST_OK;
 }
 
-/* Replaces a damaged source by the newest published run before it that is whole, if there is one. */
+/* If r->source, the run to start from, is damaged, replaces it by the newest undamaged published run before it, if
+ * there is one. */
 static enum status avoid_damaged(struct run_series *r, struct error *err)
 {
     r->is_unverified = false;
@@ -380,8 +383,8 @@ static enum status check_erasures_of(const char *run, struct error *err)
                       "or use --force, and then repeat any mtps forget");
 }
 
-/* Refuses the night if it may lose erasures, because a run that should supply them cannot be read. `mtps forget`
- * writes to all runs, so the others matter only if there is no source. */
+/* Refuses the retraining if it may lose erased ids, because a run that should supply them cannot be read. `mtps
+ * forget` writes to all runs, so the others matter only if there is no r->source. */
 static enum status check_erasures(struct run_series *r, struct error *err)
 {
     char run[PATH_MAX];
@@ -392,13 +395,13 @@ static enum status check_erasures(struct run_series *r, struct error *err)
         st = step_back(r, &number, err);
         if (st == ST_OK && number) st = check_erasures_of(path_of_run(run, r, number), err);
     }
-    /* Without a live run, a refused night does not publish an earlier model again. */
+    /* Clearing r->live keeps a refused retraining from publishing an earlier model again. */
     if (st != ST_OK) *r->live = '\0';
     return st;
 }
 
-/* Makes the newest run that was published before the served version the source, if there is one. It is for a version
- * whose own run is gone. */
+/* Sets r->source to the newest run that was published before the served version, if there is one. It is for a
+ * version whose own run is gone. */
 static enum status find_ancestor(struct run_series *r, struct error *err)
 {
     for (uint64_t number = UINT64_MAX;;) {
@@ -424,7 +427,7 @@ static enum status choose_source(struct run_series *r, struct error *err)
     const bool takes_live = *r->live && (r->is_rolled_back || !*r->served);
     memcpy(r->source, takes_live ? r->live : r->served, PATH_MAX);
     if (r->is_rolled_back && !*r->live) TRY(find_ancestor(r, err));
-    /* A hot start verifies the rows while it loads them, so they need not be read twice. */
+    /* A hot start verifies the embedding rows while it loads them, so they need not be read twice. */
     r->is_unverified = r->options->hot && *r->source && stored_run_leaves_only_rows_to_verify(r->source);
     if (!r->is_unverified) TRY(avoid_damaged(r, err));
     return check_erasures(r, err);
@@ -487,7 +490,7 @@ static enum status take_lock(struct run_series *r, struct error *err)
     TRY(file_mkdirs(r->options->runs, err));
     const enum status st = lock_take_named(r->options->runs, "lock", 0, &r->lock, err);
     if (st != ST_BUSY) return st;
-    /* Only the refusal by a lock whose owner is alive has a hint. */
+    /* The error has a hint only if a living process holds the lock. */
     if (!*err->hint) return st;
     error_wrap(err, st, "another retrain.sh or mtps retrain is running here");
     return error_hint(err, st, "wait for it to finish");
@@ -527,13 +530,14 @@ static enum status renew_note(const struct run_series *r, const char *run, struc
     const bool is_stale = is_published_here(r, run) && !has_todays_note(r, run) && older_run_has_settings(run, c);
     char path[PATH_MAX];
     if (!is_stale) return ST_OK;
-    /* Without this note, only the training can compare the files. */
+    /* Without the file train_bytes, only the training can tell whether the data files have changed. */
     if (!presence_may_exist(runs_path(path, run, "train_bytes")))
         TRY(run_note_write(run, "train_bytes", r->train_bytes, err));
     return run_note_write(run, "settings", r->settings, err);
 }
 
-/* Renews the notes of the newest run and the served one, so that the same command still finds them after an upgrade. */
+/* Renews the stored hash of the settings in the newest run and the served one, so that the same command still finds
+ * them after an upgrade. */
 static enum status renew_notes(const struct run_series *r, struct retrain_config *c, struct error *err)
 {
     char newest[PATH_MAX];
@@ -597,8 +601,8 @@ static enum status remove_if_of_run(const struct run_series *r, struct destinati
     return is_own ? destination_remove(d, version, err) : ST_OK;
 }
 
-/* Removes the run's reissued versions. publish.keep spares exported versions, and these may have users who are
- * erased later. */
+/* Removes the versions that the run was exported again as (reissue.h). publish.keep spares exported versions, and
+ * these may have users who are erased later. */
 static enum status remove_reissues(const struct run_series *r, const char *run, struct error *err)
 {
     struct destination d;
@@ -612,7 +616,7 @@ static enum status remove_reissues(const struct run_series *r, const char *run, 
     return st;
 }
 
-/* Whether remove_old() would take the run that stands in for a damaged source. */
+/* Whether remove_old() would delete the older run that replaces a damaged one as the run to start from. */
 static bool would_remove_stand_in(const struct run_series *r)
 {
     char run[PATH_MAX];
@@ -647,7 +651,7 @@ static enum status remove_old(const struct run_series *r, struct error *err)
         const bool stays = n_newer < r->options->keep || presence_may_be_same(run, r->served) ||
                            (source && presence_may_be_same(run, source));
         if (stays) {
-            /* The run's whole folder may be unreadable, which must not stop the night. */
+            /* The run's whole folder may be unreadable, which must not stop the retraining. */
             runs_path(path, run, RUNS_CANDIDATE);
             if (!is_hidden || file_exists(path)) TRY(file_remove_tree(path, err));
         } else if (!is_hidden) {
@@ -681,7 +685,8 @@ uint64_t runs_since_source(const struct run_series *r)
     return r->number > of_source ? r->number - of_source : 0;
 }
 
-/* Removes the folder if a kill has left it before its first note was complete, and tells whether the name is free. */
+/* Removes a run's folder if a kill has left it before its first file was complete, and returns whether the name is
+ * free. */
 static bool vacate(const char *run)
 {
     char path[PATH_MAX];
@@ -723,8 +728,8 @@ static bool is_abandoned(const struct run_series *r)
            !lock_is_held(r->current);
 }
 
-/* Whether the current run began otherwise than a new one would: hot although --hot is not given, or, unless it
- * is published, from another run than today's source. */
+/* Whether the current run began otherwise than a new one would: as a hot start although --hot is not given, or,
+ * unless it is published, from another run than r->source. */
 static bool has_other_source(const struct run_series *r)
 {
     char path[PATH_MAX];
@@ -737,7 +742,7 @@ static bool has_other_source(const struct run_series *r)
     const char *from = then->hot_start.from ? then->hot_start.from : "";
     const char *slash = strrchr(from, '/');
     snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - from) : 0, from);
-    /* The user's own source may be the link `served`, whereas --hot names the run behind it. */
+    /* The user's own hot_start.from may be the link `served`, whereas --hot names the run behind it. */
     const bool is_own = same_place(from, r->own_source) && same_place_name(from, r->own_source);
     const bool began_hot = file_is_same(path, r->options->runs) && !is_own;
     const bool is_same = is_hot && *r->source ? file_is_same(from, r->source) : !began_hot;
@@ -771,7 +776,7 @@ static bool seems_to_be_todays(const struct run_series *r)
 }
 
 /* Prepares the current run to resume. An unfinished one will store today's spelling of its paths in its checkpoints,
- * so its note gets today's hash. */
+ * so its file `settings` gets today's hash. */
 static enum status resume_current(const struct run_series *r, struct error *err)
 {
     char result[PATH_MAX];
@@ -787,7 +792,8 @@ enum status runs_choose(struct run_series *r, bool *is_final, struct error *err)
         TRY(step_back(r, &r->number, err));
         path_of_run(r->current, r, r->number);
         const bool is_todays = seems_to_be_todays(r);
-        /* A run that resumes does not load its source, and may have begun from a substitute for a damaged one. */
+        /* A run that resumes does not load the model of its hot start, and may have begun from a substitute for a
+         * damaged one. */
         if (is_todays) TRY(verify_source(r, err));
         if (is_todays && !has_other_source(r) && !cannot_go_on(r)) return resume_current(r, err);
         if (!r->number || !is_abandoned(r)) break;

@@ -30,13 +30,13 @@
 #define RUNS_CURRENT "current"
 #define RUNS_COPIES "copies"
 #define RUNS_CANDIDATE "candidate" /* a run's folder for a version that was not published */
-#define RUNS_UNCOUNTED "uncounted" /* a run's folder during a comparison; see reissue_without_test() */
+#define RUNS_UNCOUNTED "uncounted" /* a run's folder for the export of reissue_without_test() */
 
 /* The opened folder of runs. Callers may read the first five members, and `number`. */
 struct run_series {
     char current[PATH_MAX]; /* the chosen run's directory */
     char served[PATH_MAX];  /* the served run's directory; empty if none has been published */
-    /* The run of the newest version, or empty. If that is damaged, `source` takes its place. */
+    /* The run directory of the newest published version, or empty. If that run is damaged, `source` takes its place. */
     char live[PATH_MAX];
     /* The run that a new one takes its erasures from, and with --hot its model. It is an earlier run than `served`
      * after a rollback, or if that is damaged. */
@@ -46,34 +46,34 @@ struct run_series {
     const struct retrain_options *options;                        /* borrowed */
     struct retrain_config *config;                                /* borrowed */
     uint64_t number;                                              /* the current run's number */
-    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's contents of these files of a run */
-    char damaged[PATH_MAX]; /* the run that would have been the source, or empty */
-    bool is_unverified;     /* the hot start has yet to verify the source's embedding rows */
-    bool has_lost_source;   /* the hot start has found the source's rows damaged */
+    char settings[PATH_MAX + 80], train_bytes[48], test_name[24]; /* today's text of a run's files so named */
+    char damaged[PATH_MAX]; /* a damaged run that would have been `source`, or empty */
+    bool is_unverified;     /* the hot start has yet to verify the embedding rows of `source` */
+    bool has_lost_source;   /* the hot start has found the embedding rows of `source` damaged */
     bool is_new;            /* this command has begun the current run */
     bool is_rolled_back;    /* the version of the run `served` has been removed */
-    const char *own_source; /* the model that the configuration names for the first day, or "" */
+    const char *own_source; /* the model that the configuration names for the first retraining, or "" */
     double began;
     struct lock *lock; /* the folder's lock, or NULL */
 };
 
-/* Opens and locks the folder of runs. ST_BUSY if another command has it. Without --force, ST_NOINPUT if the run with
- * the erasures cannot be read. *r is zeroed before, and is closed also after a failure. */
+/* Opens and locks the folder of runs. ST_BUSY if another command has it. Without --force, ST_NOINPUT if the run from
+ * which erased ids are inherited cannot be read. *r is zeroed before, and is closed also after a failure. */
 enum status runs_open(struct run_series *r, struct retrain_config *c, struct error *err) MUST_USE;
 void runs_close(struct run_series *r);
 
 /* Chooses the last run if it seems to have today's settings and files, and otherwise removes old runs and begins
- * another. Only the training can tell for sure whether the run resumes, or whether its source is whole. So unless
- * the choice is final, runs_begin() follows if the training refuses with ST_MISMATCH. */
+ * another. Only the training can tell for sure whether the run resumes, or whether the checkpoint of its hot start
+ * is intact. So unless *is_final, runs_begin() follows if the training refuses with ST_MISMATCH. */
 enum status runs_choose(struct run_series *r, bool *is_final, struct error *err) MUST_USE;
-/* Replaces the source if it is damaged, after a training has failed on a file. Returns whether it has given way to
- * another. */
+/* After a training has failed on a file: replaces r->source, the run to start from, by an older run if it is
+ * damaged. Returns whether it has. */
 bool runs_replace_damaged_source(struct run_series *r);
 /* Begins the next run. If that would be refused just as the last one was, it returns ST_MISMATCH and leaves the
  * training's error in *err. */
 enum status runs_begin(struct run_series *r, struct error *err) MUST_USE;
 
-/* Begins a further run in the same night, which keeps the refused one. */
+/* Begins a further run in the same retraining, and keeps the refused one. */
 enum status runs_begin_another(struct run_series *r, struct error *err) MUST_USE;
 
 /* Whether --hot has trained the run with this number from scratch (from_scratch.h), which its decisions say. */
@@ -82,14 +82,14 @@ bool runs_is_from_scratch(const struct run_series *r, uint64_t number);
 /* Whether the run's model was refused as worse. False if its test or its input was broken, or if it was rolled back,
  * which says nothing about its model. */
 bool runs_was_worse(const struct run_series *r, uint64_t number);
-/* The number of runs after the source, with the current one. */
+/* Returns the number of runs after r->source, the run to start from, with the current one. */
 uint64_t runs_since_source(const struct run_series *r);
 
-/* The run whose erasures a new one takes, or NULL. That is the source. If all published runs are damaged, it is the
- * newest other run that has any, whose path is written to `out`. */
+/* Returns the run whose erased ids a new one inherits, or NULL. That is r->source. If all published runs are
+ * damaged, it is the newest other run that has any, whose path is written to `out`. */
 const char *runs_with_erasures(const struct run_series *r, char out[PATH_MAX]);
 
-/* Whether the served run is whole, and has today's settings. */
+/* Whether the served run is undamaged, and has today's settings. */
 bool runs_served_is_unchanged(const struct run_series *r);
 /* The newest version at --publish. Its number is 0 if there is none, and at an address it has no id. */
 enum status runs_find_version(const struct run_series *r, struct served_version *out, struct error *err) MUST_USE;
@@ -98,13 +98,13 @@ enum status runs_find_version(const struct run_series *r, struct served_version 
 enum status runs_announce(const struct run_series *r, const struct served_version *version, struct error *err) MUST_USE;
 enum status runs_mark_served(const struct run_series *r, struct error *err) MUST_USE;
 
-/* The number for the live run's next version. */
+/* Returns the version number for exporting the run of the newest version again (reissue.h). */
 uint64_t runs_next_reissue(const struct run_series *r);
-/* Notes that a version is a reissue of the run, before it is written. */
+/* Notes in the run that it is being exported again as this version (reissue.h), before that is written. */
 enum status runs_announce_reissue(const char *run, uint64_t version, struct error *err) MUST_USE;
-/* Notes the id of a reissued version, once it is written. */
+/* Notes in the run the id of a version that it was exported again as (reissue.h), once that is written. */
 enum status runs_note_reissue(const char *run, uint64_t version, const char *id, struct error *err) MUST_USE;
-/* Finds the run that has published or reissued a version of --publish, which `d` has fetched. */
+/* Finds the run that was published, or exported again, as this version of --publish, which `d` has fetched. */
 struct destination;
 bool runs_find_publisher(const struct run_series *r, const struct destination *d, uint64_t version, char out[PATH_MAX]);
 
@@ -118,10 +118,11 @@ bool runs_has_known_test(const struct run_series *r);
 bool runs_has_counted_test(const struct run_series *r);
 
 bool runs_is_in_series(const char *run);
-/* Gives runs_tested_until() of the series that has this run, or NaN. */
+/* Returns the time of the latest test row of all runs of `mtps retrain` in the folder that has this run, or NaN. */
 double runs_tested_beside(const char *run);
-/* Calls `visit` for `run`. If that is one of a series, it does so under the series' lock, and then also for each
- * other run that has a checkpoint, after removing any refused version. ST_BUSY if a night is running. */
+/* Calls `visit` for `run`. If that is a run of `mtps retrain`, it does so under the lock of its folder of runs, and
+ * then also for each other run there that has a checkpoint, after removing any refused version. ST_BUSY if a
+ * retraining is running. */
 typedef enum status runs_visitor(void *arg, const char *run, bool is_other, struct error *err);
 enum status runs_visit_with_others(const char *run, runs_visitor *visit, void *arg, struct error *err) MUST_USE;
 

@@ -18,7 +18,7 @@ struct table_work {
     bool is_whole;
     struct raw_join *unfiltered; /* today's keys without `where`, or NULL */
     size_t n_hidden;             /* served keys that only `where` drops */
-    struct key_set viewed;       /* items that stay in the catalogue without a row */
+    struct key_set viewed;       /* items that stay in the catalogue without a row in the side table */
 };
 
 /* ---- today's files ---- */
@@ -104,8 +104,8 @@ static enum status find_viewed(struct table_work *t, struct error *err)
 
 /* ---- one table ---- */
 
-/* Warns that the rows kept of a broken table may have erased ids. A version has only the hash of a key of several
- * columns, which cannot tell. */
+/* Warns that the rows kept from a broken side table may have erased ids. A version has only the hash of a key of
+ * several columns, which does not show the ids in it. */
 static void warn_of_kept_rows(const struct table_work *t)
 {
     const size_t n = count_unlisted(t) - t->n_hidden;

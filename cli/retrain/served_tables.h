@@ -1,5 +1,6 @@
-/* The side tables of a reissue (reissue.h). No test guards a reissue, and tonight's files may be the very reason
- * why the night was refused. So every value comes from the served version, and the files only say which keys leave:
+/* The side tables for exporting the served model again (reissue.h). No test guards that export, and today's files may
+ * be the very reason why the retraining was refused. So every value comes from the served version, and the files only
+ * say which keys leave:
  *
  *   - an item that its table no longer lists, unless the table looks broken;
  *   - an erased id (serve/export/erased_sides.h). */
@@ -13,7 +14,7 @@
 struct served_tables {
     struct export_table *v; /* [data.n_joins]; they borrow from the served model */
     size_t n_removed;       /* the removed keys of all tables */
-    /* Why some unlisted items stay, or ST_OK. The tables can be used all the same. */
+    /* Why some items stay although their table no longer lists them, or ST_OK. The tables can be used all the same. */
     enum status doubt;
     struct error why;
     struct arena arena;
@@ -25,7 +26,7 @@ struct served_tables_spec {
     bool removes;                /* keys are removed; otherwise no file is read */
     struct erased_ids erased;    /* the ids erased since that run was trained */
 };
-/* Makes the side tables of a reissue. Close out->arena also after a failure. */
+/* Makes the side tables for exporting the served model again (reissue.h). Close out->arena also after a failure. */
 enum status served_tables_make(const struct served_tables_spec *spec, struct served_tables *out,
                                struct error *err) MUST_USE;
 

@@ -4,7 +4,8 @@
 
 #include "common/config/settings.h"
 
-/* Warns if the run has copies of counted files, and the files of `test` differ from them in number, size or samples. */
+/* Warns if the run has copies of the files of --count-test, and the files of `test` differ from them in number, size
+ * or sampled contents. */
 void stale_counts_warn(const char *run, const struct source_cfg *test);
 
 #endif

@@ -69,8 +69,8 @@ bool stored_run_has_erased_ids(const char *run)
     return has;
 }
 
-/* Whether the run's best checkpoint, or else its newest, is usable. The one that would stand in for it may be older
- * than an erasure. */
+/* Whether the run's best checkpoint, or else its newest, is usable. An older one that would be loaded in its place
+ * may predate an erasure. */
 static bool opens_first_choice(const char *run)
 {
     char *first = NULL, *usable = NULL;

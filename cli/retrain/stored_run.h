@@ -8,14 +8,15 @@
 
 /* Whether the run may have a checkpoint. False only if it is known to have none. */
 bool stored_run_may_have_checkpoint(const char *run_dir);
-/* Whether the run has a usable checkpoint. The training reports any other failure, which may pass. */
+/* Whether the run has an undamaged checkpoint. The training reports any other failure, which may be temporary. */
 bool stored_run_is_whole(const char *run);
-/* Whether all but the embedding rows of a run are whole. A run that may be exported again for a removal (reissue.h)
- * does not count, because that also happens after a night that has loaded nothing. */
+/* Whether all but the embedding rows of a run are undamaged, so that a hot start can verify those as it loads them.
+ * False for a run that may be exported again for a removal (reissue.h), because that also happens after a retraining
+ * that has loaded nothing. */
 bool stored_run_leaves_only_rows_to_verify(const char *run);
 bool stored_run_has_erased_ids(const char *run);
-/* Gives ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does a whole one
- * beside other checkpoints that cannot be read. */
+/* Gives ST_NOINPUT if the run's model may exist but cannot be read. A damaged model passes, and so does an intact
+ * one beside other checkpoints that cannot be read. */
 enum status stored_run_check_readable(const char *run, struct error *err) MUST_USE;
 
 #endif

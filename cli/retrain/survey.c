@@ -31,7 +31,7 @@ enum { MOST_BLOCKS = 256, PERIODS = 20, MOST_PARTS = 32 };
 struct sample {
     const struct session *session;
     size_t n, n_tasks;
-    /* So many of the first rows stand for files that the run has not read. */
+    /* So many of the first rows are synthetic, and stand for files that the run has not read. */
     size_t n_unread;
     double stride, negative_weight; /* rows that one sampled row stands for; a further factor for a negative one */
     double *times, *weights;        /* [n] */
@@ -200,7 +200,8 @@ static struct time_span period_of(const json_t *test)
 
 enum task_names { NAMES_OF_TONIGHT, NAMES_OF_SERVED };
 
-/* Copies the number of each renamed task in `values` to the task's other name. */
+/* Copies the value of each task that hot_start.rename renames, in the JSON object `values`, to the task's old or new
+ * name. */
 static void copy_to_other_names(json_t *values, const struct settings *s, const struct settings *served,
                                 enum task_names to)
 {
@@ -218,8 +219,8 @@ static void copy_to_other_names(json_t *values, const struct settings *s, const 
     json_decref(was);
 }
 
-/* Renames the tasks in all tests. The file of the tests keeps the served model's names until a night with
- * hot_start.rename is published, because that night may be refused. */
+/* Renames the tasks in the descriptions of all tests. Their file keeps the served model's names until a retraining
+ * with hot_start.rename is published, because that retraining may be refused. */
 static void rename_in_tests(json_t *tests, const struct settings *s, const struct run_series *runs, enum task_names to)
 {
     static const char *const keys[] = {"labels", "arrived", MISPLACED_LABELS_KEY};
@@ -231,7 +232,8 @@ static void rename_in_tests(json_t *tests, const struct settings *s, const struc
     settings_destroy(served);
 }
 
-/* Gives the tests with tonight's names. The file only adds evidence, so one that is damaged counts as empty. */
+/* Reads the descriptions of the earlier tests, with the tasks' present names. The file only adds evidence, so one
+ * that is damaged counts as empty. */
 static json_t *read_tests(const struct settings *s, const struct run_series *runs)
 {
     char path[PATH_MAX];
@@ -261,8 +263,9 @@ static json_t *describe_test(const struct survey *v)
                      json_real(v->period.first), "last", json_real(v->period.last), "labels", labels, "arrived");
 }
 
-/* Finds an earlier test's rows in the log, for their labels there. Without times, only the last test can be found:
- * it is the end of the log. Unread files are unchanged, so their tests keep what an earlier retraining has found. */
+/* Finds an earlier test's rows in the training log, for the labels that they have by now. Without times, only the
+ * last test can be found: it is the end of the log. Files that the run does not read are unchanged, so their tests
+ * keep what an earlier retraining has found. */
 static void look_up_test(const struct survey *v, json_t *test, bool is_last)
 {
     const struct time_span period = period_of(test);
@@ -400,8 +403,8 @@ static enum status refuse(const struct settings *s, const struct error *why, str
     return ST_DATA;
 }
 
-/* Checks the current test, and adds it to the file. A test with equal labels is not remembered, so that a long
- * outage does not become the norm. */
+/* Checks the current test, and adds it to the file `tests`. A test whose labels are all equal is not remembered, so
+ * that a long outage does not become the norm. */
 static enum status check_and_remember(const struct survey *v, const struct run_series *runs, struct error *err)
 {
     struct error why = {0};
@@ -432,7 +435,8 @@ static double usual_mean(const json_t *tests, const char *task)
     return n ? means[(n - 1) / 2] : (double)NAN;
 }
 
-/* The value of a positive label in the unread rows. Labels that had not arrived make either estimate too low. */
+/* Estimates the value of a positive label in the files that the run has not read. It takes the larger of two
+ * estimates, since labels that had not arrived make either too low. */
 static double label_size(const struct survey *v, const struct unread_rows *unread, size_t task)
 {
     const struct task_cfg *t = &v->settings->tasks[task];
@@ -469,7 +473,7 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
         out->old_until = out->has_learnt_rows ? out->log_end : (double)NAN;
         json_t *tonight = describe_test(&v);
         broken_tables_describe(s->eval, tonight);
-        /* Whatever the user forces is the norm from now on. */
+        /* With --force, the present labels are the norm from now on. */
         if (runs->options->force) json_object_set_new(tonight, MISPLACED_LABELS_KEY, json_object());
         st = survey_labels(&v, tonight, out, err);
     }
@@ -479,7 +483,8 @@ enum status survey_test(const struct session *s, const struct run_series *runs, 
     return st;
 }
 
-/* Other settings may have retired a task's best feature, or have given its label another meaning. */
+/* Labels are doubted only if the settings are those of the served run. Others may have retired a task's best
+ * feature, or have given its label another meaning. */
 enum status survey_signals(const struct settings *s, const struct run_series *runs, const struct label_signal *signals,
                            struct error *err)
 {

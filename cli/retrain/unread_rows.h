@@ -8,9 +8,9 @@
 /* An iterator over the synthetic rows. A zeroed struct has none. */
 struct unread_rows {
     const struct learnt_slots *record;
-    const double *sizes; /* by task: the value of a positive label, which the record lacks */
+    const double *sizes; /* by task: the value of a positive label, which `record` lacks */
     uint64_t n;
-    uint64_t n_given, slot, row; /* `row` counts within the slot */
+    uint64_t n_given, slot, row; /* `row` counts within the current slot of `record` */
 };
 
 /* Returns an iterator that borrows both arguments. The sizes may be filled in later. */

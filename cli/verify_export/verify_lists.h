@@ -6,7 +6,8 @@
 
 #include "serve/infer/loaded.h"
 
-/* The allowed difference between a list's score and that of the whole row, which add up in other orders. */
+/* The allowed difference between an item's score in a recommendation and its score as a whole row, whose sums have
+ * another order. */
 #define LISTS_PROMISE 1e-4
 
 /* The outcome of the lists that were checked so far. A zeroed struct is ready. */
@@ -15,7 +16,8 @@ struct lists_compared {
     double most;           /* the largest difference of a score; relative if the score is beyond 1 */
 };
 
-/* Makes a list for the user of a row of the model, values[n_values], until there are enough. */
+/* Recommends items for the user of one input row, values[n_values], and compares their scores with those of whole
+ * rows. It does nothing once enough lists are checked. */
 enum status verify_lists_add(struct lists_compared *c, struct mtps_scorer *scorer, const struct mtps_value *values,
                              size_t n_values, struct error *err) MUST_USE;
 

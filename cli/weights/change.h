@@ -13,7 +13,7 @@
 
 #include <math.h>
 
-/* The sums over groups from which a change and its error follow. A zeroed struct has no group. */
+/* The sums over users or requests from which a metric's change and its error follow. A zeroed struct is empty. */
 struct change_sums {
     double n, w, wd, ww, wwd, wwdd;
 };

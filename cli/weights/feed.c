@@ -16,7 +16,7 @@ enum { MOST_ROWS = 1 << 20 }; /* beyond so many rows, a sample of the users is r
 struct feed {
     struct settings *settings;
     const char *ckpt;
-    char *first_training; /* the first training's checkpoint, or NULL */
+    char *first_training; /* the checkpoint of data.holdout's first training, or NULL */
     struct summands blend;
     struct list_recall_spec lists;
     struct blend_fit fit;
@@ -42,7 +42,8 @@ static enum status hint_at_rows(enum status st, struct error *err)
                       "name later rows than the model has learnt: --set data.holdout=null --set data.eval=FILE");
 }
 
-/* Chooses the model to fit on. A run with data.holdout has learnt those rows, so its first training takes its place. */
+/* Chooses the model to fit the weights on. A run with data.holdout has learnt the held-out rows, so its first
+ * training takes its place. */
 static enum status find_model(struct feed *f, struct error *err)
 {
     if (f->settings->data.eval.files.n) return ST_OK;

@@ -9,7 +9,7 @@
 #include "common/kinds/loss.h"
 
 enum {
-    DEFAULT_REACH = 4, /* a default range's reach, as a multiple of the configured value */
+    DEFAULT_REACH = 4, /* a default range ends at this multiple of the configured value */
     MOST_PANELS = 4    /* the most panels of the picture when there is no constraint */
 };
 
@@ -242,7 +242,7 @@ static enum status require_score(const struct settings *s, struct error *err)
 enum status goal_check_keys(const struct goal_args *args, const struct settings *s, struct error *err)
 {
     if (!args->goal) return error_set(err, ST_USAGE, "the goal is missing: give --maximize TASK");
-    /* The group comes first, because a hint can then supply the other keys. */
+    /* data.group is checked first, because a hint can then supply the other keys. */
     TRY(require_key(s->data.group.text, "data.group",
                     "name the column of users or requests, as in --set data.group=user", err));
     TRY(require_score(s, err));

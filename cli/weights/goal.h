@@ -46,7 +46,7 @@ struct goal {
     const char *baseline_name;
     size_t baseline;
     bool baseline_is_task;
-    /* The goal, then the constraints, then the tasks that are only reported. */
+    /* The metrics: that of the goal, then those of the constraints, then those of the tasks that are only reported. */
     struct measure *measures;
     size_t n_measures, n_constraints;
     size_t n_tried;             /* so many measures, from the first on, are computed in every trial */

@@ -165,7 +165,7 @@ static enum status add_row(struct groups *g, struct stored_row r, struct error *
     return ST_OK;
 }
 
-/* Copies the examples group by group, in the order of the sorted places[n]. */
+/* Copies the examples group by group, in the order of places[n], which is sorted by group. */
 static enum status add_rows(struct groups *g, const struct stored_scores *rows, const struct place *places, size_t n,
                             struct error *err)
 {
@@ -223,7 +223,7 @@ static enum status measure_baseline(struct groups *g, struct error *err)
 #define MOVE_ROWS(table, width, to, from, n)                                                                           \
     memmove((table) + (to) * (width), (table) + (from) * (width), (n) * (width) * sizeof *(table))
 
-/* Drops the groups that count in no measure. Most groups of a rare task have no positive, so this saves most of a
+/* Drops the groups that count in no metric. Most groups of a rare task have no positive, so this saves most of a
  * trial's time. */
 static void drop_idle_groups(struct groups *g)
 {

@@ -19,7 +19,7 @@ struct fold_sums {
 /* The sums of all folds but one; of all if `without` is GROUPS_FOLDS. */
 struct change_sums groups_join_folds(const struct fold_sums *folds, size_t without);
 
-/* Arranges the examples for the goal's first n_measures, and leaves out the groups that count
+/* Arranges the examples by data.group for the goal's first n_measures metrics, and leaves out the groups that count
  * in none of them. The goal is borrowed. */
 struct groups;
 enum status groups_open(const struct goal *goal, size_t n_measures, const struct stored_scores *rows,
@@ -34,7 +34,8 @@ struct groups_work;
 enum status groups_work_create(const struct groups *g, struct groups_work **out, struct error *err) MUST_USE;
 void groups_work_destroy(struct groups_work *w);
 
-/* Ranks by the goal's score with these values of all parameters, and sets out[n_measures]. */
+/* Ranks each group by the named score with these values of all parameters, and sets out[n_measures] to each metric's
+ * change from the baseline. */
 void groups_measure(struct groups_work *w, const double *params, struct fold_sums *out);
 
 #endif

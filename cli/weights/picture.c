@@ -33,16 +33,16 @@ static const char style[] = "<style>\n"
                             "</style>\n";
 static const char valid_colour[] = "#ee7733", eval_colour[] = "#228833";
 
-/* Changes of a panel's measure and of the goal. */
+/* A trial's changes in a panel's metric and in the goal. */
 struct point {
     struct change x, y;
 };
 
 struct panel {
     const struct search *search;
-    size_t measure; /* the measure on the x axis */
+    size_t measure; /* the metric on the x axis */
     struct svg_axis x, y;
-    struct point *front; /* [n_trials] */
+    struct point *front; /* [n_trials] the trials on the Pareto front */
     size_t n_front;
     struct buffer *out;
 };
@@ -119,7 +119,8 @@ static struct svg_axis axis_of(struct extent e, double from, double to)
     return svg_axis_make(e.low - pad, e.high + pad, from, to, TICKS);
 }
 
-/* Chooses the axes so that they show the front, the choice and the baseline. Trials far from those are left out. */
+/* Chooses the axes so that they show the Pareto front, the chosen trial and the baseline. Trials far from those are
+ * left out. */
 static void make_axes(struct panel *p)
 {
     const struct search *s = p->search;

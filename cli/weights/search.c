@@ -10,14 +10,16 @@
 #include "common/math/fmath.h"
 
 enum {
-    ROUNDS = 10,                 /* rounds that spread the trials; as many more close in */
+    ROUNDS = 10,                 /* rounds that spread trials over the ranges; as many more close in on the best */
     LEAST_GROUPS = GROUPS_FOLDS, /* groups that the goal and each constraint need */
     ALL_FOLDS = GROUPS_FOLDS,
-    DIGITS = 3 /* the digits in which the values of a range differ */
+    DIGITS = 3 /* significant digits in which the tried values of a range differ */
 };
-/* The reach of the first round that closes in, as a share of a range, and its decay. */
+/* How far from the best trial the first round that closes in on it searches, as a share of a range, and the decay of
+ * that distance. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
-/* The reach of the spread trials. It is more than a half, so that some lie on the ends of each range. */
+/* How far from the middle of a range the evenly spread trials lie, as a share of it. It is more than a half, so that
+ * some lie on its ends. */
 static const double SPREAD_REACH = 0.55;
 static const double PROGRESS_S = 5;
 
@@ -81,7 +83,7 @@ bool search_is_feasible(const struct search *s, size_t trial)
     return merit_without(s, trial, ALL_FOLDS).shortfall == 0;
 }
 
-/* The best of the first n trials without the groups of one fold; the first of equal ones. */
+/* Returns the best of the first n trials, judged without the groups of one fold. The first of equal ones wins. */
 static size_t choose(const struct search *s, size_t n, size_t fold)
 {
     size_t chosen = 0;
@@ -96,8 +98,8 @@ static size_t choose(const struct search *s, size_t n, size_t fold)
     return chosen;
 }
 
-/* Cross-validates the choice over the folds. Only the spread trials take part, because the places of the others
- * depend on all folds. */
+/* Cross-validates the choice of weights over the folds. Only the n_spread evenly spread trials take part, because
+ * where the later ones lie depends on all folds. */
 static struct change cross_validate(const struct search *s, size_t n_spread)
 {
     struct change_sums unseen = {0};

@@ -13,7 +13,7 @@
 
 #include "cli/weights/groups.h"
 
-/* One measure on one data set, for the chosen weights. */
+/* One metric on one data set, for the chosen weights. */
 struct outcome {
     double baseline; /* the baseline's value; NaN if no group counts */
     struct change change;

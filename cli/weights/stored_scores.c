@@ -9,7 +9,8 @@
 #include "common/config/print/flat.h"
 #include "worker/eval/named_scores.h"
 
-/* The version of the records, which seeds the key. Raise it when they change, or when stored ones may be wrong. */
+/* The version of the file's records, which enters its checksum. Raise it when they change, or when stored ones may
+ * be wrong. */
 enum { FORMAT = 2 };
 
 static size_t record_bytes(const struct stored_scores *s)

@@ -304,8 +304,7 @@ static bool restarts_tables(const struct settling *x, const struct settings *s)
     for (size_t i = 0; i < typed->n_sets; i++)
         if (strstr(typed->sets[i], "each_epoch")) return false;
     if (s->retrieve || s->follow.enabled || s->data.one_pass || s->hot_start.mode == HOT_COLD) return false;
-    const struct settings *begun =
-        x->spec->begun; /* a resume may change the epochs, but not whether the embeddings restart */
+    const struct settings *begun = x->spec->begun; /* a resume keeps this choice, even with other epochs */
     if (begun) return begun->tables[0].evict.each_epoch && !x->spec->old->tables[0].evict.each_epoch;
     /* The embeddings restart only with whole epochs, since an unfinished one would keep only a part of the rows, and
      * not in a linear model, which has nothing else that could learn. */

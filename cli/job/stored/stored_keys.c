@@ -36,8 +36,8 @@ static void anchor_source(const struct anchor *a, const char *key, const struct 
 {
     if (!key) return;
     anchor_list(a, key, "files", &source->files, present_paths_pattern);
-    /* An untrusted command from a stored configuration is left alone, because a key that is set here counts as given
-     * by the user. */
+    /* A command that another user has stored is left alone, because a key that is set here would count as given by
+     * this user. */
     if (!foreign_command_is(source)) anchor_list(a, key, "command", &source->command, present_paths_word);
 }
 

@@ -76,8 +76,7 @@ struct following {
     struct prometheus *prometheus;
     struct hot_start_cfg wanted_hot_start; /* a copy of wanted->hot_start, which a stage may adapt */
     struct stage stage;
-    char first_file
-        [PATH_MAX]; /* the log's first file, if it changes the settings; the intake writes it before INTAKE_END */
+    char first_file[PATH_MAX]; /* the log's first file if it changes the settings; set before INTAKE_END */
 };
 
 /* Gives every rank the leader's value, as codec_parse() does, or the leader's failure. */

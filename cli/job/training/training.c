@@ -165,8 +165,7 @@ static enum status take_held_out(const struct settings *s, struct place *p, stru
 
 static enum status skip_holdout(struct job *j, struct place *p, struct error *err)
 {
-    TRY(job_agree(j, ST_OK, "data.holdout",
-                  err)); /* waits until all ranks have closed their logs in the first training's folder */
+    TRY(job_agree(j, ST_OK, "data.holdout", err)); /* all ranks have closed their logs in RUN/holdout */
     report_state(p->report, "preparing", 0, NULL);
     return job_agree(j, j->leader ? holdout_skip(j->settings, err) : ST_OK, "data.holdout", err);
 }

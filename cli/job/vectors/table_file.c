@@ -33,8 +33,7 @@ struct reading {
     struct bad_rows bad;
     struct raw_reader *reader;
     const struct raw_field *fields; /* the fields of the current row; NULL at the end */
-    struct keyed_place *
-        respelt; /* [n_respelt] Without a model: a second key for each id such as 1005.0 whose normalized form hashes differently. */
+    struct keyed_place *respelt;    /* [n_respelt] without a model: extra keys, as of 1005 for the id 1005.0 */
     size_t n_respelt, max_respelt;
     struct arena arena;
     struct error *err;
