@@ -13,7 +13,7 @@ enum { BLOCK_ROWS = 4096 };
 
 struct data_segment {
     struct source_hash name;
-    struct source_hash contents;       /* the hash of its raw range; 0 unless it is in the cache */
+    struct source_hash contents;       /* the hash of the raw bytes that were parsed; 0 unless cached */
     struct text memory;                /* the segment's bytes, if it is not in the cache */
     uint64_t n_rows, n_skipped;        /* accepted rows, and bad rows */
     uint64_t first_row, first_skipped; /* accepted and bad rows of earlier segments */
@@ -28,27 +28,28 @@ struct dataset {
     size_t n_segments, max_segments;
     struct parse_report report;
     char digest[DATASET_DIGEST];
-    bool was_cached;    /* this process has parsed nothing for the data set */
+    bool was_cached;    /* all rows came from the cache: this process has parsed none */
     bool sampled_files; /* the rows are not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
-    uint64_t *before;                               /* [n_blocks + 1] selected rows in earlier blocks */
-    struct row_overrides overrides;                 /* owned */
-    struct selected_rows *selected;                 /* NULL if all rows are selected (read/selected_rows.h) */
+    uint64_t *before;               /* [n_blocks + 1] selected rows before each block of BLOCK_ROWS rows */
+    struct row_overrides overrides; /* owned */
+    struct selected_rows *selected; /* NULL if all rows are selected (read/selected_rows.h) */
     struct label_mask masks[MOST_MASKED_TASKS + 1]; /* owned; a mask without rows ends the array */
     /* The bytes of a followed job's pass, unless they are borrowed. */
     struct buffer sample;
-    struct text left_out; /* the rows that a followed job's pass has not selected (pass_file.h) */
-    /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
+    struct text left_out; /* the rows of a followed job's pass that `where` rejects (pass_file.h) */
+    /* With data.one_pass: the memory of the sampled segments, and the number of raw bytes that they were parsed
+     * from. */
     struct arena sampled;
     double sample_bytes;
-    uint64_t first_step; /* the step at which the stream over a followed job's pass begins */
-    /* Memory for the stores of the stream over a followed job's pass. It is borrowed, or NULL. */
+    uint64_t first_step; /* the training step at which a followed job's pass begins */
+    /* Reusable memory for holding the rows of a followed job's pass while it is trained on. It is borrowed, or NULL. */
     struct store_spares *spares;
     struct parsers *counted; /* with data.counters: parsers that have counted this worker's ranges (feed.h) */
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];
     int lock;
-    /* [n_counted_tasks, n_blocks] selected rows with a label above 0. They are counted only for
+    /* [n_counted_tasks, n_blocks] the number of selected rows with a label above 0. They are counted only for
      * training rows that may fill several shuffle windows (stream/mixing.h). */
     uint16_t *positives;
     size_t n_counted_tasks;
@@ -56,7 +57,8 @@ struct dataset {
 
 /* Returns ST_STOPPED once the spec's stop() asks to stop. */
 enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err) MUST_USE;
-/* Appends a segment and adds up its packed report (parse_report_add()). */
+/* Appends a segment to the data set, and adds the counts of its packed parse report to the data set's
+ * (parse_report_add()). */
 enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct text report, uint64_t first_line,
                                 struct error *err) MUST_USE;
 
@@ -66,7 +68,7 @@ enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* i
 enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* implemented in pass/ */
 enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* implemented in read/ */
 
-/* Collective. Replaces the sample of a data set with data.one_pass, after its overrides have changed. */
+/* Collective. Samples the rows of a data set with data.one_pass again, after d->overrides has changed. */
 enum status dataset_sample_again(struct dataset *d, struct error *err) MUST_USE;
 
 /* The factor for the weights of the data set's negative rows (data/feature/negatives.h). */

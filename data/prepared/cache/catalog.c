@@ -1,4 +1,5 @@
-/* Writes the lists of data sets, reads them back, and deletes what they leave unused. */
+/* Writes each data set's list of segments, reads these lists back, and deletes the cached files that none of them
+ * names. */
 #include "data/prepared/cache/catalog.h"
 
 #include <errno.h>
@@ -81,8 +82,8 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* A complete list of segments is not rewritten, because another job may hold its lock. It is shorter than ours
-     * if the raw files had a shorter path then. */
+    /* A complete list of segments is not rewritten, because another job may hold its lock. The stored list may be
+     * shorter than the new one, if the raw files had a shorter path when it was written. */
     struct stat info;
     struct buffer stored = {0};
     if (!shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
@@ -107,8 +108,8 @@ struct catalog_files {
     const char *folder;
     struct cached_file *v; /* sorted by name */
     size_t n;
-    bool unknown_users; /* a data set is in use, but its list cannot be read */
-    bool has_hidden;    /* a file cannot be examined, and may be a data set's list */
+    bool unknown_users; /* a data set is in use, but its list of segments cannot be read */
+    bool has_hidden;    /* a file cannot be examined, and may be a data set's list of segments */
 };
 
 /* Whether mtps has named this file, by a hash. The cache folder may hold the user's files, too. */
@@ -173,8 +174,8 @@ static void visit_prefix(const struct catalog *c, const char *prefix, visit_file
     for (; low < files->n && !strncmp(files->v[low].name, prefix, strlen(prefix)); low++) visit(arg, &files->v[low]);
 }
 
-/* Reads a data set's file into *set, and visits that file, its segments and their
- * summaries. False if it is damaged. */
+/* Reads the file that lists a data set's segments into *set. Visits that file, the segments and their cached
+ * statistics. False if the file is damaged. */
 static bool visit_set(struct catalog *c, struct catalog_set *set, visit_file *visit, void *arg)
 {
     char path[PATH_MAX];

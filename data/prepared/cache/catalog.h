@@ -10,14 +10,14 @@
 
 #include "data/prepared/dataset.h"
 
-/* Creates the folder, and takes the lock for preparing. Closing *lock releases it; it is -1
- * where the folder cannot be written. */
+/* Creates the cache's folder, and takes the shared lock that a job holds while it prepares data. Closing *lock
+ * releases it; it is -1 where the folder cannot be written. */
 enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST_USE;
 /* Enters a data set in the cache's catalog, or updates its time of last use, and locks it until it is closed. */
 void catalog_add(struct dataset *d);
 
 struct catalog_set {
-    const char *name;       /* of the file that lists its segments */
+    const char *name;       /* of the cache's file that lists the data set's segments */
     const char *first_file; /* the data set's first raw file */
     uint64_t n_files, raw_bytes, rows;
     uint64_t bytes; /* of the data set's segments, which other data sets may share */

@@ -1,4 +1,4 @@
-/* Each hash has a small file of its own, so workers never write the same one. */
+/* Each remembered hash of a raw file has a small cache file of its own, so workers never write the same one. */
 #include "data/prepared/cache/contents.h"
 
 #include <stdlib.h>
@@ -64,7 +64,8 @@ enum contents contents_recall(const struct contents_key *key, struct source_hash
     return CONTENTS_KNOWN;
 }
 
-/* Gives the path of the note that a file of this size and sample was parsed. The note is empty: its name says all. */
+/* Gives the path of the empty cache file whose name records that a raw file of this size and sample of bytes was
+ * parsed. */
 static bool note_path(const struct contents_key *key, char out[PATH_MAX])
 {
     struct source_guard state;

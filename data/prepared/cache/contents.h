@@ -18,13 +18,13 @@ enum contents { CONTENTS_NEW, CONTENTS_CHANGED, CONTENTS_KNOWN };
 
 /* Looks up a file's remembered hash, and sets *hash when the contents are known. */
 enum contents contents_recall(const struct contents_key *key, struct source_hash *hash);
-/* Stores a file's hash in the cache. `before` is the file's state when reading began. Nothing is remembered of a
- * file that has changed since. */
+/* Stores a file's hash in the cache. `before` has the file's size and times from when reading began. Nothing is
+ * stored if the file has changed since. */
 void contents_remember(const struct contents_key *key, const struct source_guard *before, struct source_hash hash);
 
-/* contents_note_parsed() notes a parsed file by its size and sample. contents_may_have_moved() tells whether a file
- * of the same size and sample has been noted under any path. Such a file may still differ, but it is worth hashing.
- * Neither reads key->part. */
+/* contents_note_parsed() notes in the cache that a file was parsed, by its size and a sample of its bytes.
+ * contents_may_have_moved() tells whether a file of the same size and sample has been noted under any path. Such a
+ * file may still differ, but it is worth hashing. Neither reads key->part. */
 void contents_note_parsed(const struct contents_key *key);
 bool contents_may_have_moved(const struct contents_key *key);
 

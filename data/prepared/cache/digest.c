@@ -9,7 +9,8 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/listing/left_out.h"
 
-/* Digests begin with a letter that is no hexadecimal digit, unlike the released ones. */
+/* Digests begin with a letter that is no hexadecimal digit, which tells them from the older form
+ * (digest_released()). */
 #define DIGEST_MARK "s"
 
 enum { SAMPLED_FILES = 64 };
@@ -46,7 +47,7 @@ static enum status add_samples(const struct inputs *in, const struct former_path
         const struct input_file *f = &in->files[files.end - 1];
         const struct raw_range whole = {.file = files.end - 1, .end = UINT64_MAX};
         struct source_hash contents = {0};
-        /* Converted text has been hashed while it was made. */
+        /* Text that was converted from another format has been hashed during the conversion. */
         if (!f->guard.bytes || raw_range_is_converted(source))
             TRY(raw_range_hash(source, f->path, &whole, &contents, err));
         else if (!source_sample(f->path, &contents.a))

@@ -7,17 +7,18 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/former_paths.h"
 
-/* Sets the data set's digest, once it has its segments or its sample. */
+/* Computes the data set's digest, the hash of its schema and files. It needs the segments, or the sample of
+ * data.one_pass. */
 enum status digest_set(struct dataset *d, struct error *err) MUST_USE;
 
-/* Leader. Gives the digest that the data set would have if it were opened again, after some of its
- * files or of its side tables' files have been left out (data/raw/listing/left_out.h). No row is parsed.
- * The files count under their former paths, which may be NULL here and below. */
+/* Leader. Gives the digest that the data set would have if it were opened again, after some of its files or of its
+ * side tables' files have been left out (data/raw/listing/left_out.h). No row is parsed. Files that have moved count
+ * under their paths in `former`, which may be NULL here and below. */
 enum status digest_of_listed(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                              struct error *err) MUST_USE;
 
-/* Leader. Reads the files for the digest that dataset_digest_is_released() recognises. It is "" for Parquet, where it
- * depended on another reader. */
+/* Leader. Computes a data set's digest in the older form that hashes whole files (dataset_digest_is_released()). It
+ * is "" for Parquet, where that form depended on another reader. */
 enum status digest_released(const struct dataset *d, const struct former_paths *former, char out[DATASET_DIGEST],
                             struct error *err) MUST_USE;
 
@@ -26,7 +27,8 @@ enum status digest_released(const struct dataset *d, const struct former_paths *
 #define DIGEST_PATHS_ARRAY "data_paths"
 void digest_list_paths(const struct dataset *train, const struct dataset *valid, struct buffer *out);
 
-/* Names a data set with counters in the cache. It covers the contents of all files, but not where they are. */
+/* Gives the hash that names a data set with counters in the cache. It covers the contents of all files, but not
+ * their paths. */
 void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
 
 /* Hashes how the files are read, the schema and the side tables: the `meaning` of struct inputs. For cache/ only. */

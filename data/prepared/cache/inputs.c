@@ -22,7 +22,8 @@
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
-/* data.one_pass shuffles ranges, so they have this small size, unless that gives more than this many. */
+/* The size of a file's ranges with data.one_pass, which shuffles them and so wants them small. They are larger if
+ * there would be more than ONE_PASS_RANGES. */
 enum { ONE_PASS_RANGE_BYTES = 1 << 20, ONE_PASS_RANGES = 1 << 20 };
 
 /* ---- hashes of whole files ---- */
@@ -53,7 +54,7 @@ static enum status hash_file(const struct dataset_spec *spec, const char *path, 
     out->bytes = before.bytes;
     out->hash = source_hash_contents();
     if (address_is(path)) return source_hash_object(path, &out->hash, err);
-    bool remembered = before.bytes > SOURCE_SAMPLE; /* a smaller file's sample is all of it */
+    bool remembered = before.bytes > SOURCE_SAMPLE; /* a smaller file is no larger than its sample */
     if (remembered && !data->verify && contents_recall(&key, &out->hash) == CONTENTS_KNOWN) return ST_OK;
     TRY(source_input_open(path, &in, err));
     enum status st = read_hash(spec, &in, &out->hash, err);
@@ -94,7 +95,7 @@ static void add_file(struct file_hashes *h, const char *path, const struct raw_c
     source_hash_add(&h->anywhere, &f->hash, sizeof f->hash);
 }
 
-/* Adds the contents of a source's files to the hashes. A file that is converted counts by its text. */
+/* Adds the contents of a source's files to the hashes. A file that is converted to text is hashed as that text. */
 static enum status add_files(const struct dataset_spec *spec, const struct former_paths *former,
                              const struct source_cfg *source, struct file_hashes *h, bool *parquet, struct error *err)
 {
@@ -134,7 +135,8 @@ static enum status add_side_tables(const struct dataset_spec *spec, const struct
         struct stored_stats stored = {0};
         source_hash_text(&h->anywhere, "join");
         if (!is_read(spec, j)) continue;
-        /* Statistics of lists from a model name the files that they were counted in. */
+        /* A model's stored statistics of lists name the files that they were counted in, so those files are not
+         * hashed. */
         TRY(j->kept ? stored_stats_open(j, &stored, err) : add_files(spec, former, &j->source, h, parquet, err));
         for (size_t i = 0; i < stored.n_files; i++) {
             const struct raw_converted file = stored_stats_file(&stored);
@@ -190,13 +192,13 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
         raw_ranges_close(out);
     }
     TRY(raw_ranges_list(spec->source, bytes, out, err));
-    /* data.one_pass stores no segments, which the hashes would name. */
+    /* The hashes would only name cached segments, and data.one_pass stores none. */
     for (size_t i = 0; i < out->n; i++) out->v[i].unhashed = spec->one_pass;
     return ST_OK;
 }
 
-/* Packs each file's path, state, sample and role. `source_number` is 0 for the source itself. Its joins follow, and
- * then the sources before it. */
+/* Packs each file's fields of struct input_file for the other workers. `source_number` is 0 for the data set's own
+ * source. Its joins have the next numbers, and then the sources whose rows come before its own. */
 static void pack_files(const struct dataset_spec *spec, uint64_t source_number, const char *const *paths, size_t n,
                        struct buffer *out)
 {
@@ -216,8 +218,8 @@ static void pack_files(const struct dataset_spec *spec, uint64_t source_number, 
     }
 }
 
-/* Lists the sources whose rows come before this one's. Of training files that are gone, only the newer ones are
- * read. */
+/* Lists the data sources whose rows the counters read before those of `source`. If the original training files are
+ * gone, only the newer training files are listed, if there are any. */
 static size_t list_earlier(const struct data_cfg *data, const struct source_cfg *source,
                            const struct source_cfg *out[COUNTER_MOST_EARLIER])
 {
@@ -246,7 +248,8 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         const char **files;
         size_t n;
         enum status st = raw_expand(earlier[i], &files, &n, err);
-        /* Earlier files may be gone if no counter reads them: the checkpoint has the lists without times. */
+        /* The files of an earlier source may be gone if no counter reads them. The checkpoint has the histories that
+         * are built without times. */
         if (st == ST_NOINPUT && !counters_read_earlier_rows(data)) continue;
         if (st != ST_OK) return error_wrap(err, st, "data.eval_counters");
         pack_files(spec, 1 + data->n_joins + i, files, n, out);
@@ -340,8 +343,8 @@ static bool hashes_early(const struct dataset_spec *spec)
            !raw_range_is_converted(spec->source);
 }
 
-/* Assigns the large files to workers, and appends each one's worker and path. The workers' shares of the ranges are
- * those of prepare.c. A file that spans several shares goes to the first of them. */
+/* Assigns the large files to workers for hashing, and appends each one's worker and path. A file goes to the first
+ * worker that prepare.c gives one of its ranges. */
 static void deal_files(const struct raw_ranges *r, size_t n_workers, struct buffer *out)
 {
     uint64_t total = 0, before = 0;
@@ -401,8 +404,9 @@ static enum status hash_files_early(const struct dataset_spec *spec, struct erro
 
 /* ---- every worker ---- */
 
-/* Hashes the alignment of lists. It goes into the names of segments, but not into the digest. So a run that an
- * earlier release began with unaligned lists can be resumed. */
+/* Hashes the settings that align a counter's list with others (`beside` and `filler`). They go into the names of
+ * cached segments, but not into the data set's digest. So a run that an earlier release began with unaligned lists
+ * can be resumed. */
 static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
 {
     for (size_t i = 0; i < data->n_counters; i++) {
@@ -414,7 +418,8 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
-/* Hashes what decides how a file of another spelling is read (data/raw/raw_spelling.h). The digest leaves it out. */
+/* Hashes what decides how a file with an unconfigured decimal sign or order of dates is read
+ * (data/raw/raw_spelling.h). The data set's digest leaves it out. */
 static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
 {
     const struct named_files *named = &s->named;
@@ -423,8 +428,8 @@ static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
     if (named->given || !is_open || s->encoding != ENCODING_UTF8) source_hash_add(h, rule, sizeof rule);
 }
 
-/* Hashes the rule for `replace` of each filtered side table. The digest leaves it out, so that the runs of earlier
- * releases resume. */
+/* Hashes the rule for `replace` of each side table that has a `where`. The data set's digest leaves it out, so that
+ * the runs of earlier releases resume. */
 static void hash_replace_rules(struct source_hash *h, const struct data_cfg *data)
 {
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
@@ -450,7 +455,8 @@ static void hash_earlier_runs(const struct dataset_spec *spec, struct source_has
     source_hash_add(h, past, sizeof past);
 }
 
-/* Hashes the names of the kept columns that are unwrapped. Filters decide that, and they are no part of the schema. */
+/* Hashes the names of the kept raw columns in which a list of one value is read as that value. Filters decide that,
+ * and they are no part of the schema. */
 static void hash_unwrapping(struct inputs *in)
 {
     const struct source_cfg *source = in->spec->source;
@@ -534,15 +540,15 @@ void inputs_close(struct inputs *in)
     buffer_close(&in->packed);
 }
 
-/* Whether this host's file equals the leader's in size, time and sample. Times are compared in whole seconds,
- * because not every way of copying keeps more. */
+/* Whether this host's file equals the leader's in size, modification time and a sample of its bytes. Times are
+ * compared in whole seconds, because not every way of copying keeps more. */
 static bool is_same_copy(const struct input_file *f, const struct source_guard *own)
 {
     const int64_t second = 1000000000;
     uint64_t sample = 0;
     if (own->bytes != f->guard.bytes) return false;
     if (own->modified_ns / second != f->guard.modified_ns / second) return false;
-    if (!f->sample) return true; /* the leader took no sample */
+    if (!f->sample) return true; /* the leader hashed no bytes to compare with */
     return source_sample(f->path, &sample) && sample == f->sample;
 }
 
@@ -584,8 +590,8 @@ void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes)
     raw_range_expect(in->files[in->ranges[range].file].path, &in->ranges[range], bytes);
 }
 
-/* Checks an object both before and after opening its range. The second check is the one that counts: until the range
- * is open, a fetch for another one may show a new version, which this one would then read. */
+/* In an object store, checks the file's version both before and after opening the range. The second check is the one
+ * that counts: until then, a fetch for another range may reveal a new version, which this range would read. */
 enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_t range, struct parser **out,
                          struct error *err)
 {

@@ -1,5 +1,5 @@
-/* The files of a source and their ranges. The leader lists them once and tells the other
- * workers, so all agree on the list even while files are being added. */
+/* The raw files of a data source, and the ranges into which they are divided for parsing. The leader lists them once
+ * and tells the other workers, so all agree on the list even while files are being added. */
 #ifndef MTPS_DATA_PREPARED_CACHE_INPUTS_H
 #define MTPS_DATA_PREPARED_CACHE_INPUTS_H
 
@@ -9,10 +9,10 @@
 
 struct input_file {
     const char *path;
-    struct source_guard guard; /* its state at the leader; all 0 for standard input and the like */
+    struct source_guard guard; /* size and times as the leader saw them; all 0 for standard input and the like */
     uint64_t sample;           /* a hash of some of its bytes; 0 if none was taken */
-    /* Identifies the source that has the file, and which of the source's files it is. The value stays when files
-     * move. */
+    /* Identifies the file without its path: the number of its data source or side table, and its index there. The
+     * value stays when files move. */
     uint64_t role;
 };
 
@@ -26,8 +26,8 @@ struct inputs {
     uint64_t bytes;
     struct source_hash form;     /* a hash of how the source's files are read */
     struct source_hash meaning;  /* a hash of `form`, the schema and the side tables' contents */
-    struct source_hash contents; /* as `meaning`, but without the paths of files */
-    struct source_hash rules;    /* a hash of all that a segment depends on besides its range */
+    struct source_hash contents; /* a hash of the reading options, schema and side tables, without paths */
+    struct source_hash rules;    /* a hash of all that parsed rows depend on besides the raw range */
     struct buffer packed;
 };
 
@@ -50,13 +50,13 @@ void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
  * ending, which may name a compression. */
 void inputs_hash_path(struct source_hash *h, const char *path);
 /* Adds to the hash the address of an object that has no checksum, and nothing for any other file. Call it wherever
- * source_hash_object() stands for the contents in a name of the cache: that hash then has only the size and the
- * second, which other objects can share. */
+ * source_hash_object() stands for the contents in the name of a cache file: that hash then has only the size and the
+ * modification time in seconds, which other objects can share. */
 void inputs_hash_address(struct source_hash *h, const char *path);
 /* Adds to the hash how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);
 
-/* Replaces the ranges of each file f with whole[f] by one. */
+/* Merges the ranges of each file f with whole[f] into a single range. */
 void inputs_join_ranges(struct inputs *in, const bool *whole);
 
 #endif

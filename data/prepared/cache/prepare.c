@@ -34,11 +34,12 @@ enum range_state {
     RANGE_CACHED,
     RANGE_PARSED,
     RANGE_ABANDONED, /* given up for too many bad rows; the range has a report, but no segment */
-    RANGE_CUT,       /* in messages only: counting found that the range's file is cut */
+    RANGE_CUT,       /* in messages only: a quoted cell crosses the end of a range of this file */
     RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
 };
 
-/* What a worker reports of one range. A message is a sequence of these, each followed by the range's report. */
+/* What a worker tells the others about one range of a file. A message is a sequence of these, each followed by the
+ * report from parsing the range. */
 struct outcome {
     uint64_t range, state, owner;
     struct source_hash name;
@@ -66,10 +67,11 @@ struct preparation {
     struct read_warnings side_warnings; /* from reading the side tables */
     /* The side tables' warnings, and all workers' warnings from counting. Every new segment stores them. */
     struct read_warnings shared_warnings;
-    _Atomic size_t abandoned; /* the first abandoned range; later ones need not be parsed */
+    _Atomic size_t abandoned; /* the first range with too many bad rows; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the members below */
     struct buffer message;
-    /* The warnings of the ranges that this worker has parsed, in case a failure keeps the segments from giving them. */
+    /* The warnings from the ranges that this worker has parsed. The cached segments normally supply them, but cannot
+     * after a failure. */
     struct read_warnings parsed_warnings;
     double done, total, told; /* bytes read and to read in this round; when progress was last shown */
     uint64_t rows;
@@ -110,7 +112,7 @@ struct range_job {
     size_t index;
     const struct raw_range *range;
     struct contents_key key;
-    bool remembered; /* the range's hash is worth remembering */
+    bool remembered; /* the range's hash is kept in the cache, to spare reading it again */
     struct source_guard before;
     struct source_hash name;
     char path[PATH_MAX]; /* of the segment */
@@ -141,15 +143,15 @@ static void name_segment(const struct preparation *p, struct range_job *j, struc
     /* A Parquet object's address is hashed too, because only some of its columns are fetched. Text is hashed in
      * full. */
     if (j->range->parquet) inputs_hash_address(&j->name, j->key.path);
-    /* Two equal files of a log may get different counts. */
+    /* With counters, two files with equal contents may get different counts, so the file's index is hashed too. */
     if (counters_read_earlier_rows(p->data)) source_hash_add(&j->name, &j->range->file, sizeof j->range->file);
     source_hash_add(&j->name, &j->key.part, sizeof j->key.part);
     source_hash_add(&j->name, &contents, sizeof contents);
     cache_path(p->data->cache, j->name, SEGMENT_SUFFIX, j->path);
 }
 
-/* Prefetches what look_up() reads for this worker's range i: a small file is hashed, and of a large one the sample
- * is compared. */
+/* Prefetches what look_up() reads for this worker's range i: all of a small file, which is hashed, or the sampled
+ * bytes that show whether a large one has changed. */
 static void expect_check(const struct preparation *p, size_t i)
 {
     if (i >= p->n_own) return;
@@ -160,8 +162,8 @@ static void expect_check(const struct preparation *p, size_t i)
         inputs_expect(p->in, p->own[i], SOURCE_SAMPLE);
 }
 
-/* Looks for the segment of this worker's range i in the cache. A range of a file that is unlike all known ones
- * counts as new, and is not hashed for nothing. A damaged segment counts as missing. */
+/* Looks for the segment of this worker's range i in the cache. If the cache knows no file with this path, or with
+ * this size and sample of bytes, the range counts as new without being hashed. A damaged segment counts as missing. */
 static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct preparation *p = arg;
@@ -204,7 +206,7 @@ static enum status write_pages(struct preparation *p, const struct range_job *j,
     return ST_OK;
 }
 
-/* Lowers p->abandoned to this range, unless another thread has abandoned an earlier one. */
+/* Notes that this range was given up for too many bad rows. p->abandoned keeps the lowest such index of all threads. */
 static void note_abandoned(struct preparation *p, size_t range)
 {
     size_t first = p->abandoned;
@@ -222,7 +224,7 @@ static enum status write_segment(struct preparation *p, struct range_job *j, str
     TRY(stored_warnings_append(&j->files, &j->warnings, &p->shared_warnings, report, err));
     bool complete = parser_is_complete(parser);
     if (!complete) {
-        /* A range behind an abandoned one was merely interrupted, and tells nothing. */
+        /* A range after one that was given up for bad rows was merely interrupted, so its outcome is not reported. */
         if (j->index > p->abandoned) return ST_OK;
         note_abandoned(p, j->index);
     }
@@ -265,7 +267,7 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
 
 /* ---- rounds ---- */
 
-/* The number of ranges before the first abandoned one. Later ranges are not needed. */
+/* The number of ranges before the first that was given up for too many bad rows. Later ranges are not needed. */
 static size_t n_needed(const struct preparation *p)
 {
     size_t n = 0;
@@ -280,9 +282,9 @@ static bool is_missing(const struct preparation *p, size_t range)
 
 enum range_choice { MISSING_RANGES, ALL_RANGES };
 
-/* Divides all ranges, or the missing ones, among the first n_workers, in contiguous shares
- * of about equal bytes. Returns whether there are any. A range belongs to the share
- * that has its middle, and counts one byte more so that empty ones have a share too. */
+/* Chooses this worker's ranges. Divides all ranges, or those missing from the cache, among the first n_workers, in
+ * contiguous shares of about equal bytes. Returns whether there are any. A range belongs to the share that has its
+ * middle, and counts one byte more so that empty ones have a share too. */
 static bool choose_own(struct preparation *p, size_t n_workers, enum range_choice choice)
 {
     const struct raw_range *ranges = p->in->ranges;
@@ -325,8 +327,8 @@ static enum status take_outcomes(struct preparation *p, bool parsing, struct err
     return ST_OK;
 }
 
-/* Runs `work` on this worker's ranges, unless it has failed already, and exchanges the
- * outcomes. Only the leader's failure, or a stop, ends the preparation. */
+/* Runs `work` on this worker's ranges, unless `st` is a failure already, and exchanges the outcomes with the other
+ * workers. Only the leader's failure, or a stop, ends the preparation. */
 static enum status run_round(struct preparation *p, enum status st, struct error *why, parallel_work *work,
                              struct error *err)
 {
@@ -367,8 +369,8 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
     enum status st = ST_OK;
     if (!choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
     if (p->n_own) st = open_parsers(p, &why);
-    /* Segments are named after the side tables as the leader hashed them. The leader checks these files when all
-     * workers have read them, and before any segment is stored. */
+    /* The names of segments include the leader's hashes of the side tables. So the leader checks that those files
+     * are unchanged, after all workers have read them and before any segment is stored. */
     TRY(team_agree(team, ST_OK, err)); /* waits for all workers */
     TRY(team_agree(team, team_self(team) ? ST_OK : inputs_check(in, in->n_files, in->n_all, err), err));
     if (st == ST_OK && p->n_own && team_self(team)) st = inputs_check(in, in->n_files, in->n_all, &why);
@@ -380,7 +382,7 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
 static enum status count_progress(void *arg, double bytes, uint64_t rows, struct error *err)
 {
     const struct preparation *p = arg;
-    /* The steps after reading show their own progress. */
+    /* The steps of computing counters that follow reading show their own progress. */
     if (!rows && p->done + 1 > p->total) return dataset_check_stop(p->spec, err);
     return progress(arg, bytes, rows, "counting", err);
 }
@@ -390,8 +392,9 @@ static bool is_any_cut(const struct preparation *p)
     return memchr(p->cut, true, p->in->n_files) != NULL;
 }
 
-/* Leaves the counted ranges that are to be parsed. If a file is cut, all counters are wrong.
- * Only that file is then parsed, so that the cache tells later jobs of the cut. */
+/* Reduces this worker's ranges, after the counters were computed, to those that must be parsed. If a quoted cell
+ * crosses the end of a range, all counters are wrong. Only that file is then parsed, so that the cache tells later
+ * jobs to read it as one range. */
 static void keep_missing(struct preparation *p)
 {
     size_t n = 0, end = n_needed(p);
@@ -448,8 +451,8 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     return ST_OK;
 }
 
-/* Computes the counters, and parses the missing ranges. If counting together fails for a reason that the leader
- * alone may not have, the ranges stay missing, and the leader's own round takes them. */
+/* Computes the counters, and parses the ranges that the cache lacks. If the workers fail to count together, for a
+ * reason that the leader alone may not have, the ranges stay missing, and the leader later parses them alone. */
 static enum status count_and_parse_round(struct preparation *p, size_t n_workers, struct error *err)
 {
     const struct team *team = n_workers > 1 ? p->spec->team : NULL;
@@ -545,7 +548,7 @@ static enum status finish(struct preparation *p, struct error *err)
     if (st != ST_OK || !leads) return st;
     parse_report_log_notes(&p->d->report);
     log_reuse(p);
-    /* Two ranges of a file may have been read before and after a change. */
+    /* Checks the files once more, since a file may have changed between the reading of two of its ranges. */
     return inputs_check(in, 0, in->n_files, err);
 }
 

@@ -14,8 +14,8 @@
 #include "common/base/os/shared_file.h"
 
 struct footer {
-    uint64_t n_pages, tail_bytes; /* the tail is the index and the report */
-    uint64_t checksum;            /* of the tail, seeded with n_pages */
+    uint64_t n_pages, tail_bytes; /* the tail is the index of pages and the parse report */
+    uint64_t checksum;            /* of the index and the report, seeded with n_pages */
 };
 
 /* ---- writing ---- */

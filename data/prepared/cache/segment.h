@@ -1,6 +1,6 @@
-/* The file of a segment: its pages, then their index, the report of the range and a footer.
- * Every part has a checksum. A segment is named after everything that it is made from, so it
- * is written once and never changed. The same bytes may also be kept in memory. */
+/* The file of a segment, which holds the parsed rows of one range of a raw file: its pages of rows, their index, the
+ * report from parsing and a footer. Every part has a checksum. A segment is named after everything that it is made
+ * from, so it is written once and never changed. The same bytes may also be kept in memory. */
 #ifndef MTPS_DATA_PREPARED_CACHE_SEGMENT_H
 #define MTPS_DATA_PREPARED_CACHE_SEGMENT_H
 
@@ -11,8 +11,8 @@
 #define SEGMENT_SUFFIX ".segment"
 /* Raise this when the same input gives other bytes. It is part of every segment's name. */
 enum { SEGMENT_VERSION = 1 };
-/* Raise this when rows give other results or warnings. It is part of the names of cached segments
- * alone, so the passes that a followed job has stored stay valid. */
+/* Raise this when the same raw rows give other values or warnings. Only the names of cached segments include it, so
+ * the passes that a followed job has stored stay valid. */
 enum { SEGMENT_EXPRESSIONS = 2 };
 
 /* ---- writing ---- */
@@ -29,7 +29,7 @@ struct segment_writer {
 /* Begins a segment in `folder`, or in memory if that is NULL. Close the writer also after a failure. */
 enum status segment_writer_open(const char *folder, struct segment_writer *out, struct error *err) MUST_USE;
 enum status segment_writer_add(struct segment_writer *w, const struct page *p, struct error *err) MUST_USE;
-/* Ends the segment with its report. If it is a file, that is renamed to `path`. */
+/* Ends the segment with the report from parsing its rows. A segment in a file is then renamed to `path`. */
 enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report, const char *path,
                                   struct error *err) MUST_USE;
 /* Count and give the pages of an unfinished segment in memory. */
@@ -37,12 +37,12 @@ size_t segment_writer_n_pages(const struct segment_writer *w);
 struct text segment_writer_page(const struct segment_writer *w, size_t i);
 /* Drops all that was written after the first n pages of a segment in memory. */
 void segment_writer_truncate(struct segment_writer *w, size_t n);
-/* Removes an unfinished file. */
+/* Closes the writer, and removes its file if that is unfinished. */
 void segment_writer_close(struct segment_writer *w);
 
 /* ---- reading ---- */
 
-/* The index has an entry for each page, and one for the end of the pages. */
+/* An entry of a segment's index, which has one for each page of rows, and one for the end of the pages. */
 struct page_entry {
     uint64_t offset, checksum;
     uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, within the segment */
@@ -62,8 +62,9 @@ struct segment_reader {
     struct shared_vectors vectors;
 };
 
-/* Reads the index and the report, from the file or, with path NULL, from `memory`. This and segment_reader_page()
- * give ST_NOINPUT for a missing or damaged file, and remove a damaged one so that the next job makes it again. */
+/* Opens a segment and reads its index of pages and its parse report, from the file or, with path NULL, from
+ * `memory`. This and segment_reader_page() give ST_NOINPUT for a missing or damaged file, and remove a damaged one
+ * so that the next job makes it again. */
 enum status segment_reader_open(struct segment_reader *r, const char *path, struct text memory,
                                 struct error *err) MUST_USE;
 /* Makes p a view of page i, valid until the next call. */

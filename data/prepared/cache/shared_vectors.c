@@ -87,7 +87,7 @@ enum status shared_vectors_take_out(struct shared_vectors *v, const struct page 
 struct listed {
     const uint64_t *hashes, *offsets;
     size_t bytes;      /* of one vector */
-    struct text fresh; /* the vectors that the page stores itself */
+    struct text fresh; /* the vectors that no earlier page of the file has */
     uint64_t fresh_offset;
 };
 
@@ -119,8 +119,8 @@ static enum status read_vector(struct shared_vectors *v, const struct listed *l,
     return remember(v, l->hashes[i], to, l->bytes, err);
 }
 
-/* Collects a page's distinct vectors in v->vectors. The recently read ones come first and the file last, since a
- * system call costs more than all else that is done with a vector. */
+/* Collects a page's distinct vectors in v->vectors. It looks among the recently read vectors before it reads the
+ * file, since a system call costs more than all else that is done with a vector. */
 static enum status gather(struct shared_vectors *v, const struct listed *l, size_t n, int fd, struct error *err)
 {
     enum { AHEAD = 8, LINE = 64 };

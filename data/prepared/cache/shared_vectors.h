@@ -11,7 +11,8 @@
 
 #include "data/prepared/rows/page.h"
 
-/* The state of one writer or one reader of pages with shared vectors. A zeroed struct is ready. */
+/* Memory for writing or reading pages of rows in which each distinct dense vector is stored once. A zeroed struct is
+ * ready. */
 struct shared_vectors {
     struct key_set stored; /* the hashes of a writer's vectors, or of a reader's recent ones */
     uint64_t *offsets;     /* [stored.n] where each vector lies in the file, or in `recent` */
@@ -22,13 +23,15 @@ struct shared_vectors {
 };
 void shared_vectors_close(struct shared_vectors *v);
 
-/* Whether files store the pages of this layout with each vector only once. */
+/* Whether the pages of this layout are stored in files with each distinct dense vector only once. */
 bool shared_vectors_apply(const struct layout *l);
 
-/* Makes the stored form of a page that will begin at this offset of its file. */
+/* Converts a page to its stored form, in v->page, which has each distinct vector only once. The page will begin at
+ * `offset` in its file. */
 enum status shared_vectors_take_out(struct shared_vectors *v, const struct page *p, uint64_t offset,
                                     struct error *err) MUST_USE;
-/* Makes a page from its stored form. ST_DATA, without a message: the file is damaged. */
+/* Restores a page, in v->page, from its stored form, which has each distinct vector only once. ST_DATA, without a
+ * message: the file is damaged. */
 enum status shared_vectors_put_back(struct shared_vectors *v, const struct layout *l, struct text stored, int fd,
                                     struct error *err) MUST_USE;
 

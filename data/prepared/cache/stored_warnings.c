@@ -1,5 +1,6 @@
-/* A stored report is followed by two parts and its own length. The first part is about the range, and the
- * second is shared. Each has its warnings, and then the role and path of each file that they and the bad rows name. */
+/* A segment's stored parse report is followed by two parts and the report's length. The first part has the warnings
+ * of the segment's own range, and the second those that all segments share. Each part ends with the role (inputs.h)
+ * and path of each file that its warnings and the bad rows name. */
 #include "data/prepared/cache/stored_warnings.h"
 
 #include <stdio.h>
@@ -27,9 +28,9 @@ static const char *first_pattern(const struct source_cfg *source)
     return source->files.n ? source->files.v[0] : "";
 }
 
-/* Gives the i-th file that a segment's warnings may name: its own file, the shared files, the patterns of the joins
- * and that of the source. False after the last. The roles of the own file and of patterns count down from
- * UINT64_MAX. */
+/* Gives the i-th file that a segment's warnings may name: its own raw file, the files that all segments depend on,
+ * the patterns of the joins and that of the source. False after the last. The own file and the patterns get a `role`
+ * (inputs.h) that counts down from UINT64_MAX. */
 static bool nth_file(const struct segment_files *files, size_t i, struct named_file *out)
 {
     const struct inputs *in = files->in;
@@ -149,7 +150,7 @@ enum status stored_warnings_append(const struct segment_files *files, const stru
 
 /* ---- reading back ---- */
 
-/* Reads a named file. Gives the path that has its role now, or NULL if there is none. */
+/* Unpacks a file that a stored warning names. Returns the path that this file has now, or NULL if there is none. */
 static const char *unpack_present_path(const struct segment_files *files, struct unpacker *u, const char **former)
 {
     const uint64_t role = unpack_u64(u);
@@ -200,8 +201,8 @@ enum status stored_warnings_take(struct stored_warnings *all, const struct segme
     return u.bad ? error_set(err, ST_INTERNAL, WHAT " are truncated") : ST_OK;
 }
 
-/* Logs each warning once. Counters read the same rows as the ranges do, so a warning that both give is logged for
- * the ranges. */
+/* Logs each warning once. Counting and parsing read the same rows, so a warning that both give is logged as that of
+ * parsing. */
 void stored_warnings_log(const struct stored_warnings *all)
 {
     for (size_t i = 0; i < all->shared.n; i++)

@@ -16,17 +16,17 @@ void stored_warnings_unpack(struct unpacker *u, struct read_warnings *to);
 /* Collective. Afterwards every worker has the warnings of all. */
 enum status stored_warnings_unite(const struct team *team, struct read_warnings *own, struct error *err) MUST_USE;
 
-/* The files that a segment depends on. */
+/* The raw files that a cached segment's rows depend on, and that its warnings may name. */
 struct segment_files {
     const struct inputs *in;
-    const char *own; /* the file of its range; NULL for what all ranges share */
+    const char *own; /* the segment's raw file; NULL for the warnings that all segments share */
 };
 
-/* Returns an empty collection of warnings, which borrows `files`. Readers also look into other files of the source,
- * and the collection leaves the warnings about those to their own segments. */
+/* Returns an empty collection for a segment's warnings, which borrows `files`. Readers also look into other files of
+ * the source, and the collection ignores warnings about those, since their own segments store them. */
 struct read_warnings stored_warnings_begin(const struct segment_files *files);
 
-/* Appends the warnings to the packed report of a range. */
+/* Appends a segment's own warnings, and those that all segments share, to its packed parse report. */
 enum status stored_warnings_append(const struct segment_files *files, const struct read_warnings *own,
                                    const struct read_warnings *shared, struct buffer *report,
                                    struct error *err) MUST_USE;
@@ -36,7 +36,8 @@ struct stored_warnings {
     struct read_warnings of_ranges, shared;
 };
 
-/* Undoes stored_warnings_append(): adds the warnings to `all`, and leaves the report alone in the buffer. */
+/* Undoes stored_warnings_append(): moves a segment's warnings from `report` to `all`, so that only the parse report
+ * stays in the buffer. */
 enum status stored_warnings_take(struct stored_warnings *all, const struct segment_files *files, struct buffer *report,
                                  struct error *err) MUST_USE;
 void stored_warnings_log(const struct stored_warnings *all);

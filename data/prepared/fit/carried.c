@@ -1,4 +1,5 @@
-/* An array of states is a mark and the snapshots, so that it exists even if there are none. */
+/* A checkpoint's array of counter states begins with a mark of its format, so that it exists even if there are no
+ * states. */
 #include "data/prepared/fit/carried.h"
 
 #include <assert.h>
@@ -170,7 +171,7 @@ enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, boo
     if (!newer) return mem_error(err, "the states of counters", sizeof *newer);
     *newer = *train;
     newer->files = newer_files;
-    /* A command may give other rows each time. */
+    /* data.command may give other rows each time, so saved counter states cannot replace reading it. */
     if (c->after.snapshots.n && !source_is_command(train))
         c->past.stand_in =
             (struct counter_stand_in){c->after.snapshots, true, newer_files.n ? newer : NULL, are_files_gone, false};
@@ -225,8 +226,8 @@ static enum status open_files(struct carried *c, struct ckpt *ckpt, struct error
     return ST_OK;
 }
 
-/* Returns the bytes of a checkpoint's array after its mark. Their s is NULL if there is no such array with this
- * mark. */
+/* Returns the bytes of a checkpoint's array that follow its first word, `mark`. The result's s is NULL if the array
+ * is missing or begins otherwise. */
 static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t mark)
 {
     const struct named_array *a = ckpt_find_state(ckpt, name);
@@ -236,7 +237,7 @@ static struct text marked_array(struct ckpt *ckpt, const char *name, uint64_t ma
 }
 
 /* Converts the counters' states that an earlier release has stored. ST_DATA if they are malformed. A followed job
- * may have changed its counters, so the checkpoint's own say what the states are. */
+ * may have changed its counters, so the states are read by the checkpoint's own configuration. */
 static enum status convert_released(struct carried *c, struct ckpt *ckpt, struct carried_states *out, struct error *err)
 {
     struct settings *then;

@@ -9,59 +9,62 @@
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/counters/finished/finished_counts.h"
 
-/* Snapshots, as an array of a checkpoint. It is absent if `stored` is empty. */
+/* The saved states of all counters, as an array of a checkpoint. It is absent if `stored` is empty. */
 struct carried_states {
     struct text stored;
-    struct text snapshots; /* the part of `stored` after its mark */
+    struct text snapshots; /* `stored` without the format's mark at its start */
 };
 
 struct carried {
     struct data_cfg *data;        /* the settings, whose counter_past is `past` */
     struct arena *arena;          /* owns all memory of this struct */
     struct carried_states before; /* the counters' states that a hot start has brought */
-    struct carried_states after;  /* the states after the training files; a followed job has none */
-    struct state_files files;     /* hold the blocks of `before` and `after` */
+    struct carried_states after;  /* the counters' states after the training files; a followed job has none */
+    struct state_files files;     /* the files that hold the counters' states of `before` and `after` */
     struct erased_ids erased;
-    struct text counted; /* the list of worker/counters/counted_files.h, or empty */
-    bool is_recounted;   /* according to `counted`, the run needs no `before` */
+    struct text counted; /* the files that counters have read (worker/counters/counted_files.h), or empty */
+    bool is_recounted;   /* all counted files are read again, so the inherited states are not needed */
     bool is_followed;
-    /* Whether later runs will have more old rows of erased ids, so that this run lists none. */
+    /* Whether later runs will read more rows that erased ids had before their erasure. This run then makes no list
+     * of such rows. */
     bool awaits_old_rows;
-    struct counter_past past;      /* made of `before` and `erased` */
+    struct counter_past past;      /* what counters continue from: `before` and `erased` */
     struct counter_keeper keeper;  /* in use from carried_expect() to carried_finish() */
-    struct state_watcher watcher;  /* watches the file that this process writes for `after` */
-    struct sha256_stream *written; /* the hash of the file that is written for `after`, or NULL */
+    struct state_watcher watcher;  /* hashes the file of counter states that this process writes */
+    struct sha256_stream *written; /* the hash of the file of counter states that is being written, or NULL */
 };
 
-/* Creates a struct carried without states or erased ids. `data` must not be used for counting once the arena is
- * closed. */
+/* Creates a struct carried without counter states or erased ids. `data` must not be used for counting once the arena
+ * is closed. */
 enum status carried_create(struct data_cfg *data, struct arena *arena, struct carried **out,
                            struct error *err) MUST_USE;
 /* Reads the counters' states and the erased ids of a checkpoint, and opens the states' files. States that lie in its
  * arrays are converted into a temporary file. ST_NOINPUT if they are damaged. */
 enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Set the snapshots, or the erased ids, to a copy of what they are given. `states` is c->before or c->after. */
+/* Set the counters' saved states, or the erased ids, to a copy of the argument. `states` is c->before or c->after. */
 enum status carried_set_states(struct carried *c, struct carried_states *states, struct text snapshots,
                                struct error *err) MUST_USE;
 enum status carried_set_erased(struct carried *c, struct erased_ids erased, struct error *err) MUST_USE;
 
-/* Sets c->counted to a copy of the list of counted files. With `starts_at_zero`, it drops `before`. */
+/* Sets c->counted to a copy of the list of files that counters have read. With `starts_at_zero`, it drops the
+ * counter states that a hot start has brought. */
 enum status carried_set_counted(struct carried *c, struct text list, bool starts_at_zero, struct error *err) MUST_USE;
-/* Returns the list of counted files in a checkpoint whose state has been read. */
+/* Returns a checkpoint's list of the files that counters have read. The checkpoint's state must have been read. */
 struct text carried_stored_counted(struct ckpt *ckpt);
 
-/* Marks the run as a followed job. Such a job skips rows only for the erased ids whose `until` is finite: in a log
- * without times, every row that it has not read yet is new. */
+/* Marks the run as a followed job. Such a job skips an erased id's rows only if the erasure has a time (a finite
+ * `until`): in a log without times, every row that the job has not read yet is new. */
 void carried_follow(struct carried *c);
 /* The erased ids of the run that these settings belong to, or NULL if there are none. */
 const struct erased_ids *carried_erased(const struct data_cfg *data);
 
-/* Lets counters use the states in `after` in place of reading the training files (data/counters/arithmetic/past.h). */
+/* Lets counters continue from their saved states after the training files (c->after), in place of reading those
+ * files again (data/counters/arithmetic/past.h). */
 enum status carried_stand_in(struct carried *c, struct list_cfg newer_files, bool are_files_gone,
                              struct error *err) MUST_USE;
 /* Opens a writer of counter states whose file has no name. Close it into c->files. */
 enum status carried_open_writer(const struct carried *c, struct state_writer *out, struct error *err) MUST_USE;
-/* Closes the files that neither `before` nor `after` needs. */
+/* Closes the files of counter states that neither c->before nor c->after needs. */
 void carried_trim_files(struct carried *c);
 /* The bytes that the counters' states take in a checkpoint. */
 uint64_t carried_bytes(const struct carried *c);
@@ -69,14 +72,16 @@ uint64_t carried_bytes(const struct carried *c);
 /* Whether mtps computes the counter, because the files have no column of its name. */
 bool carried_is_computed(const struct raw_columns *columns, const struct counter_cfg *cfg);
 
-/* The time of the latest row that the snapshots of these counters hold, or NaN. */
+/* The time of the latest row that these saved states of counters include, or NaN. */
 double carried_latest(const struct data_cfg *data, struct text snapshots);
 
-/* Gives the arrays that a checkpoint must have, which borrow from `c`, and returns their number. */
+/* Gives the arrays in which a checkpoint stores the counters' states and the erased ids, and returns their number.
+ * They borrow from `c`. */
 enum { CARRIED_ARRAYS = 3 + CKPT_ERASED_ARRAYS };
 size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS]);
 
-/* Lists the files of states that the arrays of carried_arrays() refer to, in the arena. */
+/* Lists the files of counter states that a checkpoint needs beside the arrays of carried_arrays(). The list is in
+ * the arena. */
 enum status carried_attachments(struct carried *c, struct arena *arena, const struct ckpt_attachment **out, size_t *n,
                                 struct error *err) MUST_USE;
 

@@ -29,7 +29,7 @@ static void add_answer(void *own, void *any)
     *(bool *)any |= *(const bool *)own;
 }
 
-/* Gives every member the leader's answer. */
+/* Gives every worker the leader's answer. */
 static enum status tell_answer(const struct team *team, bool *answer, struct error *err)
 {
     bool own = *answer && !team_self(team);
@@ -38,7 +38,7 @@ static enum status tell_answer(const struct team *team, bool *answer, struct err
 }
 
 /* Whether data.cache can be written. With data.one_pass it is not used: a job that prepares nothing need not have a
- * cache that all members share. */
+ * cache that all workers share. */
 static bool can_use_cache(const struct carried *c)
 {
     const char *cache = c->data->cache;
@@ -55,7 +55,7 @@ static void pack_file(struct buffer *to, const struct state_file *f)
     pack_string(to, f->path);
 }
 
-/* Opens the files that fill the rest of the bytes. They lie in `folder` unless that is NULL. */
+/* Opens the files of counter states that the rest of the message lists. They lie in `folder` unless that is NULL. */
 static enum status unpack_files(struct unpacker *u, const char *folder, struct state_files *files, struct error *err)
 {
     while (u->left && !u->bad) {
@@ -69,8 +69,8 @@ static enum status unpack_files(struct unpacker *u, const char *folder, struct s
     return ST_OK;
 }
 
-/* Copies a nameless file of states into `folder`. The leader keeps the copy open, since NFS would otherwise take it
- * from the others when it loses its name. */
+/* Copies a nameless file of counter states into `folder`. The leader keeps the copy open, since NFS would otherwise
+ * take it from the other workers when it is unlinked. */
 static enum status give_name(struct state_file *f, const char *folder, struct error *err)
 {
     struct atomic_file copy;
@@ -156,7 +156,8 @@ size_t carried_owner(const struct carried *c, uint64_t file, const struct team *
     return (first + last) / 2 * team_size(team) >> 32;
 }
 
-/* Marks the files that were verified when the leader chose their checkpoint, so that they are not read again. */
+/* Marks the files of counter states that were verified when the leader chose their checkpoint, so that they are not
+ * read again. */
 static enum status skip_verified(struct state_files *files, const struct team *team, struct error *err)
 {
     struct buffer ids = {0};
@@ -177,7 +178,7 @@ static void drop_written(struct carried *c)
     c->written = NULL;
 }
 
-/* Hashes the bytes of a file of states as they are written. After a failure, the file is read for its hash. */
+/* Hashes the bytes of a file of counter states as they are written. After a failure, the file is read for its hash. */
 static void hash_written(void *carried, uint64_t offset, struct text bytes)
 {
     struct carried *c = carried;
@@ -350,7 +351,8 @@ static void name_in_cache(const struct carried *c, const char *digest, char out[
     cache_path(c->data->cache, (struct source_hash){hash_bytes(digest, strlen(digest), 0), h}, STATE_FILE_SUFFIX, out);
 }
 
-/* Packs the warnings that name no file. Segments store the others, because they can follow a file that has moved. */
+/* Packs the warnings that name no file. Cached segments store the warnings that name one, and update its path if it
+ * moves. */
 static void pack_warnings(const struct read_warnings *all, struct buffer *out)
 {
     struct read_warnings kept = {0};
@@ -389,7 +391,8 @@ static enum status read_cached(struct carried *c, const char *path, struct error
     return st;
 }
 
-/* Loads c->after from the cache. Leaves it empty if the cache has none, or one of its files is missing or damaged. */
+/* Loads c->after, the counters' states after the training files, from the cache. Leaves it empty if the cache has
+ * none, or one of its files is missing or damaged. */
 static enum status recall(struct carried *c, const struct settings *s, const struct team *team, const char *path,
                           struct error *err)
 {

@@ -5,28 +5,31 @@
 
 #include "data/prepared/fit/carried.h"
 
-/* Gives every worker the leader's struct carried. The workers divide the files of states among them to verify these. */
+/* Gives every worker the leader's counter states and erased ids. Each worker verifies some of the files that hold
+ * the states. */
 enum status carried_share(struct carried *c, const struct settings *s, const struct team *team,
                           struct error *err) MUST_USE;
 
 /* Of `spec`, the functions below read only `data`, `which`, `n`, `team`, `threads`, `progress` and `arg`. The
  * features and tasks of the settings say what tells rows apart. */
 
-/* Sets c->keeper up for the states after data.train, unless there is an `after`. While c->past.keeper points to it,
- * the pass that counts those files for their values gives the states too. `which` is borrowed. */
+/* Prepares to keep the counters' states after data.train, unless c->after has them already. While c->past.keeper
+ * points to c->keeper, computing the counters for those files yields the states too. spec->which is borrowed. */
 enum status carried_expect(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            struct error *err) MUST_USE;
-/* Sets c->after from the pass of carried_expect(), or else from data.cache, or else from a pass of its own. `digest`
- * names the training data in the cache. From then on counters use `after` in place of the training files. */
+/* Sets c->after, the counters' states after the training files. They come from the counting that carried_expect()
+ * prepared for, or else from data.cache, or else from reading the files once more. `digest` names the training data
+ * in the cache. From then on counters use these states in place of the training files. */
 enum status carried_finish(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                            const char *digest, struct error *err) MUST_USE;
 
-/* Sets c->after by counting the training files, in one process and without the cache. */
+/* Sets c->after, the counters' states after the training files, by counting those in one process and without the
+ * cache. */
 enum status carried_count(struct carried *c, const struct settings *s, const struct finished_counts_states *spec,
                           struct error *err) MUST_USE;
 
-/* Returns the worker that hashes and copies a file of states. It owns the positions in the middle of the file, so it
- * has usually written or read the file itself, and its host still has it in memory. */
+/* Returns the worker that hashes and copies a file of counter states. The keys in the middle of the file are that
+ * worker's, so it has usually written or read the file itself, and its host still has it in memory. */
 size_t carried_owner(const struct carried *c, uint64_t file, const struct team *team);
 
 #endif

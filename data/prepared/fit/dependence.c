@@ -8,10 +8,10 @@
 #define WHAT "a sample of the rows"
 
 enum {
-    LEAST_EVIDENCE = 50, /* pairs that differ */
-    MOST_STEPS = 64,     /* in the search for a partner or a control */
-    /* A column depends on the item if the partner is nearer than the control so many times as often as
-     * the reverse. */
+    LEAST_EVIDENCE = 50, /* so many pairs of rows must differ in a column for a verdict */
+    MOST_STEPS = 64,     /* steps in the search for a row to compare a row with */
+    /* A column depends on the item if a row's value is nearer to that of a row of the same item than to that of
+     * another item so many times as often as the reverse. */
     TELLING_RATIO = 3
 };
 static const double USER_SHARE = 0.1;
@@ -22,11 +22,11 @@ struct row_pair {
 
 /* ---- pairs ---- */
 
-/* The state of finding each row's partner. A *run* is consecutive rows of one id. */
+/* The state of finding each row's partner, an earlier row with the same id. A *run* is consecutive rows of one id. */
 struct pairing {
     const uint64_t *ids, *others;
-    uint32_t *run_begin; /* [n] the first row of each row's run */
-    uint32_t *earlier;   /* [n] the last row of this id before the row's run, or SET_NONE */
+    uint32_t *run_begin; /* [n] where the consecutive rows with each row's id begin */
+    uint32_t *earlier;   /* [n] the last row with the same id before run_begin[row], or SET_NONE */
 };
 
 static bool is_same(const uint64_t *ids, size_t a, size_t b)
@@ -34,8 +34,9 @@ static bool is_same(const uint64_t *ids, size_t a, size_t b)
     return ids[a] && ids[a] == ids[b];
 }
 
-/* Finds a row's partner, or SET_NONE. In a log that is sorted by the id, neighbours are also near in time, which
- * their controls are not. So the partner comes from an earlier run, or else is the first row of this one. */
+/* Finds a row's partner, an earlier row that is equal in p->ids and differs in p->others, or SET_NONE. In a log that
+ * is sorted by the id, neighbours are also near in time, which would look like an effect of the id. So the partner
+ * comes from an earlier run of rows with this id, or else is the first row of the row's own run. */
 static uint32_t find_partner(const struct pairing *p, uint32_t row)
 {
     uint32_t partner = p->earlier[row];
@@ -57,7 +58,7 @@ static uint32_t find_control(const struct pairing *p, uint32_t row, uint32_t par
     return SET_NONE;
 }
 
-/* Fills p->run_begin and p->earlier. last_rows[n] is scratch. */
+/* Finds the runs of consecutive rows with one id, and fills p->run_begin and p->earlier. last_rows[n] is scratch. */
 static enum status find_runs(struct pairing *p, size_t n, uint32_t *last_rows, struct error *err)
 {
     struct key_set seen = {0};

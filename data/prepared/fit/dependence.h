@@ -19,30 +19,33 @@ struct row_pairs {
     struct row_pair *v;
     size_t n;
 };
-/* Pairs the rows that have the same one of ids[n] and differ in others[n]. The rows are in the
- * order of the log. 0 is a missing id, which equals no other. Free out->v with mem_free(). */
+/* Pairs each row with an earlier one that is equal in ids[n] and differs in others[n], such as the same item and
+ * another user. The rows are in the order of the log. 0 is a missing id, which equals no other. Free out->v with
+ * mem_free(). */
 enum status row_pairs_find(const uint64_t *ids, const uint64_t *others, size_t n, struct row_pairs *out,
                            struct error *err) MUST_USE;
 
 struct sampled_value {
     uint64_t hash;
-    float number; /* NaN unless the value is an amount, which can be near another */
+    float number; /* NaN unless the value is a quantity, so that distances have a meaning */
 };
 
-/* Counts of pairs of rows, by how a row's value compares with its partner's and its control's. */
+/* Counts how often a row's value in a column differs from, or is nearer to, that of its partner (a row with the same
+ * item or user) and its control (a row with another). */
 struct dependence {
     size_t n;
     size_t partner_differs, control_differs;
     size_t partner_nearer, control_nearer;
 };
-/* Compares a column's values within the pairs. values[] has an entry for each row of the sample. */
+/* Compares a column's value in each row with its values in the rows that row_pairs_find() has paired it with.
+ * values[] has an entry for each row of the sample. */
 struct dependence dependence_measure(struct row_pairs pairs, const struct sampled_value *values);
 
-/* Whether partners differ at most `share` times as often as controls, and the sample is large
- * enough to say so. */
+/* Whether the id decides the column: rows with the same id differ in it at most `share` times as often as rows with
+ * different ids, and the sample is large enough to say so. */
 bool dependence_decides(const struct dependence *d, double share);
-/* Whether a column has no value that one could keep for an item. A price that changes now and then
- * has one, even in a log that is not in the order of time. */
+/* Whether a column is no property of the item, so that no value of it could be stored with an item. A price that
+ * changes now and then is such a property, even in a log that is not in the order of time. */
 bool dependence_is_foreign(const struct dependence *on_item, const struct dependence *on_user);
 /* Whether a column keeps its value for a user, so that it is known before the item is. */
 bool dependence_is_of_user(const struct dependence *on_user);

@@ -1,4 +1,4 @@
-/* Gaps are measured in bins, so a gap of 7 is a factor of 128. */
+/* Gaps between magnitudes are measured in bins of one power of two, so a gap of 7 is a factor of 128. */
 #include "data/prepared/fit/extremes.h"
 
 #include <assert.h>
@@ -6,15 +6,15 @@
 
 enum {
     LEAST_VALUES = 100,
-    NARROW_GAP = 7, /* bins; this gap suffices for a few stray labels */
-    STRAY = 2000,   /* stray labels are one in so many, or a single one */
-    WIDE_GAP = 13,  /* bins; this gap suffices for a placeholder */
+    NARROW_GAP = 7, /* powers of two without a label, above which a few labels are outliers */
+    STRAY = 2000,   /* up to one label in so many, or a single one, counts as a stray outlier */
+    WIDE_GAP = 13,  /* powers of two without a label, above which even a frequent one is a placeholder */
     MARKED = 4,     /* a placeholder may be in up to one of so many rows */
     WIDEST_GAP = 24,
     ROBUST_GAP = 6
 };
-/* From this label on, the narrow gap also suffices for a placeholder. Among milliseconds, 2147483647 has no wide gap
- * below it. */
+/* From this size on, a frequent label needs only NARROW_GAP empty powers of two below it to be a placeholder. Among
+ * milliseconds, 2147483647 has no wider gap below it. */
 static const float HUGE_LABEL = 0x1p29f;
 
 void magnitudes_add(struct magnitudes *m, float x)
@@ -73,8 +73,8 @@ float extremes_label_limit(const struct magnitudes *labels)
     return fminf(of_any_size, fmaxf(end_of_gap(labels, MARKED, NARROW_GAP), HUGE_LABEL));
 }
 
-/* The gap for weights grows with the rows. Weights that balance a rare class also lie beyond a gap, but none of them
- * outweighs all the other rows together. */
+/* The gap that separates outlying row weights from the others must be wider the more rows there are. Weights that
+ * balance a rare class also lie beyond a gap, but none of them outweighs all the other rows together. */
 float extremes_weight_limit(const struct magnitudes *weights)
 {
     const uint64_t n = count_all(weights);

@@ -21,11 +21,11 @@ void magnitudes_merge(struct magnitudes *m, const struct magnitudes *more);
 /* The number of values that reach `limit`, which comes from one of the extremes_*_limit() functions. */
 uint64_t magnitudes_from(const struct magnitudes *m, float limit);
 
-/* The magnitude from which a value is extreme, also in rows that come later. It is a power of
- * two, or INFINITY if there are too few values to tell. */
+/* Return the magnitude from which a label, or a row weight, is an outlier, also in rows that come later. It is a
+ * power of two, or INFINITY if there are too few values to tell. */
 float extremes_label_limit(const struct magnitudes *labels);
 float extremes_weight_limit(const struct magnitudes *weights);
-/* The magnitude to which labels are clipped for a mean that a long tail does not decide. */
+/* The magnitude to which labels are clipped before averaging, so that a long tail does not dominate the mean. */
 float extremes_robust_limit(const struct magnitudes *labels);
 
 #endif

@@ -2,9 +2,9 @@
 
 enum {
     FAR_APART = 3,  /* shares of rows that differ by this factor have different causes */
-    LEAST_ROWS = 20 /* fewer rows are no reason to refuse */
+    LEAST_ROWS = 20 /* fewer labelled rows are too few to refuse the data for */
 };
-static const double FEW = 0.1; /* a small share of empty cells */
+static const double FEW = 0.1; /* a share of empty labels up to this counts as small */
 
 static double empty_share(struct funnel_cells c)
 {

@@ -15,16 +15,16 @@ static size_t most_bins(const struct histogram *h)
     return n > LEAST_BINS ? n : LEAST_BINS;
 }
 
-/* Whether a's roundest value beats b's. Of equally round values the lowest wins, so the order of the rows does not
- * matter. */
+/* Whether the roundest value of bin a has fewer decimal digits than that of bin b. Of equally round values the
+ * lowest wins, so the order of the rows does not matter. */
 static bool is_rounder(const struct histogram_bin *a, const struct histogram_bin *b)
 {
     if (a->roundness != b->roundness) return a->roundness > b->roundness;
     return a->round < b->round;
 }
 
-/* Merges `more` into its bin. A bin counts two of its values exactly: the lowest and the roundest. When another
- * value takes either place, that count starts again. */
+/* Merges `more` into its bin. A bin counts two of its values exactly: the lowest, and the one with the fewest
+ * decimal digits. When a new value replaces either, that count starts again. */
 static bool put(struct histogram *h, struct histogram_bin more)
 {
     uint32_t bits;
@@ -88,7 +88,7 @@ bool histogram_add(struct histogram *h, float value, uint64_t count)
     return add_bin(h, (struct histogram_bin){value, value, value, roundness(value), count, count, count});
 }
 
-/* A bin with a single value. Most bins of a segment are such, and the cache keeps them in this short form. */
+/* The short form in which the cache keeps a histogram's bin that has a single distinct value, as most have. */
 struct single_bin {
     float value;
     uint32_t count;
@@ -132,7 +132,7 @@ static int compare_bins(const void *a, const void *b)
     return (x->low > y->low) - (x->low < y->low);
 }
 
-/* The number of values that are not known exactly. */
+/* The number of a bin's values other than the two that it counts exactly, its lowest and its roundest. */
 static uint64_t n_others(const struct histogram_bin *bin)
 {
     return bin->count - bin->n_low - (bin->round > bin->low ? bin->n_round : 0);
@@ -151,7 +151,7 @@ static void add_point(struct points *p, float value, uint64_t count)
     p->counts[p->n++] = count;
 }
 
-/* Adds the two known values of a bin, and the others in so many parts. */
+/* Adds a bin's values to `p`: the two that it counts exactly, and the rest as `parts` evenly spread points. */
 static void spread_bin(const struct histogram_bin *bin, uint64_t parts, struct points *p)
 {
     uint64_t rest = n_others(bin);

@@ -13,7 +13,7 @@
  * one with the fewest decimal digits, such as -1 or 9.99, so these two are counted exactly. */
 struct histogram_bin {
     float low, high, round;
-    uint32_t roundness; /* how round the member `round` is; the lower value wins a tie */
+    uint32_t roundness; /* higher if `round` has fewer decimal digits; the lower value wins a tie */
     uint64_t count, n_low, n_round;
 };
 
@@ -29,8 +29,8 @@ struct histogram {
 bool histogram_add(struct histogram *h, float value, uint64_t count) MUST_USE;
 void histogram_pack(const struct histogram *h, struct buffer *out);
 bool histogram_merge(struct histogram *h, struct unpacker *packed) MUST_USE;
-/* Gives boundaries[n_buckets - 1], as fit_choose_boundaries() does for all the values.
- * The other values of a bin are taken to be evenly spread. Nothing can be added afterwards. */
+/* Gives the buckets' boundaries[n_buckets - 1], as fit_choose_boundaries() would from all the values. The values of
+ * a bin that are not counted exactly are taken to be evenly spread. Nothing can be added afterwards. */
 bool histogram_boundaries(struct histogram *h, float *boundaries) MUST_USE;
 void histogram_close(struct histogram *h);
 

@@ -23,7 +23,8 @@ static char *copy(struct arena *arena, const char *bytes, size_t n)
 
 /* ---- counting ---- */
 
-/* Reads an array from its file in the cache, which ends with a checksum. b has the beginning and gets the rest. */
+/* Reads an array of list statistics from its file in the cache, which ends with a checksum. `b` has the array's
+ * beginning already, and gets the rest. */
 static bool recall(const char *path, struct buffer *b)
 {
     char *bytes;

@@ -10,12 +10,12 @@
 
 #define LISTS_PREFIX "fit/join/" /* begins an array's name; the join's number follows */
 
-/* Gives the statistics of data->joins[join] from its present files, as an array in the arena. They are counted once
- * for the same rows and settings, and found in data.cache from then on. */
+/* Gives the statistics of the lists in side table data->joins[join], from its present files, as an array in the
+ * arena. They are counted once for the same rows and settings, and found in data.cache from then on. */
 enum status lists_count(const struct data_cfg *data, size_t join, struct arena *arena, struct named_array *out,
                         struct error *err) MUST_USE;
 
-/* A model's arrays of bytes by name; out->s stays NULL where there is none. */
+/* Finds the byte arrays of a stored model by name. find() leaves out->s NULL if there is no such array. */
 struct lists_source {
     enum status (*find)(void *arg, const char *name, struct text *out, struct error *err);
     void *arg;
@@ -23,9 +23,10 @@ struct lists_source {
 };
 struct lists_source lists_of_ckpt(struct ckpt *ckpt);
 
-/* Gives each join of `now` a copy of the stored statistics of the same join of `trained`, which may be `now`. A join
- * that training did not have, or whose files --set names, reads its files, with a warning; so does one of a model
- * without arrays, silently. The joins also get their release's rule for `replace`. */
+/* Gives each join of `now` a copy of the statistics of lists that the model stores for the same join of `trained`,
+ * which may be `now`. A join that training did not have, or whose files --set names, reads its files, with a
+ * warning; so does one of a model without such arrays, silently. The joins also get the rule for `replace` of the
+ * release that trained the model. */
 enum status lists_attach(const struct settings *trained, struct lists_source from, struct settings *now,
                          struct error *err) MUST_USE;
 

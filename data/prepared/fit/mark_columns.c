@@ -7,8 +7,8 @@
 #include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/packed.h"
 
-/* The columns that are chosen for fingerprints. Every training file has the columns that training reads, while
- * others may come and go. */
+/* The columns that are chosen for the fingerprints of rows. They are among those that training reads, because every
+ * training file has these, while others may come and go. */
 struct column_choice {
     struct raw_columns all;
     bool *is_chosen; /* [all.n] */
@@ -28,7 +28,8 @@ static bool choose_column(struct column_choice *c, const char *name)
     return false;
 }
 
-/* Chooses the columns that an expression reads. Whoever evaluates it reports its faults. */
+/* Chooses the columns that an expression reads for the rows' fingerprints. Faults of the expression are reported
+ * where it is evaluated. */
 static enum status choose_inputs(struct column_choice *c, const struct text_cfg *text, struct error *err)
 {
     struct expr *e = NULL;
@@ -46,8 +47,8 @@ static bool fits_any(const struct list_cfg *patterns, const char *name)
     return false;
 }
 
-/* Chooses the columns of a feature, unless it is numeric, a list or a cross. A copy of a file may round measurements
- * differently, and lists take long to read. */
+/* Chooses a feature's columns for the rows' fingerprints, unless it is numeric, a list or a cross. A copy of a file
+ * may round measurements differently, and lists take long to read. */
 static enum status choose_of_feature(struct column_choice *c, const struct feature_cfg *f, struct error *err)
 {
     if (f->kind == FEATURE_DENSE || f->bucketize || f->split || f->cross.n) return ST_OK;
@@ -90,8 +91,8 @@ static bool has_all(struct column_choice *c, struct text names)
     return has;
 }
 
-/* Whether the last training file lacks one of these columns: a retired column leaves that file first. Whoever reads
- * the files reports their faults. */
+/* Whether the last training file lacks one of these columns. A column that is no longer logged disappears there
+ * first. Faults of the files are reported when their rows are read. */
 static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
 {
     char pattern[2 * PATH_MAX];
@@ -111,8 +112,8 @@ static bool lacks_in_last_file(const struct data_cfg *data, struct text names)
     return lacks;
 }
 
-/* Lists the columns for fingerprints. Those of the earlier run stay while the files have them, so that its marks
- * stay valid. */
+/* Lists the columns that fingerprint a row. A hot start keeps those of the earlier run while the files have them, so
+ * that the stored fingerprints stay valid. */
 static enum status list_columns(const struct settings *s, const struct finished_counts_states *spec, struct buffer *out,
                                 struct error *err)
 {

@@ -13,7 +13,7 @@ struct overview_labels {
     struct exact_sum sum;
 };
 
-/* The period and the labels of some rows: overview_bytes() of plain data, which may be stored and sent. */
+/* The time span and the label sums of some rows: overview_bytes() of plain data, which may be stored and sent. */
 struct overview {
     struct row_times times;
     uint64_t n_tasks;
@@ -26,7 +26,8 @@ size_t overview_bytes(size_t n_tasks);
 struct overview *overview_create(size_t n_tasks);
 /* Adds rows to the overview. `time` comes from row_expr_open_time(). */
 void overview_count(struct overview *o, const struct page_slice *rows, struct row_expr *time);
-/* Sets the warning about times. Of several it keeps the last in alphabetical order, however the rows are divided. */
+/* Sets the warning about misread times. Of several warnings it keeps the last in alphabetical order, so that the
+ * result does not depend on how the rows are divided. */
 void overview_add_warning(struct overview *o, const char *line);
 void overview_merge(struct overview *to, const struct overview *more);
 

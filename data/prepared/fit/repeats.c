@@ -1,4 +1,4 @@
-/* Each worker reads some of the places, and all count the keys that any has found. */
+/* Each worker reads some of the sampled stretches of rows, and all count the keys that any has found. */
 #include "data/prepared/fit/repeats.h"
 
 #include "common/base/partition.h"
@@ -85,8 +85,7 @@ static enum status count_keys(const struct sampling *s, size_t n, double *share,
     key_set_close(&pairs);
     for (size_t id = 0; id < schema->n_ids; id++) {
         size_t f = schema->plan->ids[id], buckets = schema->features[f].cfg->bucketize + 1;
-        /* The buckets of a single number are not sampled: each one, and the missing value, is assumed to
-         * occur. */
+        /* A bucketized number is not sampled: each of its buckets, and the missing value, is assumed to occur. */
         if (schema->plan->features[f].store == STORE_NUMBER) share[id] = (double)(buckets < n ? buckets : n);
         share[id] /= (double)n;
     }

@@ -6,8 +6,8 @@
 #include "data/feature/fit.h"
 #include "data/prepared/dataset.h"
 
-/* Collective. Measures how often ids repeat in `lane_rows` rows, for fit_distinct_share(). The fit has its buckets
- * already. */
+/* Collective. Measures how often ids repeat in `lane_rows` rows, for fit_distinct_share(). `fit` must have the
+ * boundaries of numeric buckets already. */
 enum status repeats_measure(const struct dataset *d, size_t lane_rows, struct fit *fit, struct error *err) MUST_USE;
 
 #endif

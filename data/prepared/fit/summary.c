@@ -1,4 +1,4 @@
-/* Counts pages into summaries, and merges these over segments and workers. */
+/* Sums up pages of rows into statistics (summary.h), and merges these over segments and workers. */
 #include "data/prepared/fit/summary.h"
 
 #include <math.h>
@@ -13,7 +13,7 @@
 
 enum {
     SUMMARY_VERSION = 11,  /* raise this when the same rows give another summary */
-    LEAST_LEVELS = 1 << 17 /* keys that one round counts, whatever data.dictionary_limit is */
+    LEAST_LEVELS = 1 << 17 /* one-hot keys that one round over the rows counts, whatever data.dictionary_limit is */
 };
 
 static const struct schema *schema_of(const struct summary *s)
@@ -89,8 +89,9 @@ static void extend(struct number_summary *t, uint64_t n, double low, double high
     t->n += n;
 }
 
-/* Counts number q of some rows. Numbers below n_dense are dense inputs and are summed; the others are bucketized and
- * go into histograms. Later rounds count only the inputs that still have a stage. */
+/* Adds numeric feature q of some rows to the summary. Those below n_dense are dense inputs and are summed; the
+ * others are bucketized and go into histograms. Later rounds over the rows count only the inputs whose transforms
+ * still need statistics. */
 static bool count_numbers(struct summary *s, const struct page_slice *slice, size_t q)
 {
     const struct summary_request *r = s->request;
@@ -292,7 +293,7 @@ static enum status merge(struct summary *s, struct unpacker *u, struct error *er
 
 /* ---- the whole data set ---- */
 
-/* Hashes what the first round depends on besides the rows and the schema. */
+/* Hashes what the statistics of the first round over the rows depend on, besides the rows and the schema. */
 static struct source_hash first_round_key(const struct summary_request *r)
 {
     const struct schema *s = r->fit->schema;
@@ -366,7 +367,8 @@ enum status summary_of_dataset(const struct dataset *d, const struct summary_req
 {
     const struct team *team = d->spec.team;
     const struct source_hash key = first_round_key(request);
-    /* Later rounds depend on all rows, so a new file would make their results useless. */
+    /* Only the first round over the rows is cached. Later ones depend on all rows, so a new file would make their
+     * results useless. */
     const struct survey survey = {request->is_first ? &key : NULL, summarise_segment, merge_segment, out};
     struct buffer message = {0};
     TRY(team_agree(team, summary_open(request, out, err), err));

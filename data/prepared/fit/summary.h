@@ -18,9 +18,9 @@
 #define NO_STAGE SIZE_MAX
 
 struct summary_request {
-    const struct fit *fit; /* has the statistics of the transforms before each stage */
-    bool is_first;         /* only the first round counts what is not listed here */
-    bool labels;           /* whether labels are counted, within the limits of the fit */
+    const struct fit *fit; /* the statistics so far, which the transforms before `stage` need */
+    bool is_first;         /* the first round over the rows; later ones count only what is requested here */
+    bool labels;           /* whether labels are counted, without those that `fit` finds extreme */
     float *clip;           /* [n_tasks] the largest magnitude of a label in the sum of targets */
     size_t *stage;         /* [n_dense] the transform whose input is summed, or NO_STAGE */
     struct level_request {
@@ -34,11 +34,11 @@ struct number_summary {
     uint64_t n;
     double low, high;
     struct exact_sum raw;          /* the sum before any transform, for `default: mean` */
-    struct exact_sum sum, squares; /* of the values at the requested transform stage */
+    struct exact_sum sum, squares; /* of the input of the transform that the request names */
 };
 
-/* The labels of the rows whose row_weight is above 0. Each counts with its weight as a sampled
- * negative, and only `weighted` has the row_weight too. */
+/* Sums over the labels of the rows whose row_weight is above 0. A row is weighted only to undo the sampling of
+ * negatives, except in `weighted`, which also has its row_weight. */
 struct plain_labels {
     struct exact_sum rows, sum, squares, weighted;
 };
@@ -48,7 +48,7 @@ struct label_summary {
     struct exact_sum squares;        /* the weighted sum of squared targets */
     struct exact_sum weight_squares; /* only of a regression task with weighted rows */
     double low, high;                /* the labels' range; INFINITY and -INFINITY without a label */
-    struct plain_labels plain;       /* only of a task with a row_weight */
+    struct plain_labels plain;       /* sums without row_weight, only of a task that has one */
     struct funnel_rows funnel;
     uint64_t n, n_placeholders;
     struct magnitudes labels, weights; /* empty where no value can be extreme */
@@ -64,12 +64,12 @@ struct summary {
     uint64_t *items;                /* [M] the number of items in all rows' lists */
     float *row_labels;              /* [2 * n_tasks] scratch for the labels and the weights of a row */
     struct overview *overview;      /* owned; later rounds leave it empty */
-    struct row_expr time;           /* reads the rows' times; open while the first round counts a segment */
+    struct row_expr time;           /* reads the rows' times; open only in the first round over the rows */
     struct arena arena;
 };
 
-/* Collective: summarises the selected rows, each worker those of its segments, and gives all
- * workers the result. Close it also after a failure. */
+/* Collective. Computes the requested statistics of the selected rows. Each worker reads its own segments, and all
+ * get the merged result. Close it also after a failure. */
 enum status summary_of_dataset(const struct dataset *d, const struct summary_request *request, struct summary *out,
                                struct error *err) MUST_USE;
 void summary_close(struct summary *s);
