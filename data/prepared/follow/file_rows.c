@@ -1,6 +1,6 @@
-/* Parses one file on several threads, and gives its rows in their order. The ranges from the
- * current one on have a slot each. When the current slot runs empty, a *wave* of threads fills
- * all empty slots. */
+/* Parses one file on several threads, and gives its rows in their order. The current range of the file and the next
+ * few each have a *slot*, a buffer of parsed pages. When the current slot runs empty, a *wave* of threads fills all
+ * empty slots. */
 #include "data/prepared/follow/file_rows.h"
 
 #include <assert.h>
@@ -14,12 +14,12 @@ enum {
     RANGE_BYTES = 1 << 20,
     SLOTS_OF_THREAD = 4,
     RANGES_AHEAD = 8,  /* ranges that an object store prefetches */
-    PAGES_OF_WAVE = 64 /* pages that a wave parses for a slot; matters for compressed files */
+    PAGES_OF_WAVE = 64 /* pages of a range that are parsed ahead at once; matters for compressed files */
 };
 
 struct slot {
     struct parser *parser;
-    struct buffer *pages; /* each page is followed by its report; the last page may be empty */
+    struct buffer *pages; /* each parsed page is followed by its parse report; the last page may be empty */
     struct unpacker unread;
     struct buffer report;
     bool complete, cut, gave_up;
@@ -28,12 +28,12 @@ struct slot {
 struct file_rows {
     struct file_rows_spec spec;
     struct raw_ranges ranges;
-    struct source_guard guard; /* the file's state when its ranges were listed */
+    struct source_guard guard; /* the file's size and times when it was divided into ranges */
     uint64_t end;              /* the byte where wanted rows end; UINT64_MAX: the file's end */
-    struct slot *slots;        /* range i has slot i % n_slots */
+    struct slot *slots;        /* buffers of parsed pages; range i has slot i % n_slots */
     size_t n_slots, current;
     struct page page;
-    size_t taken; /* rows of the current page that were given */
+    size_t taken; /* rows of the current page that the caller has got */
     struct file_position at;
     uint64_t skip_to; /* the rows before this one are dropped */
 };
@@ -129,7 +129,7 @@ void file_rows_memory_close(struct file_rows_memory *m)
 
 /* ---- parsing ---- */
 
-/* Appends the next page of a slot's range to the slot, followed by its report. */
+/* Parses the next page of rows of the slot's range, and appends it to the slot's buffer with its parse report. */
 static enum status parse_page(struct slot *s, struct error *err)
 {
     const struct page *page;
@@ -156,7 +156,7 @@ static enum status open_range(const struct file_rows *r, size_t range, struct pa
     return address_is(path) ? source_guard_check(&r->guard, path, err) : ST_OK;
 }
 
-/* Parses more pages of the i-th range from the current one, unless its slot still has some. */
+/* Parses more pages of the i-th range after the current one into that range's buffer, unless this still has some. */
 static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct file_rows *r = arg;
@@ -184,7 +184,7 @@ static void join_ranges(struct file_rows *r)
     for (size_t i = 0; i < r->n_slots; i++) empty_slot(&r->slots[i]);
     while (r->ranges.n > r->current + 1) range->bytes += r->ranges.v[--r->ranges.n].bytes;
     range->end = r->end;
-    /* The range is parsed again from its start, and the rows that were given are dropped. */
+    /* The range is parsed again from its start, and the rows that the caller has got already are dropped. */
     if (r->skip_to < r->at.row) r->skip_to = r->at.row;
     r->at.row = r->at.range_first_row;
 }
@@ -208,9 +208,9 @@ static enum status end_range(struct file_rows *r, struct slot *s, struct error *
 
 /* ---- giving rows ---- */
 
-/* Makes the slot's next page the current one; the last entry of a range has counts but no page.
- * Rows before skip_to have been given already and are dropped. The counts of a page that begins
- * with such rows were reported then, and are not added again. */
+/* Makes the next parsed page in `s` the current one; a range ends with a parse report without a page. Rows before
+ * r->skip_to are dropped, since the caller has got them already. If the page begins with such rows, its counts are
+ * not added to `report` again. */
 static enum status begin_page(struct file_rows *r, struct slot *s, struct parse_report *report, struct error *err)
 {
     struct text bytes = unpack_text(&s->unread), counts = unpack_text(&s->unread);

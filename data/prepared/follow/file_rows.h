@@ -38,8 +38,8 @@ struct page_rows {
     const struct page *page; /* NULL at the end of the file */
     size_t first, end;
 };
-/* Gives up to `most` rows, valid until the next call. With `most` 0 it only finds out
- * whether the file has ended. Adds the counts of each page that it begins to `report`. */
+/* Gives the file's next rows, up to `most`, valid until the next call. With `most` 0 it only finds out whether the
+ * file has ended. When it begins a page of rows, it adds that page's parse counts to `report`. */
 enum status file_rows_next(struct file_rows *r, uint64_t most, struct parse_report *report, struct page_rows *out,
                            struct error *err) MUST_USE;
 struct file_position file_rows_position(const struct file_rows *r);

@@ -1,5 +1,5 @@
-/* A thread restores the recorded passes, and then turns new files into passes. It hands each item
- * over through a slot, and continues once it has been taken. */
+/* A thread restores the passes that the journal records, and then turns new files into passes. It hands over one
+ * result at a time, and continues once intake_next() has taken it. */
 #include "data/prepared/follow/intake.h"
 
 #include <assert.h>
@@ -37,18 +37,19 @@ struct intake {
     struct log_file file;  /* the file that is being read, if it has a path */
     struct log_file grown; /* the whole file while only its beginning is read; else no path */
     bool continues;        /* the delivery has more rows */
-    bool is_old;           /* the delivery may be a backfill */
+    bool is_old;           /* the delivery may be a backfill of old rows */
     uint64_t next_pass, part;
     /* If the last pass ended inside a delivery, the rest of that delivery is the *tail*. */
-    uint64_t tail_rows;              /* rows of the tail in the open pass */
-    bool is_in_tail;                 /* the next rows to read belong to the tail */
+    uint64_t tail_rows;              /* rows of the pass being made whose delivery began in the previous pass */
+    bool is_in_tail;                 /* the next rows are of a delivery that began in the previous pass */
     uint64_t unselected_pass;        /* the last pass that was warned that `where` selects nothing */
-    struct journal_record **renames; /* records of renamed files, which wait for the open pass */
+    struct journal_record **renames; /* journal records of renamed files, held until the current pass ends */
     size_t n_renames, max_renames;
-    /* The numbers of files that have not fitted the configuration, while none has. */
+    /* The numbers of files that did not fit the configuration, counted until one fits. A foreign file has no
+     * feature's column at all. */
     size_t n_unfit, n_foreign;
     struct error why_unfit;
-    bool past_postponing; /* the file that has postponed the change has been met */
+    bool past_postponing; /* the file that postponed the new configuration has been reached */
 
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
@@ -68,8 +69,7 @@ static void wait_for_change(struct intake *in, double seconds)
     background_wait_until(&in->changed, &in->lock, clock_seconds() + seconds);
 }
 
-/* Puts an item into the slot, and waits until the caller has taken it or has cancelled the
- * intake. */
+/* Offers an item to intake_next(), and waits until that has taken it or the intake is cancelled. */
 static enum status hand_over_item(struct intake *in, struct intake_item item, struct error *err)
 {
     pthread_mutex_lock(&in->lock);
@@ -119,14 +119,14 @@ static enum status hand_over_record(void *intake, const struct journal_record *r
     return hand_over(intake, INTAKE_SKIP, copy, err);
 }
 
-/* Leaves a file out, and records that once for each of its states. Only a file whose contents are
- * at fault is not tried again. */
+/* Skips a file, and records that in the journal, again only if the file changes. The file is tried again later,
+ * unless its contents are at fault. */
 static enum status skip_file(struct intake *in, const char *path, enum status st, const struct error *why,
                              struct error *err)
 {
     struct journal_record *record;
     bool retries = st != ST_DATA && st != ST_USAGE, named = strstr(why->text, path) != NULL;
-    /* The job was stopped while it waited for a store, which is no fault of the file. */
+    /* The job was stopped while it waited for an object store, which is no fault of the file. */
     if (st == ST_STOPPED) return error_set(err, st, "%s", why->text);
     if (!watch_fail(in->watch, retries)) return ST_OK;
     notice(NOTICE_FILE_SKIPPED, "%s%s%s; the file is left out until %s", named ? "" : path, named ? "" : ": ",
@@ -135,9 +135,9 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     return hand_over(in, INTAKE_SKIP, record, err);
 }
 
-/* Hands over the queued records of renamed files, unless the open pass has rows. Such a record says that the file's
- * rows were read. They may be in the open pass, which a stop discards, so the record must not reach the journal
- * before that pass. */
+/* Hands over the queued journal records of renamed files, unless the pass being made has rows. Such a record says
+ * that the file's rows were read. A stop discards the unfinished pass, which may have those rows, so the record must
+ * not reach the journal before it. */
 static enum status hand_over_renames(struct intake *in, struct error *err)
 {
     if (pass_maker_open_pass(in->maker).accepted) return ST_OK;
@@ -160,7 +160,7 @@ static enum status skip_renamed(struct intake *in, const struct arrival *a, stru
     return hand_over_renames(in, err);
 }
 
-/* Drops the queued records of a file's renames once more of it has been read. They have an older
+/* Drops the queued journal records of a file's renames once more of it has been read. They have an older read
  * position, to which the journal would otherwise go back. */
 static void forget_renames(struct intake *in, uint64_t id)
 {
@@ -173,9 +173,8 @@ static void forget_renames(struct intake *in, uint64_t id)
 
 /* ---- a change of the configuration ---- */
 
-/* Whether a changed configuration must wait because this file, the first for its model, lacks its
- * columns. Each file postpones it only once, in case the old configuration cannot read it
- * either. */
+/* Whether a new configuration must wait because this file, the first that it would read, lacks its columns. Each
+ * file postpones it only once, in case the old configuration cannot read the file either. */
 static bool postpones_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -192,9 +191,9 @@ static bool postpones_change(struct intake *in, struct text path)
     return true;
 }
 
-/* Whether a postponed change can take effect with this file, which it must have the columns for.
- * That happens only between passes, and not before the job has reached the file that postponed it
- * or has been idle, because the files before that one are for the old configuration. */
+/* Whether a postponed new configuration can take effect with this file, which must have its columns. That happens
+ * only between passes. The job must also have been idle, or have reached the file that postponed the change, because
+ * the files before that one are for the old configuration. */
 static bool resumes_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
@@ -208,8 +207,8 @@ static bool resumes_change(struct intake *in, struct text path)
     return st == ST_OK;
 }
 
-/* Whether the stage must end before the file that has arrived, because the file postpones a
- * change of the configuration or lets a postponed one take effect. */
+/* Whether the job must switch configurations before it reads the file that has arrived. The file may postpone a new
+ * configuration, or let a postponed one take effect. */
 static bool is_for_other_configuration(struct intake *in)
 {
     struct postponed_change *c = in->spec.change;
@@ -288,9 +287,8 @@ static enum status read_file(struct intake *in, struct error *err)
     return st == ST_OK ? ST_OK : skip_file(in, path, st, &why, err);
 }
 
-/* Whether the open pass has enough labels to end. A model is built from its first pass, so that
- * one needs labels of every new task. A full pass ends all the same, and building the model then
- * reports what is missing. */
+/* Whether the pass being made has enough labels to end. A model is built from its first pass, so that one needs
+ * labels of every new task. A full pass ends all the same, and building the model then reports what is missing. */
 static bool has_enough_labels(struct intake *in)
 {
     const struct settings *s = in->spec.settings;
@@ -332,8 +330,8 @@ static bool is_pass_over(struct intake *in)
     return may_end_here && open.selected >= cfg->min_rows && has_enough_labels(in);
 }
 
-/* Writes the open pass. If that fails, as on a full disk, the pass stays open until it can be written. A job that is
- * meant to end fails instead, and its next start reads the same files. */
+/* Writes the file of the pass being made. If that fails, as on a full disk, the pass waits until it can be written.
+ * A job that is meant to end fails instead, and its next start reads the same files. */
 static enum status write_pass(struct intake *in, struct intake_item *item, struct error *err)
 {
     for (;;) {
@@ -367,8 +365,8 @@ static enum status finish_pass(struct intake *in, struct error *err)
     return hand_over_renames(in, err);
 }
 
-/* Ends the open pass where a possible backfill begins or ends, even if that leaves it short of follow.min_rows. The
- * guard judges whole passes, so such deliveries share none with others. */
+/* Ends the pass being made where a possible backfill of old rows begins or ends, even if that leaves it short of
+ * follow.min_rows. The guard judges whole passes, so a backfill shares no pass with other deliveries. */
 static enum status keep_backfills_apart(struct intake *in, struct error *err)
 {
     bool was_old = in->is_old;
@@ -378,8 +376,8 @@ static enum status keep_backfills_apart(struct intake *in, struct error *err)
     return ends_pass && has_enough_labels(in) ? finish_pass(in, err) : ST_OK;
 }
 
-/* Takes the next arrival from the watch. A file with rows to read becomes in->file; a renamed or
- * unreadable one is only recorded. If nothing has come, an open delivery ends, or else the thread
+/* Takes the next file that has arrived in the followed folder. One with rows to read becomes in->file; a renamed or
+ * unreadable one is only recorded in the journal. If nothing has come, the current delivery ends, or else the thread
  * sleeps. The job is idle only if no file is about to become complete either. */
 static enum status await_file(struct intake *in, struct error *err)
 {
@@ -398,8 +396,8 @@ static enum status await_file(struct intake *in, struct error *err)
     if (a.is_renamed) return skip_renamed(in, &a, err);
     if (a.status != ST_OK) return skip_file(in, a.file.path, a.status, &a.why, err);
     in->file = in->grown = a.file;
-    /* If the last file of a delivery has grown since an earlier process began to wait for its
-     * events, only that beginning is read now. in->grown keeps the whole for later. */
+    /* An earlier process may have begun to wait for the events of this delivery. If its last file has grown since,
+     * only the part that existed then is read now. in->grown keeps the whole file for later. */
     bool ends_delivery = a.file.path && !watch_delivery_continues(in->watch);
     bool is_shortened = ends_delivery && joiner_shorten(in->joiner, &in->file);
     if (!is_shortened) in->grown.path = NULL;
@@ -413,7 +411,7 @@ static bool changes_settings(const struct intake *in)
     return c->changes_settings && !pass_maker_can_parse(in->maker) && c->changes_settings(c->arg, in->file.path);
 }
 
-/* Turns files into passes until the intake is cancelled, or a file needs the other
+/* Turns files into passes until the intake is cancelled, or a file needs a switch between the old and the new
  * configuration. */
 static enum status follow_folder(struct intake *in, struct error *err)
 {
@@ -434,8 +432,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
     return ST_OK;
 }
 
-/* Restores the recorded passes, and then follows the folder. A recorded pass whose rows are lost ends the job,
- * unless it was set aside and builds no model. */
+/* Restores the passes that the journal records, and then follows the folder. A recorded pass whose rows are lost
+ * ends the job, unless the guard set it aside and no model is built from it. */
 static enum status restore_and_follow(struct intake *in, struct error *err)
 {
     for (size_t i = 0; i < in->spec.n_recorded; i++) {

@@ -14,42 +14,44 @@
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/follow/watch.h"
 
-/* A new configuration waits while the next files lack its columns, and the old one takes them.
- * It also waits while the old one serves a request or the model of a rollback; `why` is empty then. */
+/* A followed job's new configuration that has not taken effect yet. It waits while the next files lack its columns,
+ * and the old configuration reads those. It also waits while the old one serves a request or the model of a
+ * rollback; `why` is empty then. */
 struct postponed_change {
     bool active;
     const struct settings *settings; /* the new configuration */
-    struct text_set files;           /* the files that the change has waited for; the last is the current one */
+    struct text_set files;           /* the files that lacked the new configuration's columns, the current one last */
     struct error why;
-    uint64_t rollback; /* the record of the newest rollback that has postponed it, or 0 */
+    uint64_t rollback; /* the journal's record of the newest rollback that has postponed the change, or 0 */
 };
 
-/* A callback that the intake's thread asks about each new file until one has given the columns. If the file would
- * change the settings, it stays unread, and the intake gives INTAKE_END. */
+/* A callback for each new file of the log, until one has defined the log's columns. If the file would change the
+ * settings, it stays unread, and intake_next() gives INTAKE_END. */
 struct first_file_check {
     bool (*changes_settings)(void *arg, const char *path); /* or NULL */
     void *arg;
 };
 
-/* What the intake restores and follows. Everything that this points to is borrowed, and must not change meanwhile. */
+/* The inputs of the intake, the thread that restores recorded passes and makes new ones from arriving files.
+ * Everything that this points to is borrowed, and must not change meanwhile. */
 struct intake_spec {
     const struct settings *settings;
     const struct raw_columns *columns; /* the log's columns; NULL: those of the first file */
     size_t threads;
-    const struct pass_record *recorded; /* the passes to restore */
+    const struct pass_record *recorded; /* the journal's passes whose prepared rows must be restored */
     size_t n_recorded;
     const char *replayed_run;        /* the run that is replayed, as in pass_maker_restore() */
-    struct join_state *joins;        /* the owner of this state judges each pass before the next is needed */
-    const struct pass_record *later; /* all passes after the last that `joins` has */
+    struct join_state *joins;        /* the caller applies each judged pass to it before the next pass is needed */
+    const struct pass_record *later; /* the journal's passes that are not applied to `joins` yet */
     size_t n_later;
-    const struct journal_record *last_wait; /* the journal's newest record of a wait, or NULL */
+    const struct journal_record *last_wait; /* the journal's newest record of a wait for an event log, or NULL */
     /* The members from here on are for new passes. */
     bool has_readers; /* other workers read the files of the passes */
     /* The files that were read before, which only intake_open() looks at; NULL: no new passes are wanted. */
     const struct file_entries *files;
     uint64_t next_pass, next_part;   /* the next pass's number, and its index in its delivery */
     struct postponed_change *change; /* may be NULL; the intake's thread updates it before INTAKE_END */
-    const bool *new_tasks;           /* [n_tasks] the first pass must have their labels; or NULL */
+    const bool *new_tasks;           /* [n_tasks] tasks whose labels the first pass must have; or NULL */
     struct first_file_check first_file;
 };
 
@@ -58,32 +60,33 @@ enum status intake_open(const struct intake_spec *spec, struct intake **out, str
 void intake_close(struct intake *in);
 
 enum intake_kind {
-    INTAKE_NOTHING,  /* no item came in time */
+    INTAKE_NOTHING,  /* the time ran out before anything was ready */
     INTAKE_RESTORED, /* the file of the next recorded pass is ready */
     INTAKE_MISSING,  /* the next recorded pass was set aside, and its rows are gone */
-    INTAKE_END,      /* the next file is for another configuration */
-    INTAKE_PASS,     /* a new pass has its file */
-    INTAKE_SKIP      /* a record that is no pass: a file gives no pass, or rows wait */
+    INTAKE_END,      /* the next file of the log needs another configuration */
+    INTAKE_PASS,     /* a new pass is ready, and its file is written */
+    INTAKE_SKIP      /* only a record for the journal: a file gives no pass, or rows wait for events */
 };
 struct intake_item {
     enum intake_kind kind;
     struct journal_record *record; /* with INTAKE_PASS and INTAKE_SKIP (mem_free) */
     struct buffer bytes;           /* the contents of a new pass's file; free with buffer_close() */
 };
-/* Waits up to so long for the next item; less if the intake becomes idle or busy. A failure
- * is final. */
+/* Waits up to `seconds` for the next pass or other result of the intake's thread; less if that becomes idle or busy.
+ * A failure is final. */
 enum status intake_next(struct intake *in, double seconds, struct intake_item *out, struct error *err) MUST_USE;
 
-/* The columns of the passes, once one has been given. */
+/* The columns of the followed log, once intake_next() has given a pass. */
 struct raw_columns intake_columns(const struct intake *in);
 struct backlog intake_backlog(struct intake *in);
 /* For how many seconds there has been nothing to do; below 0 if there is something. */
 double intake_idle_s(struct intake *in);
 
-/* Why an idle intake does not give the rows that have arrived. Zeroed if there are none. */
+/* Why rows that have arrived are in no pass yet, although the intake's thread is idle. Zeroed if there are no such
+ * rows. */
 struct held_rows {
     const struct join_cfg *join; /* the join whose files the rows wait for, if any */
-    uint64_t rows;               /* otherwise, the rows that are too few for a pass */
+    uint64_t rows;               /* without `join`: the number of rows, which are too few for a pass */
 };
 struct held_rows intake_held_rows(struct intake *in);
 

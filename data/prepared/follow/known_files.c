@@ -1,6 +1,6 @@
-/* Remembers the states in which files were read, and finds them again by path, id, folder or
- * first bytes. Each key has a list of entries, newest first. Keys only propose candidates;
- * reading the file decides whether it continues one. */
+/* Remembers the files that were read, with their contents at that time, and finds them again by path, id, folder or
+ * first bytes. Each such key has a list of entries, newest first. Keys only propose candidates; reading a new file
+ * decides whether it begins with a known one's text. */
 #include "data/prepared/follow/known_files.h"
 
 #include <assert.h>
@@ -16,8 +16,8 @@ enum {
     SUBFOLDER_KEPT_S = 90 * 24 * 3600
 };
 
-/* The kinds of keys that find an entry. Entries without a head, which older journals have, can be found only by name
- * and time. */
+/* The kinds of keys by which a known file is found. Entries of older journals lack the hash of the first bytes, and
+ * can be found only by name and time. */
 enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_LINES, BY_OLD_PATH, BY_OLD_TIME };
 
 static uint64_t path_hash(const char *path)
@@ -40,7 +40,7 @@ void known_files_close(struct known_files *k)
     arena_close(&k->paths);
 }
 
-/* Puts the last entry at the front of a key's list. */
+/* Puts the file that was added last at the front of the list of files with this key. */
 static bool link_last(struct known_files *k, enum found_by kind, uint64_t value)
 {
     assert(k->n > 0);
@@ -84,7 +84,7 @@ enum status known_files_add(struct known_files *k, const struct log_file *f, str
     bool ok = e.path && ARRAY_RESERVE(k->v, k->capacity, k->n + 1);
     if (ok) k->v[k->n++] = e;
     ok = ok && link_last(k, BY_PATH, path) && link_last(k, BY_ID, f->id);
-    /* Only the first file of a folder is linked to it. */
+    /* Only the first file that was read in a folder can be found by that folder. */
     if (!known_files_first_beside(k, f->path)) ok = ok && link_last(k, BY_FOLDER, folder_hash(f->path));
     if (f->lines) ok = ok && link_last(k, BY_LINES, f->lines);
     if (f->head)
@@ -121,8 +121,8 @@ static bool is_further(const struct log_file *a, const struct log_file *b)
     return log_file_text_bytes(a) > log_file_text_bytes(b);
 }
 
-/* Replaces *best by the entry of this key that `f` continues and that was read furthest, if that
- * is further. */
+/* Among the known files with this key whose text `f` begins with, finds the one that was read furthest. It replaces
+ * *best if it was read further than that. */
 static enum status try_key(const struct known_files *k, enum found_by kind, uint64_t value, const struct log_file *f,
                            struct log_file *best, struct error *err)
 {
@@ -143,16 +143,17 @@ enum status known_files_match(const struct known_files *k, struct log_file *f, s
     *out = (struct log_file){0};
     TRY(log_file_heads(f->path, heads, &n, err));
     assert(n > 0);
-    /* The file may have been shorter when it was read, so its shorter heads are tried too. */
+    /* The file may have been shorter when it was read, so the hashes of its shorter beginnings are tried too. */
     f->head = heads[n - 1];
     while (n--) TRY(try_key(k, BY_HEAD, heads[n], f, out, err));
-    /* Entries without a head are found by a prefix of the path or by the time, because rotation
- * appends to a name, and compression keeps the time. */
+    /* Entries of older journals, without a hash of the first bytes, are found by a prefix of the path or by the
+     * time. Log rotation appends to a name, and compression keeps the time. */
     for (n = 1; f->path[n - 1]; n++)
         if (strchr(".-_", f->path[n])) TRY(try_key(k, BY_OLD_PATH, hash_id(f->path, n), f, out, err));
     TRY(try_key(k, BY_OLD_TIME, (uint64_t)f->modified_ns, f, out, err));
     if (!out->path) return ST_OK;
-    /* If the known file has since grown in another way, `f` is a branch of it, and gets no id from it. */
+    /* If the known file has since grown with other text than `f` has, `f` is a different file, and does not inherit
+     * its id. */
     const struct log_file last = log_file_of_entry(newest(k, BY_ID, out->id));
     if (log_file_text_bytes(&last) > log_file_text_bytes(out)) out->id = 0;
     return ST_OK;
@@ -168,8 +169,8 @@ static const struct file_entry *find_lines(const struct known_files *k, const st
     return NULL;
 }
 
-/* Whether `f`, which continues `known`, has no more text than that, though it may be compressed
- * in another way. */
+/* Whether `f`, which begins with the text of `known`, has no more text than that, though it may be compressed in
+ * another way. */
 static bool is_same_text(const struct log_file *f, const struct log_file *known)
 {
     return f->hash == known->hash || log_file_text_bytes(f) == log_file_text_bytes(known);
@@ -192,8 +193,8 @@ enum status known_files_recognise(const struct known_files *k, bool in_any_order
 
 /* ---- forgetting ---- */
 
-/* Whether a file counts as deleted. A subfolder that is away cannot be told from an old partition that was deleted,
- * so its files are remembered until they are old. */
+/* Whether a file counts as deleted. A subfolder that is missing for a while cannot be told from an old partition
+ * that was deleted, so its files are remembered until they are old. */
 static bool is_gone(const struct log_file *f, const struct list_cfg *patterns)
 {
     enum absence absence = listing_absence(patterns, f->path);
@@ -201,7 +202,7 @@ static bool is_gone(const struct log_file *f, const struct list_cfg *patterns)
     return absence == ABSENCE_DELETED || (absence == ABSENCE_SUBFOLDER_AWAY && age > SUBFOLDER_KEPT_S);
 }
 
-/* Whether the key was in the set already, to which it is added. */
+/* Adds the key to the set, and returns whether it was there already. */
 static bool was_seen(struct key_set *seen, uint64_t key, bool *failed)
 {
     size_t before = seen->n;
@@ -235,7 +236,7 @@ enum status log_files_compact(struct file_entry *v, size_t *n, const struct list
 
 enum status known_files_trim(struct known_files *k, const struct list_cfg *patterns, struct error *err)
 {
-    /* Compacting looks for every file, so it waits until the entries have doubled. */
+    /* Compacting checks whether each file still exists, so it waits until the entries have doubled. */
     if (k->n < 2 * k->n_compacted + GONE_KEPT) return ST_OK;
     struct known_files old = *k;
     enum status st = log_files_compact(old.v, &old.n, patterns, err);

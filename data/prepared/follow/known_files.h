@@ -12,7 +12,7 @@
 struct known_files {
     struct file_entry *v; /* [n] the entries, in the order in which they were added */
     size_t n, capacity, n_compacted;
-    struct key_set keys; /* each key has a list of entries, the newest first */
+    struct key_set keys; /* hashes of paths, ids, folders and first bytes; each lists its files, newest first */
     uint32_t *first;     /* [keys.n] the first link of each key's list */
     struct known_link {
         uint32_t entry, next;
@@ -30,21 +30,21 @@ const struct file_entry *known_files_at(const struct known_files *k, const char 
 /* The file that was read first in the folder of this path, or NULL. */
 const struct file_entry *known_files_first_beside(const struct known_files *k, const char *path);
 
-/* Finds the longest known file that f continues, and sets f->head. Of f, only the path, size and time are needed.
- * out->path is NULL if there is no such file. out->id is 0 if that file has since been continued in another way.
- * Fails if f cannot be read. */
+/* Finds the longest file read before whose whole text `f` begins with, and sets f->head. Of f, only the path, size
+ * and time are needed. out->path is NULL if there is no such file. out->id is 0 if that file has since grown with
+ * other text than f has. Fails if f cannot be read. */
 enum status known_files_match(const struct known_files *k, struct log_file *f, struct log_file *out,
                               struct error *err) MUST_USE;
 
-/* Finds the known file that f continues, as known_files_match() does, and hashes f. *is_copy says that f has no
- * other text than *known. With `in_any_order`, f is also a copy of a file that was read to its end and has the same
- * lines. */
+/* Finds the file read before whose text `f` begins with, as known_files_match() does, and hashes f. *is_copy says
+ * that f has no other text than *known. With `in_any_order`, f is also a copy of a file that was read to its end and
+ * has the same lines. */
 enum status known_files_recognise(const struct known_files *k, bool in_any_order, struct log_file *f,
                                   struct log_file *known, bool *is_copy, struct error *err) MUST_USE;
 
-/* Removes from v[*n], which is in the order of reading, the entries that need not be remembered:
- * older states of a file, and all but the last few files that were deleted or replaced. The
- * files of a folder that is away stay. `patterns` are those of the source. */
+/* Removes from v[*n], the files read so far in order, the entries that need not be remembered: older versions of a
+ * file, and all but the last few files that were deleted or replaced. The files of a folder that is missing as a
+ * whole stay. `patterns` are those of the source. */
 enum status log_files_compact(struct file_entry *v, size_t *n, const struct list_cfg *patterns,
                               struct error *err) MUST_USE;
 

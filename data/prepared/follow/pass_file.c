@@ -12,9 +12,10 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 
-/* Precedes the census in a pass file. A file without a census begins with the hash of the rules. */
+/* Precedes the census (the guard's statistics) in a pass file. Without a census, the hash of the parsing rules comes
+ * first. */
 static const uint64_t CENSUS_MARK = 0x31737573636e6563;
-/* Precedes the rows that are left out, if there are any. */
+/* Precedes the rows that `where` has rejected, if the pass file has any. */
 static const uint64_t LEFT_OUT_MARK = 0x3174756f7466656c;
 
 void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX])
@@ -46,8 +47,8 @@ static uint64_t hash_rules(const struct schema *s)
 /* Memory and lengths that are multiples of this suit direct writes on any usual disk. */
 enum { DIRECT_BYTES = 4096 };
 
-/* Grows the segment in huge pages, which also aligns a large one for write_direct(). An eighth stays free for the
- * tail. */
+/* Grows the segment's buffer in huge pages, which also aligns a large one for write_direct(). An eighth stays free
+ * for the index and report at its end. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected, struct error *err)
 {
     struct buffer *b = &segment->bytes;
@@ -64,8 +65,8 @@ enum status pass_file_add(struct segment_writer *segment, const struct page *pag
     return packed_status(&segment->index, "the rows of a pass", err);
 }
 
-/* Writes a beginning of the bytes past the page cache, which saves copying them, and gives its
- * length. It is 0 if the file system cannot do that. Writing the rest reports any real failure. */
+/* Writes a prefix of the bytes with direct I/O, which saves copying them to the page cache, and gives its length. It
+ * is 0 if the file system cannot do that. Writing the rest reports any real failure. */
 static size_t write_direct(int fd, const struct buffer *b)
 {
     int flags = fcntl(fd, F_GETFL);
@@ -136,9 +137,9 @@ static struct text unpack_left_out(struct unpacker *tail)
     return has_mark(tail, LEFT_OUT_MARK) ? unpack_text(tail) : (struct text){0};
 }
 
-/* Makes the bytes of a pass file the data set's only segment. Its tail holds, in this order: the
- * rows that are left out and the census if there are any, the hash of the rules that it was prepared by, the kept columns, and
- * the report. */
+/* Makes the bytes of a pass file the data set's only segment. The file's tail holds, in this order: the unselected
+ * rows and the guard's statistics if there are any, the hash of the parsing rules, the kept raw columns, and the
+ * parse report. */
 static enum status add_segment(struct dataset *d, struct text bytes, struct segment_reader *r, struct error *err)
 {
     TRY(segment_reader_open(r, NULL, bytes, err));
@@ -177,7 +178,7 @@ enum status pass_file_open(const char *path, struct text bytes, const struct dat
         TRY(team_agree(spec->team, mem_error(err, "data set", sizeof *d), err));
         return ST_NOMEM;
     }
-    /* Without a source, all rows are selected. */
+    /* The data set has no source and hence no filter, so all its rows are selected. */
     *d = (struct dataset){.spec = {.schema = spec->schema, .team = spec->team, .threads = spec->threads},
                           .first_step = first_step,
                           .lock = -1};
@@ -196,7 +197,8 @@ void pass_file_use_spares(struct dataset *pass, struct store_spares *spares)
     pass->spares = spares;
 }
 
-/* Makes a census from the pass's own rows, for a file that has none stored. These rows have lost their times. */
+/* Computes the guard's statistics from the pass's prepared rows, for a file that has none stored. These rows no
+ * longer have their times. */
 static enum status take_census(const struct dataset *pass, struct buffer *out, struct error *err)
 {
     struct census_taker taker;

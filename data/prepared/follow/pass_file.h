@@ -19,33 +19,33 @@ void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX]);
 
 struct pass_contents {
     const struct layout *layout;
-    struct text kept;               /* the kept columns, as layout_choose_kept() packs them */
+    struct text kept;               /* the raw columns kept with the rows, as layout_choose_kept() packs them */
     struct segment_writer *segment; /* the pass's rows, in memory; see pass_file_add() */
     const struct census_taker *census;
-    /* The report of parsing. Its counts of values are those of the selected rows. Its other counts are those of the
-     * accepted rows, and are replaced. */
+    /* The report of parsing. Its counts of values are those of the rows that `where` selects. Its other counts are
+     * those of all parsed rows, and are replaced. */
     struct parse_report *report;
     bool is_read_soon;    /* false: the file need not stay in the page cache */
     struct text left_out; /* the unselected rows, as slice_pack() appends them */
 };
-/* Adds a page to the segment of a pass, which will probably have about so many bytes. */
+/* Adds a page of rows to the in-memory segment of a pass. `expected` estimates the segment's final size in bytes. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page, size_t expected,
                           struct error *err) MUST_USE;
-/* Finishes the segment, and returns once its file is on the disk. To try again, truncate the
- * segment to its pages. */
+/* Finishes the pass's segment of rows, and returns once its file is on the disk. To try again, first call
+ * segment_writer_truncate() with the number of its pages. */
 enum status pass_file_write(const char *path, const struct pass_contents *c, struct error *err) MUST_USE;
 
 /* Tells whether the file is undamaged and was prepared with this schema. */
 bool pass_file_is_usable(const char *path, const struct schema *schema);
 
 /* Collective. Opens the file of a pass as a data set. Of the spec, only the schema, the team and the threads are
- * used. A stream over the data set begins at first_step, which also seeds its order. A caller that has the file's
+ * used. Training on it begins at first_step, which also seeds the order of its rows. A caller that has the file's
  * bytes can lend them for the life of the data set; with bytes.s NULL they are read. */
 enum status pass_file_open(const char *path, struct text bytes, const struct dataset_spec *spec, uint64_t first_step,
                            struct dataset **out, struct error *err) MUST_USE;
-/* Makes a stream over the pass take its memory from `spares`, and leave it there for the next. */
+/* Makes training on the pass take the memory for its rows from `spares`, and leave it there for the next pass. */
 void pass_file_use_spares(struct dataset *pass, struct store_spares *spares);
-/* Gives the census of an open pass. It borrows from `memory`. */
+/* Gives the census of an open pass, the statistics by which the guard judges it. It borrows from `memory`. */
 enum status pass_file_census(const struct dataset *pass, struct buffer *memory, struct census *out,
                              struct error *err) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Collects rows of files into the open pass, and writes it. The open pass is a segment in memory. A
- * page of which only some rows belong to it is written anew. */
+/* Collects rows of files into the pass being made, a segment in memory, and writes it. A page of rows of which only
+ * some belong to the pass is encoded anew. */
 #include "data/prepared/follow/pass_maker.h"
 
 #include <assert.h>
@@ -34,7 +34,7 @@ struct pass_maker {
     struct schema *schema;
     struct bad_rows limit;
 
-    /* The file that is being read, as a source. */
+    /* The file that is being read, described as a data source of its own. */
     char path[PATH_MAX], pattern[2 * PATH_MAX];
     const char *patterns[1];
     struct source_cfg source;
@@ -53,7 +53,7 @@ struct pass_maker {
     struct page page;
     struct parsers *parsers;
     uint64_t joins_version;       /* of the side tables that the parsers have */
-    struct raw_followed unjoined; /* for the parsers of a log without a joiner */
+    struct raw_followed unjoined; /* what the parsers get in place of side tables, if there is no joiner */
 
     /* The members from here on describe the pass that is being made. */
     struct open_pass open;
@@ -233,17 +233,16 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     return ST_OK;
 }
 
-/* Waits until the joins are ready for the file, and points the parsers at it. They are opened
- * anew only if a side table has changed. The joiner may wait for a long time, so the file is
- * checked again afterwards. */
+/* Waits until side tables, events and counters are ready for the file, and points the parsers at it. They are opened
+ * anew only if a side table has changed. The wait may be long, so the file is checked again afterwards. */
 static enum status open_parsers(struct pass_maker *m, const struct log_file *f, struct error *err)
 {
     uint64_t version;
     TRY(joiner_prepare(m->spec.joiner, &m->layout, f, m->files.n, err));
     if (m->spec.joiner) TRY(log_file_check(f, err));
     const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
-    /* The schema knows the columns: the file's own header may lack a label that the log got later, and finding
-     * optional columns again would list the whole log. */
+    /* Without joins, the parsers take the columns from the schema. The file's own header may lack a label that the
+     * log got later, and finding optional columns again would list the whole log. */
     if (!joins) {
         m->unjoined = (struct raw_followed){.data = &m->spec.settings->data, .columns = schema_columns(m->schema)};
         joins = &m->unjoined;
@@ -301,7 +300,8 @@ static enum status add_slice(struct pass_maker *m, const struct page_slice *s, s
     return ST_OK;
 }
 
-/* Notes the rows that are not kept, for the seen items. `selected` are those that pass `where`. */
+/* Stores the rows that the pass does not train on, since their users have seen those items too. `selected` are the
+ * rows that pass `where`. */
 static enum status add_left_out(struct pass_maker *m, const struct page_rows *rows, const struct page_slice *selected,
                                 const struct page_slice *kept, struct error *err)
 {
@@ -321,13 +321,14 @@ static enum status add_left_out(struct pass_maker *m, const struct page_rows *ro
     return packed_status(&m->left_out, "the rows of a pass", err);
 }
 
-/* Adds those of the rows that `where` selects and the sampling of negatives keeps. The census
- * sees them without that sampling. It comes last, when copying has brought the page into the cache. */
+/* Adds to the pass those rows that `where` selects and the sampling of negatives keeps. The guard's statistics
+ * (census.h) count them without that sampling. They are computed last, when copying has brought the page into the
+ * processor's cache. */
 static enum status add_selected(struct pass_maker *m, const struct page_rows *rows, struct parse_report *selected,
                                 struct error *err)
 {
     struct page_slice s;
-    /* A row's number follows from its file and its place there, as in a replay. */
+    /* A row's number follows from its file's hash and its position there, so a replay gives it the same one. */
     uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
     TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
     /* The filter has seen the whole page, of which only some rows belong to this pass. */
@@ -346,8 +347,8 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     return census_add(&m->census, &s, err);
 }
 
-/* Replaces the report's counts of values by those of the selected rows. The parser has counted whole pages, but a
- * pass reports the values of its own rows. */
+/* Replaces the parse report's counts of feature values by those of the selected rows. The parser has counted whole
+ * pages, but a pass reports the values of its own rows. */
 static void replace_counts(struct parse_report *report, const struct parse_report *selected)
 {
     const struct schema *s = report->schema;
@@ -362,7 +363,7 @@ static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t 
     struct page_rows rows;
     TRY(parse_report_open(m->schema, report, err));
     TRY(parse_report_open(m->schema, selected, err));
-    report->has_side_rows = true; /* the side tables have had their own check */
+    report->has_side_rows = true; /* the side tables' bad rows were checked when the tables were copied */
     do {
         TRY(file_rows_next(m->rows, most, report, &rows, err));
         if (rows.end > rows.first) TRY(add_selected(m, &rows, selected, err));
@@ -385,8 +386,7 @@ static enum status check_bad_rows(const struct pass_maker *m, struct bad_rows *b
     return ST_OK;
 }
 
-/* Adds the rows that were just read from a file to the open pass's counts and to its list of
- * files. */
+/* Adds the rows that were just read from a file to the counts and the list of files of the pass being made. */
 static enum status add_to_record(struct pass_maker *m, const struct log_file *f, uint64_t first_row,
                                  const struct parse_report *report, struct error *err)
 {
@@ -402,8 +402,8 @@ static enum status add_to_record(struct pass_maker *m, const struct log_file *f,
     return arena_status(&m->paths, "the files of a pass", err);
 }
 
-/* Adds at most `most` rows of a file, and advances *f. After a failure the open pass has none of
- * them. Only new rows are held to the limit of bad rows, since recorded ones have passed it. */
+/* Adds at most `most` rows of a file to the pass being made, and advances *f. After a failure the pass has none of
+ * them. The limit of bad rows applies only with `is_new`, since the rows of a replayed pass have passed it. */
 static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t most, bool is_new, struct error *err)
 {
     const struct open_pass before = m->open;
@@ -430,7 +430,8 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
     return st;
 }
 
-/* Rows that are appended once the file is open are left for later: its hash does not cover them. */
+/* Adds the file's rows to the pass. Those that are appended after the file was opened are left for later, since its
+ * hash does not cover them. */
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most, struct error *err)
 {
     struct source_guard state;
@@ -542,8 +543,8 @@ static enum status copy_file(const char *from, const char *to, struct error *err
     return st;
 }
 
-/* Reads the rows of a recorded entry again. Another configuration may accept more rows of a file,
- * or fewer, so a file that was read to its end and has not grown is read to its end again. */
+/* Reads again the rows of one file that a pass in the journal had. Another configuration may accept more rows of a
+ * file, or fewer, so a file that was read to its end and has not grown is read to its end again. */
 static enum status add_entry(struct pass_maker *m, const struct file_entry *entry, struct error *err)
 {
     struct source_guard now;

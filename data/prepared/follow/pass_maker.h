@@ -28,14 +28,14 @@ const struct schema *pass_maker_schema(const struct pass_maker *m);
 
 /* Whether the configuration has fitted some file. */
 bool pass_maker_can_parse(const struct pass_maker *m);
-/* Whether the last file, from which the columns were to come, had no feature's column. */
+/* Whether the last file that was tried for the log's columns had no feature's column at all. */
 bool pass_maker_met_foreign_file(const struct pass_maker *m);
 
 /* Returns ST_USAGE if the file lacks a column that these settings read. */
 enum status pass_maker_check_columns(const struct settings *s, const char *path, struct error *err) MUST_USE;
 
-/* Adds up to `most` accepted rows from f->next on to the open pass, and moves f past them. After a failure the pass
- * and f are as before. */
+/* Adds up to `most` rows of the file, from f->next on and not counting bad rows, to the pass being made. Moves
+ * f->next past them. After a failure the pass and f are as before. */
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most, struct error *err) MUST_USE;
 
 /* Says that the delivery of the last file has no more rows. */
@@ -45,19 +45,19 @@ struct open_pass {
     uint64_t accepted, selected; /* rows before and after `where` */
 };
 struct open_pass pass_maker_open_pass(const struct pass_maker *m);
-/* Whether the open pass has the labels that a new task's statistics need: any, for a
- * binary task both classes, and one above 0 if no output can predict 0. */
+/* Whether the pass being made has the labels that a new task's statistics need: at least one label, both classes for
+ * a binary task, and one above 0 if no output can predict 0. */
 bool pass_maker_has_labels(struct pass_maker *m, size_t task);
 
-/* Writes the open pass as this pass of the run, and opens an empty one. *record lacks the
- * verdict and the place in its delivery (mem_free). *bytes are those of the pass's file
- * (buffer_close). After a failure to write, the pass stays open. */
+/* Writes the collected rows as pass number `pass`, and begins an empty pass. *record (mem_free) still lacks the
+ * guard's verdict and the pass's index in its delivery. *bytes (buffer_close) are those of the pass's file. After a
+ * failure to write, the rows stay. */
 enum status pass_maker_finish(struct pass_maker *m, uint64_t pass, struct journal_record **record, struct buffer *bytes,
                               struct error *err) MUST_USE;
 
-/* Sees to it that the run has the file of a recorded pass. It is kept if it fits the schema,
- * else copied from the run directory `replayed_run` (or NULL), else made from the raw files.
- * ST_NOINPUT if these have changed. The open pass must be empty. */
+/* Makes sure that the run has the prepared file of a pass in the journal. The file is kept if it fits the schema,
+ * else copied from the run directory `replayed_run` (or NULL), else made from the raw files. ST_NOINPUT if these
+ * have changed. No rows of a new pass may have been added. */
 enum status pass_maker_restore(struct pass_maker *m, const struct pass_record *record, const char *replayed_run,
                                struct error *err) MUST_USE;
 

@@ -1,6 +1,6 @@
-/* Keeps an entry for each name in the folder. A scan updates the entries and queues the complete
- * files; the folder is scanned again when the queue is empty. What was read is not kept in the
- * entries but in `known`, so a name that disappears takes no knowledge with it. */
+/* Keeps an entry for each file name in the followed folder. A scan updates the entries and queues the complete
+ * files; the folder is scanned again when the queue is empty. How far files were read is kept apart from the
+ * entries, in `known`, so it is not lost when a name disappears. */
 #include "data/prepared/follow/watch_impl.h"
 
 #include <assert.h>
@@ -21,12 +21,12 @@
 #include "data/raw/io/source_input.h"
 
 enum {
-    IDLE_PER_SCAN = 200, /* seconds without a scan, for each second that one takes */
+    IDLE_PER_SCAN = 200, /* the pause between scans of the folder, as a multiple of a scan's duration */
     IDLE_PER_PROMPTED_SCAN = 4,
     RETRY_S = 60,
     FILES_READ_AHEAD = 4,
     SETTLES_OF_OPEN_LINE = 10,
-    SETTLES_TO_KEEP_ORDER = 2, /* settling times for which later files wait for an earlier one */
+    SETTLES_TO_KEEP_ORDER = 2, /* later files wait so many times follow.settle for an earlier one */
     LATE_S = 600,              /* a done file is late after so long without a change */
     ABANDONED_S = 3600,        /* after so long without a change, no writer is expected back */
 };
@@ -88,8 +88,8 @@ enum status watch_note(struct log_watch *w, const struct log_file *f, struct err
 
 /* ---- entries ---- */
 
-/* Whether to warn of this file now, which it notes. A file gets one warning in each of its
- * states, and a scan gives one, so that what befalls a thousand files at once is said once. */
+/* Whether to warn of this file now; if so, notes that it was warned of. A file gets one warning until it changes,
+ * and a scan of the folder gives only one, so that what befalls a thousand files at once is said once. */
 static bool may_warn(struct log_watch *w, struct entry *e)
 {
     bool may = !e->warned && w->warned_in_scan != w->scan;
@@ -107,8 +107,8 @@ static void warn_if_unreadable(struct log_watch *w, struct entry *e, int code)
            e->listed.path, strerror(code));
 }
 
-/* Returns whether the file is there, and is as the entry knew it. At first sight, the size and
- * time with which a name was read are believed, so that a start need not open every file. */
+/* Updates the entry's size and times, and returns whether the file is there and unchanged. At first sight, a file
+ * with the name, size and time of one that was read counts as that one, so that a start need not open every file. */
 static bool refresh(struct log_watch *w, struct entry *e)
 {
     struct storage_info info;
@@ -129,7 +129,7 @@ static bool refresh(struct log_watch *w, struct entry *e)
     e->state = *s;
     e->changed_at = w->now - fmax(age, 0);
     e->renamed = e->failed = e->warned = e->is_ranked = false;
-    w->next_retry = w->now; /* so the entry overtakes no file that can be read again */
+    w->next_retry = w->now; /* failed files are retried now, so that this one does not overtake them */
     return false;
 }
 
@@ -179,8 +179,8 @@ static bool is_continued(const struct log_watch *w, const struct log_file *old)
     return false;
 }
 
-/* Warns of files that were replaced before their last rows were read, unless another file has those rows now. Rows
- * may wait for their events while the log is rotated. */
+/* Warns of files that were replaced before their last rows were read, unless another file has those rows now. That
+ * can happen if the log is rotated while rows wait for their events. */
 static void check_replaced(struct log_watch *w)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
@@ -200,8 +200,8 @@ static bool has_other_name(const struct log_watch *w, const struct entry *gone)
     return false;
 }
 
-/* Removes the entries that this scan has not met, and warns if rows are lost with them. The set
- * of paths is built anew; it keeps its memory, so adding to it cannot fail. */
+/* Removes the entries of files that this scan of the folder has not found, and warns if rows are lost with them. The
+ * set of paths is built anew; it keeps its memory, so adding to it cannot fail. */
 static void drop_vanished(struct log_watch *w)
 {
     size_t n = w->paths.n, n_vanished = 0;
@@ -234,8 +234,8 @@ static bool heeds_done_files(const struct log_watch *w)
     return w->cfg->complete == COMPLETE_AUTO || w->cfg->complete == COMPLETE_DONE_FILE;
 }
 
-/* Whether a done file is expected for the file and is not there. With `auto`, one is expected in
- * subfolders once any done file has been seen. A table's log takes its place. */
+/* Whether a done file is expected for the file and is not there. With `auto`, one is expected in subfolders once any
+ * done file has been seen. The transaction log of a table replaces done files. */
 static bool lacks_done_file(const struct log_watch *w, const struct entry *e)
 {
     if (e->listed.done.exists || e->listed.table || !heeds_done_files(w)) return false;
@@ -250,8 +250,8 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e)
     return f->done.exists && !f->done.in_root ? f->done.folder_length : 0;
 }
 
-/* Seconds since a file was written. If its time lies ahead or may come from another place, since it was seen to
- * change. */
+/* Seconds since a file was written. If its modification time lies ahead or may have been set elsewhere, they count
+ * from when the file was seen to change. */
 static double age_of(const struct log_watch *w, const struct entry *e)
 {
     return fmax(storage_least_age(e->listed.path, e->state.modified_ns), w->now - e->changed_at);
@@ -321,8 +321,8 @@ static void find_deliveries(struct log_watch *w)
     }
 }
 
-/* Keeps the complete files in the queue. Those after a file that has only just appeared wait
- * for it, so that files which arrive together keep their order. */
+/* Leaves only the complete files in the queue. Those behind a file that has only just appeared wait for it, so that
+ * files which arrive together keep their order. */
 static void keep_complete(struct log_watch *w)
 {
     size_t n = 0;
@@ -361,9 +361,9 @@ static double pause_after_scan(const struct log_watch *w, double cost)
     return fmax(IDLE_PER_SCAN * explained, IDLE_PER_PROMPTED_SCAN * cost);
 }
 
-/* Lists the files into the entries, and schedules the next scans. These are budgeted by the time that passes, since
- * on a network most of it is waiting. The shorter of two scans counts, so that one hiccup does not cause a long
- * pause. */
+/* Lists the folder's files into w->entries, and schedules the next scans. The pauses follow a scan's wall time,
+ * since on a network most of it is waiting. The shorter of two scans counts, so that one hiccup does not cause a
+ * long pause. */
 static enum status list_files(struct log_watch *w, struct error *err)
 {
     const struct listing l = {.followed = true,
@@ -405,8 +405,8 @@ static enum status queue_pending(struct log_watch *w, struct error *err)
     return ST_OK;
 }
 
-/* Warns if the folder has lost all its files. An empty mount point looks like a folder that its
- * owner has emptied, so this is said once and is no lasting state. */
+/* Warns if the folder has lost all its files. An empty mount point cannot be told from a folder that was emptied on
+ * purpose, so the warning is given once and does not last. */
 static void check_mounted(struct log_watch *w)
 {
     const char *last = w->known.n ? w->known.v[w->known.n - 1].path : NULL;
@@ -429,7 +429,7 @@ static enum status scan_folder(struct log_watch *w, struct error *err)
     drop_vanished(w);
     TRY(queue_pending(w, err));
     check_replaced(w);
-    /* Only now is it certain that no file is waiting to be recognised under a new name. */
+    /* Old files are forgotten only when the queue is empty, since a queued file may be one of them under a new name. */
     if (!w->n_queued) TRY(known_files_trim(&w->known, w->patterns, err));
     watch_order_batches(w);
     find_deliveries(w);
@@ -454,16 +454,16 @@ static void say_recognised(struct arrival *a, const struct log_file *known)
         log_line(LOG_INFO, "follow", "%s was read under another name, and is not read again", f->path);
 }
 
-/* Fills the arrival of a file. One that continues a known file gives the rows that are new, and
- * no others. One without new rows is given as renamed if it has a new name, and otherwise not at
- * all, which leaves the arrival without a path. */
+/* Describes an arrived file for watch_next(). If it begins with the text of a file that was read, only its new rows
+ * are given. Without new rows, it is given as renamed if it has a new name, and otherwise not at all: `out` then has
+ * no path. */
 static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arrival *out, struct error *err)
 {
     struct log_file *f = &out->file, known;
     *f = file_of(e);
     e->pending = e->retries = false;
-    /* The guard notices a reordered copy of a file only if it fills a pass. If files share passes, such
-     * copies must be recognised here. */
+    /* The guard notices a copy of a file with reordered rows only if it fills a pass. If several files share a pass,
+     * such copies must be recognised here. */
     bool shares_passes = w->cfg->min_rows > 1, is_copy;
     out->status = known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);
     if (out->status == ST_NOMEM) return error_set(err, ST_NOMEM, "%s", out->why.text);
@@ -486,9 +486,9 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     return ST_OK;
 }
 
-/* Skips the first rows of f if they repeat the end of the last file, as with at-least-once delivery. This is only
- * for the first file of a delivery, because counters have already taken the rows of the others. It spares objects,
- * which would have to be fetched a second time. */
+/* Skips the first rows of f if they repeat the end of the file that was read last, as with at-least-once delivery.
+ * This is only for the first file of a delivery, because counters have already taken the rows of the others. It is
+ * not done in an object store, where that file would have to be fetched again. */
 static void skip_redelivered(const struct log_watch *w, struct log_file *f)
 {
     if (!w->data || !w->data->time.text || !w->known.n || f->next.row || f->complete) return;
@@ -503,7 +503,8 @@ static void skip_redelivered(const struct log_watch *w, struct log_file *f)
                  (unsigned long long)f->next.row, last.path);
 }
 
-/* Begins the delivery at the head of the queue. With counters, its files are settled before the first is given. */
+/* Begins the delivery at the head of the queue. With counters, the list of its files is fixed before the first is
+ * handed out. */
 static enum status begin_delivery(struct log_watch *w, struct error *err)
 {
     const struct entry *e = w->queue[w->head].e;
@@ -578,7 +579,7 @@ bool watch_fail(struct log_watch *w, bool retry)
 {
     assert(w->head > 0);
     struct entry *e = w->queue[w->head - 1].e;
-    /* A file that has changed since it was given has not failed: its new state will be read. */
+    /* A file that has changed since it was handed out has not failed: its new contents will be read. */
     bool may_have_changed = retry && w->given.hash;
     bool is_replaced = may_have_changed && !refresh(w, e) && e->pending;
     mem_free(e->replaced);

@@ -24,11 +24,11 @@ void watch_order_by_time(struct log_watch *w, const struct data_cfg *data);
 enum status watch_resume(struct log_watch *w, struct delivery_files files, struct error *err) MUST_USE;
 
 struct arrival {
-    /* The file that has arrived. Its path is NULL if no file is ready, and valid until the next watch_next(). `next`
-     * is where reading continues. */
+    /* The file that has arrived. Its path is NULL if no file is ready, and valid until the next watch_next().
+     * file.next is the row at which reading continues. */
     struct log_file file;
-    /* All of the file was read before, as under another name. The caller must store the state in
-     * `file`, as it does after reading a file. */
+    /* All of the file was read before, as under another name. The caller must still record `file`, as it does after
+     * reading one. */
     bool is_renamed;
     const char *copy_of; /* the name under which it was read, if that file is still there; or NULL */
     /* Whether the file could be examined. Unless this is ST_OK, only its path, size and time are known. The caller
@@ -43,14 +43,14 @@ bool watch_delivery_continues(const struct log_watch *w);
 /* Returns the path and `next` of the i-th file that remains of the current delivery. The path is NULL after the
  * last. */
 struct log_file watch_peek(const struct log_watch *w, size_t i);
-/* Whether the last file lies in a subfolder whose earlier files were deleted or replaced. */
+/* Whether the file that watch_next() gave last lies in a subfolder whose earlier files were deleted or replaced. */
 bool watch_is_overwritten(const struct log_watch *w);
 
 /* Records how far a file has been read, by this job or by an earlier one. */
 enum status watch_note(struct log_watch *w, const struct log_file *f, struct error *err) MUST_USE;
-/* Says that the last file could not be read. It is given again when it changes, and with `retry` also after a
- * minute, or before any newer file. Returns whether to warn: not if it has failed before in the same state, or has
- * changed meanwhile, which the watch looks into. */
+/* Says that the file that watch_next() gave last could not be read. It is given again when it changes, and with
+ * `retry` also after a minute, or before any newer file. Returns whether to warn: not if it has failed before with
+ * the same size and times, or if it has changed meanwhile and will be examined again. */
 bool watch_fail(struct log_watch *w, bool retry);
 
 struct backlog {

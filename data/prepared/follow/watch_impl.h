@@ -13,15 +13,15 @@ struct entry {
     struct source_guard state;
     uint64_t scan;                 /* the last scan that has listed the file */
     double first_seen, changed_at; /* when the file was first seen and last changed, by clock_seconds() */
-    struct log_file *replaced;     /* the file's unread former state, if it was replaced; or NULL */
+    struct log_file *replaced;     /* the file as it was before it was replaced, if it had unread rows; or NULL */
     bool pending;                  /* the file may have rows to give */
     bool renamed;                  /* the file was seen to arrive by a rename */
-    bool failed, warned;           /* in the file's present state */
+    bool failed, warned;           /* reading has failed, and was warned of, since the file last changed */
     bool ever_failed, retries;
-    bool is_ranked;        /* `continues`, `time` and `bulk` are set for this state */
+    bool is_ranked;        /* `continues`, `time` and `bulk` are set since the file last changed */
     bool continues;        /* a pass has the file's first rows */
     double time;           /* of the file's first rows; NaN: unknown */
-    struct time_span bulk; /* the period of all rows; NaN until bulk_of() has read them */
+    struct time_span bulk; /* the time span of the file's rows without late ones; NaN until bulk_of() has read them */
 };
 
 struct queued {
@@ -34,21 +34,21 @@ struct queued {
 struct log_watch {
     const struct list_cfg *patterns;
     const struct follow_cfg *cfg;
-    const struct data_cfg *data; /* or NULL */
+    const struct data_cfg *data; /* says what the rows' times are (watch_order_by_time()); or NULL */
     struct storage_changes *changes;
     _Atomic bool interrupted;
     struct known_files known;
     struct log_file given;   /* the file that was given last */
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
-    struct text_set planned; /* the resumed paths that are read from their first row */
+    struct text_set planned; /* those paths of watch_resume() that are read from their first row */
     struct text_set paths;
     struct entry *entries; /* [paths.n] only a scan moves the entries in memory */
     struct queued *queue;  /* the files at [head, n_queued) are still to be handed out */
     size_t max_entries, head, n_queued, max_queued;
     uint64_t scan, warned_in_scan;
-    bool thorough; /* this scan also checks the files that are not pending */
+    bool thorough; /* this scan of the folder also checks the files that have been read */
     bool prompted, settling, has_done_files, is_unavailable, is_away, is_late;
-    double took[2]; /* seconds that the last ordinary scan, and the last thorough one, took */
+    double took[2]; /* seconds that the last scan took, without and with `thorough` */
     double now, next_scan, next_prompted_scan, next_thorough_scan, next_retry;
 };
 
@@ -65,19 +65,19 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e);
 /* Prefetches the first bytes of the file at place i of the queue from its object store. */
 void watch_expect_head(const struct log_watch *w, size_t i);
 int watch_by_name(const void *a, const void *b);
-/* Orders the batches that Spark or Flink have added to one folder by the time of writing, and only the files of each
- * batch by name. These writers name a file by its task and at random. */
+/* Orders the queued files that Spark or Flink have added to one folder in several bursts: the bursts by the time of
+ * writing, and only the files of each burst by name. These writers name a file by its task and at random. */
 void watch_order_batches(struct log_watch *w);
-/* Sorts the queued deliveries by their rows' times. The rest of a resumed delivery comes first. Next is what
- * continues an earlier file, since it was written before its successor. A delivery without a time stays behind the
- * one that precedes it by name. */
+/* Sorts the queued deliveries by their rows' times. The rest of a delivery that a stop has interrupted comes first.
+ * Next are files that have grown since they were read, because they were written before their successors. A delivery
+ * without a time stays behind the one that precedes it by name. */
 void watch_order_deliveries(struct log_watch *w);
-/* Merges into the next delivery those that other writers have made of the same period, because counters are exact
- * only among the rows of one delivery. Files that follow each other overlap too if they have late rows, but not by
- * half of their periods. */
+/* Merges into the next delivery those that other writers have made of the same time span, because counters are exact
+ * only among the rows of one delivery. Consecutive files overlap too if they have late rows, but are not merged
+ * unless they share half of their time spans. */
 void watch_merge_overlapping(struct log_watch *w);
-/* Moves copies of the next delivery's files behind that delivery, where they are recognised like any other copy.
- * Counters take in all files of a delivery before the first is read. */
+/* Moves duplicates of the next delivery's files behind that delivery in the queue, where they are recognised as
+ * read. Otherwise counters would count them, since they take in all files of a delivery before the first is parsed. */
 enum status watch_postpone_copies(struct log_watch *w, struct error *err) MUST_USE;
 
 #endif

@@ -12,7 +12,7 @@
 #include "data/raw/io/source_input.h"
 
 enum {
-    PAUSE_S = 300,   /* the pause that separates two batches of a writer */
+    PAUSE_S = 300,   /* a pause this long separates two bursts of files from Spark or Flink */
     MOST_MERGED = 64 /* the most files in deliveries that are merged into one */
 };
 
@@ -30,8 +30,8 @@ void watch_expect_head(const struct log_watch *w, size_t i)
     if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
 }
 
-/* Learns what orders a file in a backlog: whether it continues a file that has been read, or else
- * the time of its first rows. That opens the file, so it is done once for each state. */
+/* Finds what orders a waiting file: whether its beginning has been read already, or else the time of its first rows.
+ * That opens the file, so it is done only once until the file changes. */
 static void rank_entry(const struct log_watch *w, struct entry *e)
 {
     struct log_file f = file_of(e), known;
@@ -104,7 +104,7 @@ void watch_order_deliveries(struct log_watch *w)
     qsort(w->queue, w->n_queued, sizeof *w->queue, by_time);
 }
 
-/* The period of the delivery at place i of the queue, without late rows. */
+/* The time span of the delivery at position i of the queue, without late rows. */
 static struct time_span bulk_of(const struct log_watch *w, size_t i)
 {
     struct time_span all = {NAN, NAN};

@@ -94,7 +94,8 @@ static uint64_t sample_offset(uint64_t bytes, uint64_t i)
     return whole ? i * SAMPLE_BYTES : (bytes - SAMPLE_BYTES) * i / (N_SAMPLES - 1);
 }
 
-/* Prefetches the samples of an object. A small one is fetched whole, since its rows are read next. */
+/* Prefetches the parts of an object that log_file.hash covers. A small object is fetched whole, since its rows are
+ * read next. */
 static void expect_samples(const char *path, uint64_t bytes)
 {
     if (bytes <= FETCHED_WHOLE && bytes) source_expect(path, 0, bytes);
@@ -159,9 +160,9 @@ enum status log_file_check(const struct log_file *f, struct error *err)
     return error_set(err, ST_NOINPUT, "%s: the file has changed since it was read", f->path);
 }
 
-/* The stored bytes are compared first, which is cheap and recognises a file that has grown or
- * moved. If they differ, one of the two may be compressed, so the texts are compared: whole if
- * the known file was compressed, and by its samples if only `f` is. */
+/* Compares the stored bytes of the two files first, which is cheap and recognises a file that has grown or moved. If
+ * they differ, one of the two may be compressed, so the texts are compared: whole if `known` was compressed, and at
+ * the sampled offsets if only `f` is. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known, bool *out, struct error *err)
 {
     struct reader r;
@@ -244,8 +245,8 @@ static uint64_t count_repeated_lines(const struct log_file *f, struct text earli
     return is_same ? count_lines(at, end) : 0;
 }
 
-/* Positions count accepted rows, but repeats are found as lines. Any line that gave no row may be among the repeats,
- * and no new row must be lost for it. */
+/* The result counts rows without the bad ones, but repeats are found as lines. Any line of `known` that gave no row
+ * may be among the repeats, and no new row must be skipped for it. */
 uint64_t log_file_repeated_rows(const struct log_file *f, const struct log_file *known, bool has_header)
 {
     const uint64_t n = log_file_text_bytes(known);

@@ -10,8 +10,8 @@
 #include "common/store/records.h"
 #include "data/raw/listing/present_paths.h"
 
-/* A position in a file, counted in accepted rows. The range in which it lies saves
- * parsing the ranges before it (data/raw/raw_range.h). */
+/* A position in a file, counted in rows without the bad ones. It also names the range of bytes in which the row
+ * lies, which saves parsing the ranges before it (data/raw/raw_range.h). */
 struct file_position {
     uint64_t row;
     uint64_t range_begin, range_first_row;
@@ -26,10 +26,10 @@ struct log_file {
     /* A hash of the stored bytes: all of them up to 256 KiB, otherwise 16 evenly spaced samples that include both
      * ends. */
     uint64_t hash;
-    uint64_t id;                    /* stays when the file grows, or is renamed, copied or compressed */
-    uint64_t head;                  /* the last of log_file_heads(); 0 in older journals */
-    uint64_t text_bytes, text_hash; /* 0 unless the file is compressed */
-    uint64_t lines;                 /* from log_file_hash_lines(), or 0 */
+    uint64_t id;   /* stays when the file grows, or is renamed, copied or compressed */
+    uint64_t head; /* a hash of the text's beginning, the last of log_file_heads(); 0 in older journals */
+    uint64_t text_bytes, text_hash; /* of the decompressed text; 0 unless the file is compressed */
+    uint64_t lines;                 /* a hash of the lines in any order (log_file_hash_lines()), or 0 */
     struct file_position next;      /* the file's first row that is in no pass yet */
     bool complete;                  /* passes have all rows of the file */
 };
@@ -46,17 +46,17 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
 enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out, struct error *err) MUST_USE;
 /* Sets hash, text_bytes and text_hash from the path and the size. */
 enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
-/* Sets `lines` of a described file to a hash of its text that does not depend on the order of the
- * lines. It stays 0 above 16 MiB of text. */
+/* Sets f->lines to a hash of the file's text that does not depend on the order of the lines. It follows
+ * log_file_describe(). The hash stays 0 above 16 MiB of text. */
 enum status log_file_hash_lines(struct log_file *f, struct error *err) MUST_USE;
 /* Returns ST_NOINPUT unless the file still begins with the bytes that it had. */
 enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
 /* Whether the text of f begins with all the text that `known` had. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known, bool *out,
                                struct error *err) MUST_USE;
-/* Gives the hashes of the text's beginnings of fixed lengths, each a sixteenth longer than the
- * last, up to 64 KiB. So the head of a file covers most of a small one, and is among the heads
- * of every file that continues it. */
+/* Gives the hashes of a file's prefixes of fixed lengths, each a sixteenth longer than the last, up to 64 KiB of
+ * text. The last hash, the *head*, covers most of a small file, and is among the hashes of every file that begins
+ * with this one's text. */
 enum { LOG_FILE_HEADS = 160 };
 enum status log_file_heads(const char *path, uint64_t heads[LOG_FILE_HEADS], size_t *n, struct error *err) MUST_USE;
 

@@ -1,4 +1,4 @@
-/* A copy is written to a temporary folder, which is renamed once its hash is known. */
+/* Joined files are copied into a temporary folder, which is renamed once their hash is known. */
 #include "data/prepared/follow/joins/copies.h"
 
 #include <errno.h>
@@ -60,7 +60,8 @@ static enum status copy_file(const char *from, char *to, struct source_hash *has
     return file_fsync(to, err);
 }
 
-/* Writes a copy from the originals or, with a replayed run, from that run's copy of them. */
+/* Copies joined files into the run directory, from the original files or, with `replayed_run`, from that run's copy
+ * of them. */
 static enum status write_copy(const char *run_dir, struct copy copy, const char *replayed_run,
                               char hash_text[COPY_HASH_TEXT], struct error *err)
 {
@@ -222,7 +223,8 @@ void copies_name_originals(const char *run_dir, struct copy copy, struct error *
     }
 }
 
-/* Renames each copy before deleting it, so that one which is half deleted is never taken for whole. */
+/* Renames each folder of copied files before deleting it, so that one which is half deleted is never taken for
+ * whole. */
 void copies_prune(const char *run_dir, const struct text_set *wanted)
 {
     char folder[PATH_MAX], temporary[PATH_MAX];

@@ -13,39 +13,41 @@
 struct copy {
     const char *hash;        /* of the files' names and contents; NULL: there is no copy */
     struct text_list files;  /* the original files that are copied */
-    struct file_copies each; /* a copy for each file; if none, `hash` names one folder of all */
-    const char *lender;      /* another directory that may have the copy's folders instead, or NULL */
+    struct file_copies each; /* each file's own copy; if empty, `hash` names one folder with all files */
+    const char *lender;      /* another directory that may hold the copied files instead, or NULL */
 };
 #define COPY_OF_EVENTS(b) ((struct copy){.hash = (b)->hash, .files = (b)->files})
 #define COPY_OF(v) ((struct copy){(v)->hash, (v)->files, (v)->copies, NULL})
 
-/* Count and give the folders of a copy, each as a copy of its own. */
+/* Count and give the folders that hold the copied files of a side table or event log. Each folder is given as a
+ * struct copy of its own. */
 size_t copies_n_folders(struct copy copy);
 struct copy copies_folder(struct copy copy, size_t i);
-/* Adds the hashes of a copy's folders to the set. False when memory is short. */
+/* Adds the hashes that name the folders of these copied files to the set. False when memory is short. */
 bool copies_add_hashes(struct copy copy, struct text_set *out) MUST_USE;
-/* The end of a path from copies_list(), which tells the file's contents in any directory. */
+/* Returns the end of a copied file's path (copies_list()), which identifies the file's contents in any run
+ * directory. */
 const char *copies_name(const char *path);
 
 enum { COPY_HASH_TEXT = 33 };
 
-/* Copies the files, and returns once they are on the disk. ST_NOINPUT if one cannot be read, or
- * changes meanwhile. ST_IO or ST_CANTCREATE if the copy cannot be written. */
+/* Copies files of a side table or event log into the run directory, and returns once they are on the disk.
+ * ST_NOINPUT if one cannot be read, or changes meanwhile. ST_IO or ST_CANTCREATE if the copy cannot be written. */
 enum status copies_make(const char *run_dir, struct text_list files, char hash[COPY_HASH_TEXT],
                         struct error *err) MUST_USE;
-/* The hash of a version whose files have these copies. */
+/* Gives the hash of a side table's version from the copies of its files. */
 void copies_hash_all(struct file_copies each, char hash[COPY_HASH_TEXT]);
 bool copies_exist(const char *run_dir, struct copy copy);
-/* Makes a copy again if it is missing, from the directory of a replayed run (or NULL) or from the
- * originals. ST_NOINPUT if these have changed. */
+/* Copies joined files into the run directory again if their copy is missing, from the directory of a replayed run
+ * (or NULL) or from the original files. ST_NOINPUT if these have changed. */
 enum status copies_restore(const char *run_dir, struct copy copy, const char *replayed_run, struct error *err) MUST_USE;
 /* Fails if copies_restore() from the originals would, but writes nothing. */
 enum status copies_check(const char *run_dir, struct copy copy, struct error *err) MUST_USE;
-/* Appends the copied files to the patterns of a source. The arena remembers a failure. */
+/* Appends the paths of the copied files to a source's file patterns. A failed allocation is noted in the arena. */
 void copies_list(const char *run_dir, struct copy copy, struct arena *arena, struct list_cfg *patterns);
 /* Replaces the paths of the copied files in a message by those of the originals. */
 void copies_name_originals(const char *run_dir, struct copy copy, struct error *err);
-/* Deletes the copies whose hashes are not wanted. */
+/* Deletes the run directory's copies of side tables and event files, except those whose hashes are in `wanted`. */
 void copies_prune(const char *run_dir, const struct text_set *wanted);
 
 #endif

@@ -47,7 +47,7 @@ static enum status describe_times(struct delivery *d, struct error *err)
     return arena_status(&d->arena, "times of rows", err);
 }
 
-/* Scans the files, and notes where the first n lists end after each. */
+/* Scans the files into d->lists, and notes in d->ends where the first n lists end after each file. */
 static enum status scan_files(struct delivery *d, struct delivery_files files, struct row_scan *scan, size_t n,
                               struct error *err)
 {

@@ -1,6 +1,6 @@
-/* Reads the files that arrive in an event log, learns their times, and makes them pending. A poll
- * changes neither the ledger nor the log's table: a file takes effect only through a plan
- * (event_plan.c). */
+/* Reads the files that arrive in an event log, learns their times, and keeps them *pending* until rows need them.
+ * That changes neither the ledger (ledger.h) nor the events in memory: a file takes effect only through
+ * event_log_plan(). */
 #include "data/prepared/follow/joins/event_log_impl.h"
 
 #include <assert.h>
@@ -22,7 +22,7 @@ enum status event_files_read(const struct event_log *l, struct events *table, st
     TRY(arena_status(&p->arena, "event log", err));
     TRY(events_add(table, &batch, bad, &read, err));
     p->batch.n = read.n;
-    if (batch.id) return ST_OK; /* a copy keeps the times of its file, and any doubts */
+    if (batch.id) return ST_OK; /* a copied file keeps the times found in its original, also the doubted ones */
     stretches_drop_strays(&read.stretches);
     p->batch.stretches = read.stretches;
     p->batch.last = read.stretches.n ? read.stretches.v[read.stretches.n - 1].last : LEDGER_NEVER;
@@ -67,8 +67,8 @@ enum status event_files_push(struct event_log *l, const struct event_batch *batc
     return ST_OK;
 }
 
-/* Marks the times of pending events as wrong if they are far ahead and the log has gone on without them. The events
- * stay, but no longer show how far the log has come. */
+/* Marks the times of events in files that no rows have needed yet as wrong, if they are far ahead and the log has
+ * gone on without them. The events stay, but no longer advance the watermark. */
 static void doubt_times_ahead(struct event_log *l)
 {
     double limit = l->clock.highest + log_clock_reach(&l->clock);
@@ -85,8 +85,8 @@ static void doubt_times_ahead(struct event_log *l)
     }
 }
 
-/* Moves the log's clock to the stretch that has most of a file's events, and returns whether the
- * clock has changed. */
+/* Moves the event log's clock to the stretch of time that has most of a file's events, and returns whether the clock
+ * has changed. */
 static bool note_times(struct event_log *l, struct time_stretches times)
 {
     double before = log_clock_now(&l->clock);
@@ -97,8 +97,8 @@ static bool note_times(struct event_log *l, struct time_stretches times)
     return times.n && log_clock_now(&l->clock) != before;
 }
 
-/* Notes when, by the host's clock, the log last came further. A file that was there at the start
- * came when it last changed. */
+/* Notes when, by the host's clock, the event log's time last advanced. For a file that was there at the start, that
+ * is its modification time. */
 static void note_advance(struct event_log *l, const char *path)
 {
     struct source_guard state;
@@ -108,9 +108,9 @@ static void note_advance(struct event_log *l, const char *path)
     if (age >= 0) l->advanced_at = fmax(l->advanced_at, clock_seconds() - age);
 }
 
-/* Removes the earlier states of the newest pending file from the list. A sound file is known by its
- * id, even under another name. A broken one is known by its name, since its repair has other
- * contents. The events count as taken only if they did in all states. */
+/* Removes older versions of the file that was added last from l->pending. A sound file is recognised by its id, even
+ * under another name. A broken one is recognised by its name, since its repair has other contents. The file stays
+ * `counted` only if all its versions were. */
 static void drop_earlier_states(struct event_log *l)
 {
     assert(l->n_pending > 0);
@@ -124,7 +124,7 @@ static void drop_earlier_states(struct event_log *l)
     }
 }
 
-/* Whether the newest pending file has been read before, and has only grown or moved. */
+/* Whether this event file, the last in l->pending, has been read before, and has only grown or moved. */
 static bool is_known(const struct event_log *l, const struct pending_file *p)
 {
     assert(p == &l->pending[l->n_pending - 1]);
@@ -136,8 +136,8 @@ static bool is_known(const struct event_log *l, const struct pending_file *p)
     return false;
 }
 
-/* Makes a file that has arrived pending. A broken one is kept too, without times, until it is
- * repaired or deleted. Only a lack of memory is an error. */
+/* Adds an event file that has arrived to l->pending, where it waits until rows need it. A broken one is kept too,
+ * without times, until it is repaired or deleted. Only a lack of memory is an error. */
 static enum status add_file(struct event_log *l, const struct arrival *a, struct error *err)
 {
     struct log_file f = a->file;
@@ -171,7 +171,7 @@ static enum status add_file(struct event_log *l, const struct arrival *a, struct
     return ST_OK;
 }
 
-/* Tells the watch and the clock of the files that earlier processes have read, so that these do
+/* Tells the folder's watch and the event log's clock of the files that earlier processes have read, so that these do
  * not arrive again. */
 static enum status learn_ledger(struct event_log *l, struct error *err)
 {
@@ -195,7 +195,8 @@ enum status event_log_poll(struct event_log *l, struct error *err)
         if (log_clock_is_confirmed(&l->clock) && !log_clock_is_doubted(&l->clock)) doubt_times_ahead(l);
     }
     l->has_polled = true;
-    /* A broken file holds rows back until it is deleted. A folder that is away deletes nothing. */
+    /* A broken event file makes rows wait until it is deleted. Files do not count as deleted while their whole
+     * folder is missing. */
     for (size_t i = l->n_pending; !watch_backlog(l->watch).away && i-- > 0;)
         if (l->pending[i].broken && !source_exists(l->pending[i].batch.file.path)) remove_pending(l, i);
     return ST_OK;
@@ -207,7 +208,7 @@ enum status event_log_sample(const struct event_log *l, const char **path, struc
     const struct event_batch *best = NULL;
     for (const struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++)
         if (!p->broken && (!best || !best->n)) best = &p->batch;
-    /* While the log stalls, the ledger may have taken all of its files. */
+    /* While the event log stalls, l->pending may be empty, so the files that rows have used are searched too. */
     for (size_t i = read.n; !best && !*l->mismatch.text && i-- > 0;)
         if (read.v[i].n && source_exists(read.v[i].file.path)) best = &read.v[i];
     *path = best ? best->file.path : NULL;

@@ -1,6 +1,5 @@
-/* Opens an event log, keeps its table of events in step with the ledger, and counts what becomes
- * of the events. After event_log_load(), the table has exactly the batches that the ledger
- * holds. */
+/* Opens an event log, keeps its events in memory, and counts what becomes of them. After event_log_load(), memory
+ * has the events of exactly those files that the ledger (ledger.h) holds. */
 #include "data/prepared/follow/joins/event_log_impl.h"
 
 #include <inttypes.h>
@@ -112,7 +111,7 @@ static bool is_in_set(const void *ids, uint64_t id)
     return key_set_find(ids, id) != SET_NONE;
 }
 
-/* Adds the events of a copy to the table. Its bad events were reported when the copy was made. */
+/* Adds the events of a copied file to the in-memory table. Its bad events were reported when the copy was made. */
 static enum status load_batch(struct event_log *l, struct copy copy, const char *replayed_run, struct error *err)
 {
     struct pending_file scratch = {0};

@@ -16,7 +16,8 @@
 #include "data/raw/join/events.h"
 
 struct event_log;
-/* Opens the event log of data.joins[join]. The settings and the ledger are borrowed. */
+/* Opens the event log of data.joins[join]. The settings and the ledger, which lists the event files used so far, are
+ * borrowed. */
 enum status event_log_open(const struct settings *settings, size_t join, const struct ledger *ledger,
                            struct event_log **out, struct error *err) MUST_USE;
 void event_log_close(struct event_log *l);
@@ -34,7 +35,7 @@ enum status event_log_sample(const struct event_log *l, const char **path, struc
 double event_log_watermark(const struct event_log *l, struct time_span rows);
 
 struct event_progress {
-    double advanced_at; /* when the log's time last advanced, by clock_seconds() */
+    double advanced_at; /* when the event log's time last advanced, by clock_seconds() */
     double pace;        /* seconds from one file to the next; infinite until that is known */
     bool settling;      /* a file is about to be complete */
     bool unreadable;    /* reading a file has failed, and will be tried again */
@@ -43,29 +44,32 @@ struct event_progress {
 struct event_progress event_log_progress(const struct event_log *l);
 
 struct event_request {
-    struct time_stretches rows; /* the times of the delivery's rows, in order */
-    double clock;               /* the present time of the rows' log; NaN if it is not known */
-    double began;               /* the earliest known time of the rows' log, or NaN */
+    struct time_stretches rows; /* the stretches of time in which the delivery's rows lie, in order */
+    double clock;               /* the present time of the training log; NaN if it is not known */
+    double began;               /* the earliest known time of the training log, or NaN */
     bool gives_up;              /* skip unreadable files; their rows get no labels */
 };
-/* Gives the change to the ledger after which it has the events of these rows, in the arena. After
- * ST_NOINPUT, ST_IO or ST_CANTCREATE nothing is lost, and it may be called again. */
+/* Chooses the event files that the requested rows need, and gives the result, in the arena, as a change to the
+ * ledger of joined files (ledger.h). After ST_NOINPUT, ST_IO or ST_CANTCREATE nothing is lost, and it may be called
+ * again. */
 enum status event_log_plan(struct event_log *l, const struct event_request *request, struct arena *arena,
                            struct events_change *out, struct error *err) MUST_USE;
 
-/* Creates the table of events, with the columns that the layout and the counters read. It must precede planning. The
- * names of the columns are borrowed. */
+/* Creates the in-memory table of events, with the columns that the layout and the counters read. It must precede
+ * event_log_plan(). The names of the columns are borrowed. */
 enum status event_log_bind(struct event_log *l, const struct layout *layout, const struct counter_reader *counters,
                            struct events **table, struct error *err) MUST_USE;
-/* Loads the ledger's batches into the table of events. `replayed_run` is as in copies_restore(). */
+/* Loads the event files that the ledger (ledger.h) holds into the in-memory table of events. `replayed_run` is as in
+ * copies_restore(). */
 enum status event_log_load(struct event_log *l, const char *replayed_run, struct error *err) MUST_USE;
 
-/* What has happened to events and rows in the open pass. The caller may add to it. */
+/* Returns the counts of events and rows, by their outcome, for the pass being made. The caller may add to them. */
 struct event_tally *event_log_tally(struct event_log *l);
-/* Ends a delivery, and gives the events that its rows have taken. `rows` has their times, for the
- * table also sees the earlier rows of a file that has grown. The arena remembers a failure. */
+/* Ends a delivery, and gives how many events of each file its rows were joined with. `rows` has the rows' times,
+ * because the table of events also sees the earlier rows of a file that has grown. A failed allocation is noted in
+ * the arena. */
 struct log_use event_log_take_used(struct event_log *l, struct time_list rows, struct arena *arena);
-/* Ends a pass: warns of its tally, and gives it for the journal. */
+/* Ends a pass: logs the warnings that its counts of events call for, and gives those counts for the journal. */
 struct event_tally event_log_report(struct event_log *l, uint64_t pass);
 
 #endif

@@ -14,11 +14,11 @@
 #include "data/prepared/follow/joins/event_log.h"
 
 struct pending_file {
-    struct event_batch batch; /* has a hash once the file is copied and in the table */
+    struct event_batch batch; /* the file and its times; has a hash once it is copied and its events are in memory */
     bool broken;
     bool unreadable;    /* broken by a read error, which may pass */
-    bool counted;       /* the file has only been renamed since the ledger took it */
-    bool taken;         /* the plan that is being made takes the file */
+    bool counted;       /* its events are counted already: the file has only been renamed since */
+    bool taken;         /* the running event_log_plan() has chosen the file */
     uint64_t n_delayed; /* events that rows have needed before the file came */
     struct arena arena;
 };
@@ -30,29 +30,31 @@ struct event_log {
     const struct ledger *ledger;
     struct log_watch *watch;
     bool has_polled;
-    struct pending_file *pending; /* the pending files, in the order in which they were read */
+    struct pending_file *pending; /* the event files that no rows have needed yet, in the order of reading */
     size_t n_pending, max_pending;
     struct log_clock clock; /* follows the files' times, in the order in which they were read */
     double advanced_at;
     struct error mismatch; /* of the last file that lacked a configured column */
     struct events *table;
     struct event_tally tally;
-    uint64_t n_doubted; /* rows of this pass for which events_doubt() holds */
+    uint64_t n_doubted; /* rows of this pass that lie in a possible outage of the event log (events_doubt()) */
     struct arena arena;
 };
 
-/* Returns what the ledger has of this log; an empty state before the first delivery. */
+/* Returns this event log's used files and periods from the ledger (ledger.h); they are empty before the first
+ * delivery. */
 struct ledger_log event_log_state(const struct event_log *l);
-/* Returns file i of the log: first those of the ledger, which are `read`, and then the pending ones; NULL after the
- * last. */
+/* Returns file i of the event log: first those in `read`, which rows have needed, and then those in l->pending; NULL
+ * after the last. */
 const struct event_batch *event_log_file_at(const struct event_log *l, const struct event_batches *read, size_t i);
-/* Returns the id by which the table of events knows a batch: the first 64 bits of the hash of its copy. */
+/* Returns the id by which the in-memory table of events knows a file: the first 64 bits of the hash that names its
+ * copy. */
 uint64_t event_log_batch_id(const char *hash);
 
-/* Adds the events of a file, or of its copy, to a table, and notes in `p` what they were. */
+/* Adds the events of a file, or of its copy in the run directory, to a table, and describes them in `p`. */
 enum status event_files_read(const struct event_log *l, struct events *table, struct events_batch batch,
                              struct pending_file *p, struct bad_rows *bad, struct error *err) MUST_USE;
-/* Makes a copy of the batch the newest pending file. The other pending files may move. */
+/* Appends a copy of `batch`, which describes an event file, to l->pending. The other elements may move. */
 enum status event_files_push(struct event_log *l, const struct event_batch *batch, struct error *err) MUST_USE;
 
 #endif

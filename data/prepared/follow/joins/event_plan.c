@@ -1,6 +1,6 @@
-/* Plans the change to the ledger that gives a delivery its events: which pending files are copied
- * and held, which period stays in memory, and which rows get no label. A replay has only this
- * change, so it must state every such decision. */
+/* Plans the change to the ledger (ledger.h) that gives a delivery its events: which event files are copied and
+ * loaded, which period stays in memory, and which rows get no label. A replay has only this change, so it must state
+ * every such decision. */
 #include "data/prepared/follow/joins/event_log_impl.h"
 
 #include <assert.h>
@@ -13,7 +13,7 @@
 #include "data/prepared/follow/joins/copies.h"
 #include "data/raw/io/source_guard.h"
 
-enum { KEPT_AHEAD_S = 24 * 3600 }; /* events that lie further ahead are not held */
+enum { KEPT_AHEAD_S = 24 * 3600 }; /* events that lie further ahead of the rows are not kept in memory */
 
 /* The period of the events that a stretch of rows needs, with a second to spare at each end. */
 static struct time_span window_of(const struct event_log *l, const struct time_stretch *rows)
@@ -38,8 +38,8 @@ static bool is_pending(const struct event_log *l, const struct file_entry *file)
     return false;
 }
 
-/* Whether a file of events was deleted. The watch may not have noticed yet that the folder is away, so some other
- * file must still exist. */
+/* Whether a file of events was deleted. Its whole folder may be missing without the watch having noticed yet, so
+ * some other file must still exist. */
 static bool is_deleted(const struct event_log *l, const char *path)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -49,7 +49,8 @@ static bool is_deleted(const struct event_log *l, const char *path)
     return false;
 }
 
-/* Makes the files pending again that were dropped, are needed, and are still as they were. */
+/* Puts event files back into l->pending if their events were dropped from memory, the rows need them, and the files
+ * are unchanged. */
 static enum status recall_files(struct event_log *l, const struct event_request *r, struct error *err)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -57,19 +58,19 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         const struct event_batch *b = &read.v[i];
         const struct log_file f = log_file_of_entry(&b->file);
         if (b->hash || !is_needed(l, b, r->rows, true)) continue;
-        /* The ledger may not know where a dropped file begins. */
+        /* The time of the first event may be unknown for a file that was dropped from memory. */
         bool has_known_start = b->stretches.v->first != LEDGER_NEVER;
         if (!has_known_start || is_pending(l, &b->file)) continue;
         enum status st = log_file_check(&f, err);
         if (st == ST_OK) TRY(event_files_push(l, b, err));
-        /* The rows wait for a file whose folder is only away, until the request gives up. */
+        /* The rows wait for an event file whose whole folder is missing, until r->gives_up is set. */
         bool is_awaited = !r->gives_up && !source_exists(f.path) && !is_deleted(l, f.path);
         if (is_awaited) TRY(st);
     }
     return ST_OK;
 }
 
-/* Copies a file, and adds its events to the table. */
+/* Copies an event file into the run directory, and loads its events into memory. */
 static enum status hold_file(struct event_log *l, struct pending_file *p, struct error *err)
 {
     assert(l->table && !p->broken);
@@ -95,7 +96,8 @@ static enum status hold_file(struct event_log *l, struct pending_file *p, struct
 }
 
 /* Loads a file's events, or gives the file up. It is given up at once only if it has been deleted from a folder that
- * is there, or if another has taken its name. A copy that cannot be written is never given up. */
+ * is there, or if another file has taken its name. It is never given up because its copy in the run directory cannot
+ * be written. */
 static enum status hold_or_give_up(struct event_log *l, struct pending_file *p, const struct event_request *r,
                                    struct error *err)
 {
@@ -125,8 +127,9 @@ static bool is_doubted(const struct event_batch *b)
     return b->stretches.n > 0;
 }
 
-/* Takes the pending files that the rows need, and those that are too old to be held. One whose
- * times are doubted is taken too, because a later process could no longer tell. */
+/* Marks the pending event files that go into the ledger (ledger.h): those that the rows need, which are loaded, and
+ * those that are too old to keep in memory. A file whose times are thought wrong is marked too, because a later
+ * process could no longer tell that. */
 static enum status take_files(struct event_log *l, const struct event_request *r, struct time_span keep,
                               struct error *err)
 {
@@ -142,8 +145,8 @@ static enum status take_files(struct event_log *l, const struct event_request *r
     return ST_OK;
 }
 
-/* Whether the file at this place has events of the period that will not be in memory. A file of the
- * ledger does not count if a newer state of it is pending. */
+/* Whether file i of the event log has events of the period that will not be in memory. A file that was used before
+ * does not count if a newer version of it is pending. */
 static bool is_missing(const struct event_log *l, size_t i, struct time_span period, struct time_span keep)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -154,8 +157,8 @@ static bool is_missing(const struct event_log *l, size_t i, struct time_span per
     return !is_superseded;
 }
 
-/* Finds the periods whose rows get no label, because they lie in a gap of the log or need a file that is not held.
- * `doubtful` gets the result of stretches_doubtful(). */
+/* Finds the periods whose rows get no label, because they lie in a gap of the event log or need a file that is not
+ * in memory. `doubtful` gets the possible outages from stretches_doubtful(). */
 static struct time_spans find_unknown(const struct event_log *l, struct time_span period, struct time_span keep,
                                       double began, struct time_spans *doubtful, struct arena *arena)
 {
@@ -176,7 +179,7 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
         }
     }
     const struct time_spans rows = stretches_unlabelled(all, cfg->early, cfg->wait, arena);
-    /* If the rows began well before the events, the first event is where the log began. */
+    /* If the rows began well before the events, the event log is taken to begin with its first event. */
     if (rows.n && all.n && began < rows.v[0].last) rows.v[0].last = all.v[0].first + cfg->early;
     for (size_t i = 0; unknown.v && i < rows.n; i++) unknown.v[unknown.n++] = rows.v[i];
     if (unknown.v) stretches_unite(&unknown, period);
@@ -185,22 +188,22 @@ static struct time_spans find_unknown(const struct event_log *l, struct time_spa
     return unknown;
 }
 
-/* Adds a file's new events to the tally. Events are counted once, even if their file grows or is renamed. */
+/* Adds a file's new events to the pass's count of events read. Events are counted once, even if their file grows or
+ * is renamed. */
 static void count_batch(struct event_log *l, struct pending_file *p)
 {
     const struct event_batches read = event_log_state(l).batches;
     const struct event_batch *old = NULL;
     for (size_t i = 0; i < read.n; i++)
         if (ledger_is_same_file(&read.v[i].file, &p->batch.file)) old = &read.v[i];
-    /* A renamed file that is held neither then nor now has had its events counted as expired. */
+    /* A renamed file whose events are in memory under neither name has had them counted as expired already. */
     bool stays_dropped = old && !old->hash && !p->batch.hash;
     if (p->counted && stays_dropped) p->batch.n = 0;
     uint64_t before = old && old->hash ? old->n : 0;
     l->tally.read += p->batch.n > before ? p->batch.n - before : 0;
 }
 
-/* Removes the files that the plan has taken from the pending ones, and gives them for the
- * ledger. */
+/* Removes the event files that take_files() has marked from l->pending, and returns them for the ledger (ledger.h). */
 static struct event_batches hand_over_taken(struct event_log *l, struct arena *arena)
 {
     struct event_batches taken = {arena_take(arena, l->n_pending + 1, sizeof *taken.v), 0};
@@ -230,8 +233,8 @@ enum status event_log_plan(struct event_log *l, const struct event_request *r, s
         rows = (struct time_span){fmin(rows.first, s->first), s->last};
         if (!isnan(s->reached)) most_from = fmin(most_from, s->first);
     }
-    /* Events are dropped only when both the clock and this delivery have left them behind. So a
-     * delivery with wrong times has no effect on the next. */
+    /* Events are dropped from memory only when they are too old both for the training log's clock and for this
+     * delivery. So a delivery with wrong times has no effect on the next. */
     double late = cfg->early + cfg->wait + cfg->timeout;
     const struct time_span keep = {fmax(fmin(most_from, r->clock) - late - 1, LEDGER_NEVER),
                                    fmin(fmax(rows.last, r->clock) + cfg->wait + KEPT_AHEAD_S, -LEDGER_NEVER)};

@@ -10,15 +10,15 @@
 #include "data/prepared/follow/joins/patience.h"
 
 enum {
-    EVENTS_IN_HOLE = 10, /* usual distances; by chance, once in 2,000 silences between files */
+    EVENTS_IN_HOLE = 10, /* mean distances between events; so long a silence between files has a chance of 1 in 2,000 */
     WRITTEN_TOGETHER_S = 3600,
     WELL_WITHIN_S = 1800
 };
 
 /* ---- sound files ---- */
 
-/* Whether some file ends well within the silence between two stretches of another. The log then had
- * no pause there, and the later stretch has wrong times. */
+/* Whether some event file ends well within the silence between a and b, two stretches of time in another file. The
+ * log then had no pause there, and b has wrong times. */
 static bool went_on_between(const struct event_log *l, const struct time_stretch *a, const struct time_stretch *b)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -63,9 +63,9 @@ static double reached(const struct event_log *l, double needed)
 
 /* ---- broken files ---- */
 
-/* An order of files, as a clue to the times of a broken file. No single clue is sure: files are copied or touched
- * out of order, names may be random, and the files of several writers overlap. So its events may lie wherever its
- * time of writing, its name, or a hole in the log suggests. */
+/* An order of event files, whose neighbours hint at the times of a broken file. No single order is sure: files are
+ * copied or touched out of order, names may be random, and the files of several writers overlap. So the broken
+ * file's events may lie wherever its time of writing, its name, or a gap in the log suggests. */
 
 typedef bool file_order(const struct file_entry *a, const struct file_entry *b);
 
@@ -100,7 +100,7 @@ static struct neighbours neighbours_of(const struct event_log *l, const struct f
     return (struct neighbours){before, after};
 }
 
-/* The mean distance between the events within a file; infinite if no file has two. */
+/* The mean time between consecutive events within a file; infinite if no file has two. */
 static double usual_distance(const struct event_log *l)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -117,8 +117,9 @@ static double usual_distance(const struct event_log *l)
     return n > 0 ? seconds / n : (double)INFINITY;
 }
 
-/* Where the first hole within a period begins, or infinity. A *hole* is an unusual silence between
- * files. One before a file that was written long after the broken one has another cause. */
+/* Returns where the first unusually long silence between event files begins within a period, or infinity. The broken
+ * file's events may lie there. A silence before a file that was written long after the broken one has another cause,
+ * and does not count. */
 static double first_hole(const struct event_log *l, const struct file_entry *broken, struct time_span period)
 {
     const struct event_batches read = event_log_state(l).batches;

@@ -1,6 +1,7 @@
-/* The joins, counters and clock as of the passes that have been judged, and the notes that bring
- * a pass's changes here. The saved state is the ledger as JSON, the deferred changes, the lineage
- * and the clocks of the counters. Their groups are stored apart, because they are large. */
+/* The joins, counters and log's clock as of the passes that the guard has judged, and the note files that bring a
+ * pass's changes here. The saved state has the ledger (ledger.h) as JSON, the changes that wait to be counted, the
+ * hash of those that were, and the clocks of the counters. The counters' groups are stored apart, because they are
+ * large. */
 #include "data/prepared/follow/joins/join_state.h"
 
 #include <assert.h>
@@ -22,11 +23,11 @@
 struct join_state {
     const struct settings *settings;
     struct ledger *ledger;
-    /* The changes of passes that were accepted later. The joiner may be at any point when that
-     * happens, so they are counted at the end of the next delivery. */
+    /* The changes to the counters from passes that were set aside and accepted later. The thread that makes passes
+     * may be at any point when that happens, so they are counted at the end of the next delivery. */
     struct buffer deferred;
     struct buffer saved;
-    /* The pass that waits for join_state_count(), or 0, and its changes. */
+    /* The pass that waits for join_state_count(), or 0, and its changes to the counters. */
     uint64_t uncounted;
     struct buffer changes;
     struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
@@ -43,9 +44,9 @@ struct join_state {
 
 /* ---- notes ---- */
 
-/* The start of a pass's note. The changes of the counts follow it in the file. */
+/* The header of a pass's note file. The pass's changes to the counters follow it. */
 struct note_head {
-    uint64_t check; /* a hash of the rest of the file, and of the keys that shape it */
+    uint64_t check; /* a hash of the rest of the file, and of the settings that shape it */
     double time;
     uint64_t lineage;
 };
@@ -111,7 +112,7 @@ bool pass_note_find(const struct settings *settings, uint64_t pass, const char *
 {
     struct note own = {0}, other = {0};
     bool is_own = read_note(&settings->data, settings->run_dir, pass, &own, NULL) == ST_OK;
-    /* A replay that lacks the note copies that of the run which it replays. */
+    /* A replay that lacks the pass's note file copies it from the run that it replays. */
     bool is_in_replayed =
         !is_own && replayed_run && read_note(&settings->data, replayed_run, pass, &other, NULL) == ST_OK;
     bool is_copied = is_in_replayed && pass_note_write(settings, pass, &other.says, NULL) == ST_OK;
@@ -201,8 +202,8 @@ enum status join_state_save(struct join_state *s, struct stored_joins *out, stru
 
 /* ---- passes ---- */
 
-/* Hashes the changes into the lineage, and returns them. The lineage covers all changes that the counts have had, in
- * their order. */
+/* Adds changes of the counters to s->lineage, the hash of all their changes so far in order, and returns the
+ * changes. */
 static struct text add_to_lineage(struct join_state *s, struct text changes)
 {
     if (changes.n) s->lineage = hash_bytes(changes.s, changes.n, s->lineage);
@@ -217,8 +218,9 @@ static enum status commit_deferred(struct join_state *s, struct error *err)
     return ST_OK;
 }
 
-/* Applies a judged pass to the ledger, and keeps its changes of the counts. The ledger has had a
- * pass that is accepted later, so only its counts are left, and they wait until a delivery ends. */
+/* Applies a judged pass to the ledger (ledger.h), and keeps its changes to the counters. A pass that was set aside
+ * and is accepted later is in the ledger already. Only its changes to the counters are left, and they wait until a
+ * delivery ends. */
 static enum status commit(struct join_state *s, const struct pass_record *record, struct text changes,
                           struct error *err)
 {
@@ -248,8 +250,8 @@ enum status join_state_count(struct join_state *s, struct error *err)
     return st;
 }
 
-/* Advances the clock by a pass that is learnt: by its rows with data.time, and otherwise by the
- * host's time in its record. */
+/* Whether the guard's verdicts explain a pass's distance from the log's clock (`is_explained` of struct pass_time).
+ * The pass's time is that of its rows with data.time, and otherwise the host's time in its journal record. */
 static bool is_explained(struct join_state *s, const struct journal_record *record)
 {
     struct time_span period = {record->time, record->time};
@@ -290,7 +292,8 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
     return st;
 }
 
-/* Counts the deferred changes before erasing, so that they neither keep nor bring back a group. */
+/* Counts the waiting changes of passes that were accepted late before erasing, so that they neither keep nor bring
+ * back an erased id's counts. */
 enum status join_state_erase(struct join_state *s, const char *column, const uint64_t *sorted_hashes, size_t n,
                              uint64_t *n_groups, struct error *err)
 {

@@ -27,36 +27,39 @@ struct ckpt;
 struct stored_joins join_state_stored(struct ckpt *c);
 
 struct join_state;
-/* Opens the state of joins from `saved`, which is empty, or from join_state_save() under any configuration. The
- * clock is stored apart from it. The settings are borrowed. Close the result also after a failure. */
+/* Opens a followed job's state of side tables, events and counters from `saved`. That is empty, or comes from
+ * join_state_save() under any configuration. The log's clock is stored separately. The settings are borrowed. Close
+ * the result also after a failure. */
 enum status join_state_open(const struct settings *settings, struct stored_joins saved, const struct log_clock *clock,
                             struct join_state **out, struct error *err) MUST_USE;
 void join_state_close(struct join_state *s);
-/* Gives the state as a checkpoint stores it. The result is valid until the next such call, and later passes do not
- * change it. */
+/* Gives the state of side tables, events and counters as a checkpoint stores it. The result is valid until the next
+ * such call, and later passes do not change it. */
 enum status join_state_save(struct join_state *s, struct stored_joins *out, struct error *err) MUST_USE;
-/* Erases ids from the counts (followed_counts_erase()), after it has counted the passes that were accepted later. No
- * joiner may be open. */
+/* Erases ids from the counters (followed_counts_erase()). Before that, it counts the passes that were first set
+ * aside and then accepted. No joiner (joiner.h) may be open. */
 enum status join_state_erase(struct join_state *s, const char *column, const uint64_t *sorted_hashes, size_t n,
                              uint64_t *n_groups, struct error *err) MUST_USE;
 
-/* The time of a pass: that of its rows by data.time, or else that of its record. NaN if it is not known. */
+/* The time of a pass: that of its rows by data.time, or else the host's time in its journal record. NaN if it is not
+ * known. */
 struct pass_time {
     double time;
     enum time_verdict verdict;
-    /* The clock surely shows the present: it is not doubted, and the pass is not an older one that
-     * is accepted later. */
+    /* Whether the log's clock surely shows the present: it is not doubted, and the pass is not an old one that was
+     * first set aside and is accepted now. */
     bool is_present;
-    /* Only the guard's verdicts can have put the pass far from the clock: it goes on from passes that were set
-     * aside, or it is an older one that is accepted later. */
+    /* Whether the guard's verdicts explain why the pass's time is far from the log's clock: it follows on from
+     * passes that were set aside, or it is itself an old one that is accepted now. */
     bool is_explained;
 };
-/* Applies a judged pass to the state. Call it for every pass in turn as soon as it is judged, and again if it is
- * accepted later. Only a pass that is trained on is counted, and advances the clock. */
+/* Applies a pass's changes of side tables and events to the state. Call it for every pass in turn as soon as the
+ * guard has judged it, and again if one that was set aside is accepted later. Only a pass that is trained on enters
+ * the counters, and advances the log's clock. */
 enum status join_state_pass(struct join_state *s, const struct journal_record *record, bool trained,
                             struct pass_time *out, struct error *err) MUST_USE;
-/* Adds the pass of join_state_pass() to the counts, and must follow that call. Until then the joiner begins no other
- * delivery, so followed_counts_find() still has the values of a new pass's last delivery. */
+/* Adds the rows of the pass to the counters, and must follow join_state_pass(). Until then the thread that makes
+ * passes begins no other delivery, so followed_counts_find() still has the values of a new pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
@@ -67,24 +70,25 @@ enum status join_state_tables(struct join_state *s, bool events, const struct da
 
 /* ---- for the joiner ---- */
 
-/* Returns the refusal of a join's side table that was last reported (`reported` in side_watch.h). Any thread may use
- * it. */
+/* Returns where a join keeps a hash of the side table's files whose refusal was last reported (`reported` in
+ * side_watch.h). Any thread may use it. */
 _Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join);
-/* Returns the ledger, for the main thread. The joiner copies it before its own thread starts. */
+/* Returns the ledger of the side tables and event files in use, for the main thread. The joiner (joiner.h) copies it
+ * before its own thread starts. */
 const struct ledger *join_state_ledger(const struct join_state *s);
 uint64_t join_state_covered(const struct join_state *s);
 /* The newest pass that is trained on. */
 uint64_t join_state_learnt(const struct join_state *s);
 
-/* Waits until the pass has been judged, and gives the state to the caller alone until
- * join_state_release(). Returns false, without it, once `cancelled` is set. */
+/* Waits until the guard has judged the pass, and locks the state for the caller until join_state_release(). Returns
+ * false, without the lock, once `cancelled` is set. */
 bool join_state_acquire(struct join_state *s, uint64_t pass, const _Atomic bool *cancelled) MUST_USE;
 void join_state_release(struct join_state *s);
 /* Makes join_state_acquire() notice that `cancelled` has been set. */
 void join_state_interrupt(struct join_state *s);
-/* Return the counts, their lineage (a hash of all changes that have been counted) and the log's clock. The joiner
- * must have acquired the state to call these, or to use the counts other than by followed_counts_find(). The owner
- * may read them at any time. */
+/* Return the counters' counts, their lineage (a hash of all changes that have been counted) and the log's clock. The
+ * thread that makes passes needs join_state_acquire() to call these, or to use the counts other than by
+ * followed_counts_find(). The main thread may read them at any time. */
 struct followed_counts *join_state_counts(const struct join_state *s);
 uint64_t join_state_lineage(const struct join_state *s);
 const struct log_clock *join_state_clock(const struct join_state *s);
@@ -93,15 +97,15 @@ const struct log_clock *join_state_clock(const struct join_state *s);
 
 struct pass_note {
     double time;         /* the time of the pass's rows; NaN if it is not known */
-    uint64_t lineage;    /* identifies the counts from which the pass has its values */
-    struct text changes; /* the pass's changes to the counts */
+    uint64_t lineage;    /* a hash of the counts from which the pass's rows got their counter values */
+    struct text changes; /* the pass's changes to the counters */
 };
-/* Whether the passes of this configuration have notes. */
+/* Whether each pass of this configuration needs a note, the file with its time and its changes to the counters. */
 bool pass_note_is_needed(const struct data_cfg *data);
 enum status pass_note_write(const struct settings *settings, uint64_t pass, const struct pass_note *note,
                             struct error *err) MUST_USE;
-/* Whether the run has a note that fits the configuration. It is copied from the directory of a
- * replayed run, unless that is NULL, if only that has one. `lineage` may be NULL. */
+/* Whether the run has the pass's note (its time and its changes to the counters) in a form that fits the
+ * configuration. If only `replayed_run` (or NULL) has one, it is copied from there. `lineage` may be NULL. */
 bool pass_note_find(const struct settings *settings, uint64_t pass, const char *replayed_run, uint64_t *lineage);
 
 #endif

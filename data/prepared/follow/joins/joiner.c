@@ -66,8 +66,8 @@ enum status joiner_open(const struct joiner_spec *spec, struct joiner **out, str
     return st;
 }
 
-/* Pruning must wait while recorded passes are ahead, because the ledger does not know their
- * copies yet. */
+/* No copies of joined files are deleted while passes of the journal remain to be replayed, because the ledger does
+ * not list their copies yet. */
 void joiner_prune(struct joiner *j)
 {
     uint64_t covered = join_state_covered(j->spec.state);
@@ -126,7 +126,7 @@ bool joiner_acquire(struct joiner *j)
 
 /* ---- changes ---- */
 
-/* Makes a change in the ledger, and marks what it outdates in memory. */
+/* Applies a change of joined files to the ledger (ledger.h), and marks the tables in memory that it outdates. */
 static enum status apply(struct joiner *j, const struct join_change *change, uint64_t *expired, struct error *err)
 {
     if (change->kind == JOIN_SIDE) joiner_outdate_sides(j, &change->side);
@@ -158,8 +158,8 @@ enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, 
 
 /* ---- columns ---- */
 
-/* Makes a file of event log i the source of `out`, for its columns. Without a file, an event log has no other column
- * than its flag. */
+/* Makes a file of event log i the source of `out`, so that its columns can be read. Without a file, the event log
+ * gives only its `flag` column. */
 static enum status name_sample(struct joiner *j, size_t i, struct join_cfg *out, struct arena *arena, struct error *err)
 {
     char pattern[2 * PATH_MAX];

@@ -14,21 +14,22 @@
 #include "data/prepared/rows/layout.h"
 #include "data/raw/raw.h"
 
-/* What a joiner works with. Everything that this points to is borrowed. */
+/* The inputs of a joiner, which keeps side tables, events and counters ready for a followed log. Everything that
+ * this points to is borrowed. */
 struct joiner_spec {
     const struct settings *settings;
     struct join_state *state;
-    const struct pass_record *records; /* the journal's passes after the state's, in order */
+    const struct pass_record *records; /* the journal's passes that are not applied to `state` yet, in order */
     size_t n_records;
-    const struct journal_record *last_wait; /* the journal's newest wait, or NULL; read only on opening */
+    const struct journal_record *last_wait; /* the journal's newest wait for events, or NULL; read only on opening */
     const char *replayed_run;               /* a run whose copies of joined files may be used, or NULL */
-    struct log_watch *watch;                /* watches the log's folder; NULL if all passes are recorded */
+    struct log_watch *watch; /* watches the log's folder; NULL if only the journal's passes are replayed */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
-    /* Is told when only new files of side tables or events, or time, can let the joiner go on.
+    /* Is called when the joiner can only wait, for new files of a side table or event log, or for a timeout.
      * `awaited` is that join, or NULL while the joiner is at work. */
     void (*set_awaited)(void *arg, const struct join_cfg *awaited);
-    /* Writes a record to the journal, through the joiner's owner. */
+    /* Has the joiner's caller write a record to the journal. */
     enum status (*record)(void *arg, const struct journal_record *record, struct error *err);
     void *arg;
 };
@@ -47,36 +48,37 @@ bool joiner_is_misconfigured(const struct joiner *j);
 enum status joiner_columns(struct joiner *j, const struct source_cfg *source, struct raw_columns *out,
                            struct error *err) MUST_USE;
 
-/* Shortens *f to its state when an earlier process began to wait for it, if it has grown since, and returns whether
- * it did. Otherwise a job from cron would always find newer rows to wait for. */
+/* An earlier process may have begun to wait for the events of this file. If the file has grown since, this shortens
+ * *f to what it was then, and returns true. Otherwise a job from cron would always find newer rows to wait for. */
 bool joiner_shorten(const struct joiner *j, struct log_file *f);
-/* Whether f is the state of a file for which an earlier process began to wait. */
+/* Whether an earlier process began to wait for the events of this file, with the contents that `f` describes. */
 bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f);
 
 /* Whether the first rows of a file are hours older than the clock of the log. */
 bool joiner_is_old(struct joiner *j, const char *path);
 
-/* Gets side tables, events and counters ready for a file. Call it before rows of the file are added to the open
- * pass, which has `entries` files so far. The layout must be the same in all calls. */
+/* Gets side tables, events and counters ready for a file. Call it before rows of the file are added to the pass
+ * being made, which has `entries` files so far. The layout must be the same in all calls. */
 enum status joiner_prepare(struct joiner *j, const struct layout *layout, const struct log_file *f, size_t entries,
                            struct error *err) MUST_USE;
 /* Returns what the current file's rows are joined with. Readers must be opened again when *version changes. */
 const struct raw_followed *joiner_followed(const struct joiner *j, uint64_t *version);
-/* Says that rows of the file of joiner_prepare() have been added to the open pass. */
+/* Says that rows of the file of joiner_prepare() have been added to the pass being made. */
 void joiner_added(struct joiner *j);
 /* Says that the delivery has no more rows. */
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err) MUST_USE;
-/* Writes the note of the open pass (join_state.h), and completes its record with members that are
- * valid until the next call. It may be called again after a failure to write. With `record`
- * NULL the pass is the one of joiner_replay(). */
+/* Ends the pass being made: writes the note file with its time and its changes to the counters (join_state.h), and
+ * completes its journal record with members that are valid until the next call. It may be called again after a
+ * failure to write. With `record` NULL the pass is the one of joiner_replay(). */
 enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *record, struct error *err) MUST_USE;
 
-/* Makes a recorded pass the open one. It ends with joiner_finish() if its rows are parsed again,
- * and otherwise with joiner_skip(), for which *has_note must be true. */
+/* Begins to replay a pass from its journal record. The pass ends with joiner_finish() if its rows are parsed again,
+ * and otherwise with joiner_skip(). That needs *has_note: the file with the pass's changes to the counters is
+ * usable. */
 enum status joiner_replay(struct joiner *j, const struct pass_record *record, bool *has_note,
                           struct error *err) MUST_USE;
 enum status joiner_skip(struct joiner *j, struct error *err) MUST_USE;
-/* Says that no more recorded passes will be replayed. It precedes the first new one. */
+/* Says that no more passes of the journal will be replayed. Call it before the first new pass. */
 enum status joiner_end_replay(struct joiner *j, struct error *err) MUST_USE;
 
 #endif

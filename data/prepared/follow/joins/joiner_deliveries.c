@@ -1,5 +1,5 @@
-/* Begins, loads and ends deliveries. The ledger has at most one open delivery, and a row is
- * parsed only while that is *loaded*: its events and the values of its counters are in memory. */
+/* Begins, loads and ends deliveries. At most one delivery is open in the ledger (ledger.h), and a row is parsed only
+ * while that is *loaded*: its events and the values of its counters are in memory. */
 #include <assert.h>
 #include <inttypes.h>
 #include <math.h>
@@ -65,7 +65,7 @@ static enum status scan(struct joiner *j, struct delivery_files files, struct er
     return read_clock(j, err);
 }
 
-/* Loads the events of the scanned delivery, and completes the scan with them. */
+/* Loads the events that the current delivery needs, and then scans the rows for the counters that read those events. */
 static enum status load_events(struct joiner *j, struct error *err)
 {
     for (size_t i = 0; i < j->cfg->n_joins; i++)
@@ -73,13 +73,13 @@ static enum status load_events(struct joiner *j, struct error *err)
     if (!j->counts_late_events) return ST_OK;
     if (!j->late_scan) TRY(open_scan(j, true, &j->late_scan, err));
     TRY(delivery_scan_counters(&j->delivery, ledger_delivery(j->ledger), j->late_scan, err));
-    /* Rows without a key or a time are tallied when they are parsed. */
+    /* Resets the number of rows without a key or a time, since parsing counts them again. */
     for (size_t i = 0; i < j->cfg->n_joins; i++)
         if (j->joins[i].log) events_take_unmatchable(j->tables[i]);
     return ST_OK;
 }
 
-/* Makes the events and the counts those of the scanned delivery. */
+/* Loads the events and the counters' values that the rows in j->delivery need. */
 static enum status load(struct joiner *j, struct error *err)
 {
     TRY(load_events(j, err));
@@ -100,7 +100,8 @@ static bool is_recorded(const struct joiner *j, size_t i)
     return ledger_events(j->ledger, &j->cfg->joins[i]) && !j->joins[i].decides;
 }
 
-/* Scans and loads a delivery that the ledger has already. */
+/* Scans a delivery that has begun already according to the ledger (ledger.h), and loads its events and counter
+ * values. */
 static enum status load_delivery(struct joiner *j, struct error *err)
 {
     assert(!j->is_loaded && ledger_delivery(j->ledger).n > 0);
@@ -127,9 +128,9 @@ static enum status add_file(struct file_list *l, const char *path, uint64_t from
     return ST_OK;
 }
 
-/* Begins a delivery that the journal does not describe, because its passes were recorded under a
- * configuration without joins. The delivery has the rest of this record's files, and those of the
- * following records for as long as each says that there is `more`. */
+/* Begins a delivery that the journal does not describe, because its passes were recorded under a configuration
+ * without joins. The delivery has the remaining files of the pass being replayed, and those of the following passes
+ * for as long as each one's record has `more` set. */
 static enum status begin_recorded(struct joiner *j, struct file_list *l, struct error *err)
 {
     const struct pass_record *record = j->record;
@@ -210,7 +211,7 @@ enum status joiner_note_delivery(struct joiner *j, struct error *err)
 {
     struct delivery *d = &j->delivery;
     if (!j->cfg->n_counters) return ST_OK;
-    if (!j->is_loaded) { /* earlier passes have all rows that the delivery will give */
+    if (!j->is_loaded) { /* no row of the delivery was parsed for this pass: earlier passes have them all */
         TRY(joiner_update_sides(j, false, err));
         TRY(scan(j, ledger_delivery(j->ledger), err));
         if (j->counts_late_events) TRY(load_events(j, err));
@@ -242,7 +243,7 @@ enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *
 
 /* ---- files ---- */
 
-/* The index of the file in the ledger's delivery, or SIZE_MAX. */
+/* The index of the file among those of the current delivery, or SIZE_MAX. */
 static size_t find_file(const struct joiner *j, const char *path)
 {
     const struct delivery_files files = ledger_delivery(j->ledger);
@@ -279,8 +280,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout, const 
     return ST_OK;
 }
 
-/* Notes that the open pass has rows of the current file. The times of a pass come from those of its deliveries, so
- * each delivery that has times adds them once. joiner_prepare() has made room. */
+/* Notes that the pass being made has rows of the current file. A pass's time span comes from those of its
+ * deliveries, so each delivery that has times adds them once. joiner_prepare() has reserved the memory. */
 void joiner_added(struct joiner *j)
 {
     if (!j) return;

@@ -19,20 +19,19 @@
 /* If the deliveries of one pass lie further apart, the time of some is wrong. */
 enum { DELIVERIES_APART_S = 2 * 3600 };
 
-/* A join of a followed job. It has a side table's watch or an event log, or neither if its rows come from a command
- * alone. */
+/* A join of a followed job: a watched side table or an event log, or neither if its rows come from a command alone. */
 struct followed_join {
     struct side_watch *side;
     struct event_log *log;
     struct join_id id;
-    bool decides; /* the recorded passes were made without this event log */
+    bool decides; /* the passes being replayed were recorded without this event log */
 };
 
 struct joiner {
     struct joiner_spec spec;
     const struct data_cfg *cfg;
     struct ledger *ledger;
-    uint64_t pruned; /* the covered pass when copies were last deleted */
+    uint64_t pruned; /* join_state_covered() when unused copies of joined files were last deleted */
     struct followed_join *joins;
     struct events **tables;
     struct arena arena;
@@ -46,31 +45,34 @@ struct joiner {
     bool data_is_current;
     uint64_t version;
     struct counter_reader *counters;
-    /* If counters read late events, they have a scan of their own, once those are loaded. */
+    /* Whether counters read late events. The rows are then scanned for the counters separately, once those events
+     * are loaded. */
     bool counts_late_events;
     struct row_scan *scan, *late_scan;
 
-    /* The members of this group describe the ledger's delivery, if `is_loaded`. */
+    /* The members of this group describe the current delivery, if `is_loaded` says that its events and counter
+     * values are in memory. */
     bool is_loaded, said_no_time;
-    /* The delivery is described in no record, and ends with the first record that has no `more`. */
+    /* Whether the journal does not describe the current delivery. It then ends with the first pass whose record has
+     * no `more`. */
     bool ends_with_record;
-    bool is_timed; /* the open pass has the times of this delivery */
+    bool is_timed; /* the pass being made includes this delivery's time span already */
     struct delivery delivery;
     size_t file;            /* the delivery's file that is being read */
-    struct log_clock clock; /* of the log before the delivery, if that is a new one */
-    double said_far;        /* when far times were last reported, by clock_seconds() */
+    struct log_clock clock; /* the log's clock before the current delivery, if that is not replayed */
+    double said_far;        /* when times far from the log's clock were last reported, by clock_seconds() */
     struct waiting waiting;
 
     /* The members of this group describe the pass that is being made. */
-    uint64_t previous; /* the latest pass that has been handed over */
+    uint64_t previous; /* the latest pass that has been finished and handed to training */
     size_t entries;
     struct join_changes changes;
     size_t max_changes;
-    struct arena pass_arena, finished_arena; /* own this pass's changes, and the last pass's */
+    struct arena pass_arena, finished_arena; /* memory for `changes`, of this pass and of the last */
     struct buffer counted;
-    struct time_list firsts, lasts;   /* the first and last time of each delivery in the pass */
-    struct time_span bulk;            /* of all deliveries in the pass, if `firsts` has any */
-    const struct pass_record *record; /* of the open pass; NULL unless that is a recorded one */
+    struct time_list firsts, lasts; /* the first and last time of each delivery in the pass */
+    struct time_span bulk;          /* the time span of the pass's deliveries without late rows, if `firsts` has any */
+    const struct pass_record *record; /* the journal's record of the pass being replayed; NULL for a new pass */
     size_t next_change, next_record;
 };
 
@@ -79,27 +81,29 @@ enum status joiner_stopped(struct error *err);
 
 /* Ties the joins to the columns of the first file. */
 enum status joiner_bind(struct joiner *j, const struct layout *layout, struct error *err) MUST_USE;
-/* Acquires the state (join_state_acquire()), once all passes before the open one have been judged. */
+/* Locks the shared state of joins (join_state_acquire()), once the guard has judged all passes before the one being
+ * made. */
 bool joiner_acquire(struct joiner *j) MUST_USE;
 /* Deletes the copies of tables and events that no pass can need again. */
 void joiner_prune(struct joiner *j);
 
-/* Applies a new change, and keeps a copy for the record. `expired` is as in ledger_change(). */
+/* Applies a new change of joined files to the ledger (ledger.h), and keeps a copy for the pass's journal record.
+ * `expired` is as in ledger_change(). */
 enum status joiner_decide(struct joiner *j, struct join_change change, uint64_t *expired, struct error *err) MUST_USE;
-/* Applies the changes that the recorded pass made before this many of its files. `parses` says
- * that its rows are being parsed again. */
+/* Applies the changes of joined files that the pass being replayed made before its file number `entries`. `parses`
+ * says that its rows are being parsed again. */
 enum status joiner_follow_record(struct joiner *j, size_t entries, bool parses, struct error *err) MUST_USE;
 
-/* Makes j->data name the side tables to join with, and waits for those that have no version yet.
- * Unless they `may_change`, tables whose copies exist stay as they are. */
+/* Makes j->data name the side tables to join with, and waits for those that have no version yet. Without
+ * `may_change`, a table keeps its version if the run directory has a copy of that. */
 enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err) MUST_USE;
-/* Marks j->data as outdated if a change gives a side table other contents. Call it before the ledger gets the
- * change. */
+/* Marks j->data as outdated if a change gives a side table other contents. Call it before ledger_change(). */
 void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 
-/* Closes the scans of rows. They are opened again when they are needed, with the side tables of that time. */
+/* Closes the readers of the rows' times and counter inputs. They are opened again when they are needed, with the
+ * side tables of that time. */
 void joiner_close_scans(struct joiner *j);
-/* Adds the rows of the delivery's files that were taken to the note of the open pass. */
+/* Adds the counter inputs of the delivery's files that gave rows to the note of the pass being made (join_state.h). */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;
 
 #endif

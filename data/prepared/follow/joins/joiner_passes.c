@@ -1,5 +1,5 @@
-/* Ends passes, and replays recorded ones. A pass's note is on the disk before its record is
- * handed over, and the ledger never goes back to an earlier pass. */
+/* Ends passes, and replays those that the journal records. A pass's note file (join_state.h) is on the disk before
+ * its record goes to the journal, and the ledger (ledger.h) never goes back to an earlier pass. */
 #include <assert.h>
 #include <inttypes.h>
 #include <math.h>
@@ -47,7 +47,7 @@ static enum status close_pass(struct joiner *j, uint64_t pass, struct error *err
     return pass > ledger_pass(j->ledger) ? ledger_end_pass(j->ledger, pass, err) : ST_OK;
 }
 
-/* The lineage of the counts before the open pass; 0 without counters. */
+/* Gives the hash of all changes to the counters before the pass being made; 0 without counters. */
 static enum status get_lineage(struct joiner *j, uint64_t *out, struct error *err)
 {
     *out = 0;
@@ -77,8 +77,8 @@ enum status joiner_finish(struct joiner *j, uint64_t pass, struct pass_record *r
     return ST_OK;
 }
 
-/* Restores the copies of side tables where a replayed run has them: publishing wants them, but the pass does not
- * depend on them. */
+/* Ends a replayed pass whose rows are not parsed again. It still takes the copies of side tables that the replayed
+ * run has: the pass does not depend on them, but publishing wants them. */
 enum status joiner_skip(struct joiner *j, struct error *err)
 {
     if (!j) return ST_OK;
@@ -95,7 +95,8 @@ enum status joiner_skip(struct joiner *j, struct error *err)
     return close_pass(j, j->record->number, err);
 }
 
-/* Applies the passes before this one that have not been replayed, such as dropped ones. */
+/* Applies the changes of joined files from the journal's passes before this one that have not been replayed, such as
+ * those that a rollback dropped. */
 static enum status catch_up(struct joiner *j, uint64_t pass, struct error *err)
 {
     for (; j->next_record < j->spec.n_records; j->next_record++) {
@@ -125,9 +126,9 @@ static bool has_raw_files(const struct pass_record *record)
     return true;
 }
 
-/* Whether the kept note of a pass may be used. After a rollback, the counters of later passes
- * still include the dropped rows, which shows in another lineage. Such a pass is made again,
- * unless its raw files are gone. */
+/* Whether a pass's stored note file (join_state.h) may be used. After a rollback, the counter values of later passes
+ * still include the dropped rows, so the note's hash of the counts differs from the present one. Such a pass is made
+ * again, unless its raw files are gone. */
 static enum status check_note(struct joiner *j, uint64_t pass, bool *fits, struct error *err)
 {
     uint64_t then, now;
@@ -145,7 +146,7 @@ enum status joiner_replay(struct joiner *j, const struct pass_record *record, bo
     if (!j) return ST_OK;
     TRY(catch_up(j, pass, err));
     j->record = record;
-    /* A pass that is accepted later must not take the ledger back. */
+    /* A pass that was set aside and is accepted later must not apply its changes of joined files again. */
     if (pass <= ledger_pass(j->ledger)) j->next_change = SIZE_MAX;
     return pass_note_is_needed(j->cfg) ? check_note(j, pass, has_note, err) : ST_OK;
 }

@@ -1,5 +1,5 @@
-/* Chooses the version of each side table. A new version is taken only between deliveries, and
- * becomes a change of the open pass before any row is joined with it. */
+/* Chooses the version of each side table. A new version is taken only between deliveries, and is noted for the
+ * pass's journal record before any row is joined with it. */
 #include <string.h>
 #include <unistd.h>
 
@@ -26,7 +26,8 @@ void joiner_outdate_sides(struct joiner *j, const struct side_change *change)
     }
 }
 
-/* Tells the owner whether rows wait for side table i, except in a recorded pass, which never waits for long. */
+/* Tells the joiner's caller whether rows wait for side table i, except in a replayed pass, which never waits for
+ * long. */
 static void set_idle(const struct joiner *j, size_t i, bool idle)
 {
     if (!j->record) j->spec.set_awaited(j->spec.arg, idle ? &j->cfg->joins[i] : NULL);
@@ -38,8 +39,8 @@ static bool has_copy(const struct joiner *j, size_t i)
     return version && copies_exist(j->spec.settings->run_dir, COPY_OF(version));
 }
 
-/* Takes a new version of side table i, if there is one. A recorded pass keeps the version that
- * the ledger has. *has_one tells whether the table now has any version. */
+/* Takes a new version of side table i, if there is one. A replayed pass keeps the recorded version. *has_one tells
+ * whether the table now has any version. */
 static enum status check_side(struct joiner *j, size_t i, bool *has_one, struct error *err)
 {
     const struct side_version *current = side_of(j, i);

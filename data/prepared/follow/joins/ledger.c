@@ -1,7 +1,6 @@
-/* Applies the journal's changes of joins, and stores the result. A copy that leaves the ledger is
- * *retired*, and is kept until no checkpoint's replay can need it. All of a ledger lies in one
- * arena. A list that grows is copied there, and the end of each pass moves what is still in use
- * to a new arena. */
+/* Applies the journal's changes of joins, and stores the result. A copy of a joined file that goes out of use is
+ * *retired*, and is kept until no checkpoint's replay can need it. All of a ledger lies in one arena. A list that
+ * grows is copied there, and the end of each pass moves what is still in use to a new arena. */
 #include "data/prepared/follow/joins/ledger.h"
 
 #include <assert.h>
@@ -27,7 +26,7 @@
 struct table_entry {
     const char *id;
     struct side_version version;
-    uint64_t since; /* the first pass that had this version */
+    uint64_t since; /* the first pass that had this version of the side table */
 };
 
 struct log_entry {
@@ -38,7 +37,7 @@ struct log_entry {
     } stored;
 };
 
-/* A copy that has gone out of use, and the last pass that may have used it. */
+/* A copy of a joined file that has gone out of use, and the last pass that may have used it. */
 struct retired_copy {
     const char *hash;
     uint64_t pass;
@@ -227,7 +226,7 @@ void ledger_close(struct ledger *l)
 
 /* ---- changes, whose memory is the ledger's ---- */
 
-/* Notes that the pass which is being made is the last that may use this copy. */
+/* Notes that the pass being made is the last that may use the copy of a joined file with this hash. */
 static void retire(struct ledger *l, const char *hash)
 {
     size_t i = 0;
@@ -253,8 +252,8 @@ static uint64_t unused_events(const struct event_batch *b)
     return b->n > b->used ? b->n - b->used : 0;
 }
 
-/* Adds a batch of events to the list. A file that has grown, or is read again, replaces its earlier batch. The
- * events of a batch that is not held expire at once. The caller has made room for one more. */
+/* Adds an event file to the list. One that has grown, or is read again, replaces its earlier entry. If the file is
+ * not loaded into memory, its events expire at once. The caller has made room for one more. */
 static void add_batch(struct ledger *l, struct event_batches *all, struct event_batch b, uint64_t *expired)
 {
     size_t i = 0;
@@ -269,8 +268,8 @@ static void add_batch(struct ledger *l, struct event_batches *all, struct event_
     all->n += i == all->n;
 }
 
-/* Adds the new batches of an event log, and gives up the copies of those that lie outside the
- * span to keep. Their events that no row has used are added to *expired. */
+/* Adds the new files of an event log, and gives up the copies of those that lie outside c->keep. Their events that
+ * no row has used are added to *expired. */
 static void change_events(struct ledger *l, const struct events_change *c, uint64_t *expired)
 {
     if (!find_log(l, c->id) && MAKE_ROOM(l, l->events, 1)) l->events.v[l->events.n++] = (struct log_entry){.id = c->id};
@@ -289,7 +288,7 @@ static void change_events(struct ledger *l, const struct events_change *c, uint6
     }
 }
 
-/* Adds the events that the rows of a delivery have taken to the counts of the held batches. */
+/* Adds the numbers of events that a delivery's rows were joined with to the counts of the event files in memory. */
 static void add_uses(struct ledger_log *log, const struct log_use *use)
 {
     for (size_t i = 0; log && i < log->batches.n; i++) {
@@ -340,7 +339,8 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
     if (pass > l->learnt) l->learnt = pass;
     for (size_t i = l->tables.n; i-- > 0;) {
         struct table_entry *t = &l->tables.v[i];
-        /* Versions are in order of age, and none before that of the learnt pass is needed. */
+        /* A side table's versions are in order of age, and none is needed before that of the newest pass that was
+         * trained on. */
         const struct table_entry *learnt = find_table(l, t->id, l->learnt);
         assert(learnt);
         if (t >= learnt) continue;
@@ -353,8 +353,8 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
 
 /* ---- copies ---- */
 
-/* Appends the files of a copy to `files`, and makes these the source of the join. A copy that
- * does not exist changes nothing. */
+/* Appends the copied files of a side table or event log to `files`, and makes these the source of the join. Does
+ * nothing if the run directory lacks the copy. */
 static void name_copy(struct join_cfg *join, const char *run_dir, struct copy copy, struct list_cfg *files,
                       struct arena *arena)
 {
@@ -402,9 +402,9 @@ static bool is_configured(const struct data_cfg *data, const char *id)
     return false;
 }
 
-/* Forgets the files of an event log that have been deleted and are not held. The latest one
- * before the current period stays, because it shows that the log did not begin after it. If no
- * file is left at all, the folder may only be away. */
+/* Forgets the files of an event log that have been deleted and are not in memory. The latest one before the current
+ * period stays, because it shows that the log did not begin after it. If no file is left at all, the folder may only
+ * be missing for a while. */
 static void forget_deleted(struct ledger_log *log)
 {
     struct event_batches *all = &log->batches;

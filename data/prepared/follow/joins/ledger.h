@@ -14,24 +14,27 @@
 #define LEDGER_NEVER (-1e18)
 
 struct ledger_log {
-    double from, until;        /* the period that the rows needed, as in the last events_change */
+    double from, until;        /* the period of events that the rows needed, from the last events_change */
     struct time_spans unknown; /* periods without labels, from the last events_change */
     /* All files that have been read. Those with a hash are *held*: their events are in memory. */
     struct event_batches batches;
 };
 
 struct ledger;
-/* Opens a ledger from `saved`, which is empty, or from ledger_save() of this or an earlier release. */
+/* Opens a ledger, the list of the side tables and event files in use, from `saved`. That is empty, or comes from
+ * ledger_save() of this or an earlier release. */
 enum status ledger_open(struct text saved, struct ledger **out, struct error *err) MUST_USE;
 enum status ledger_copy(const struct ledger *l, struct ledger **out, struct error *err) MUST_USE;
 enum status ledger_save(const struct ledger *l, struct buffer *out, struct error *err) MUST_USE;
 void ledger_close(struct ledger *l);
 
-/* Applies one change of the next pass. Adds the events that it drops unused to *expired. */
+/* Applies one change of joined files, made in the next pass. Adds the number of events that it drops unused to
+ * *expired. */
 enum status ledger_change(struct ledger *l, const struct join_change *change, uint64_t *expired,
                           struct error *err) MUST_USE;
 enum status ledger_end_pass(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
-/* Applies all changes of a record and ends its pass, unless the ledger is past it. */
+/* Applies all changes of joined files in a pass's journal record and ends that pass, unless the ledger has them
+ * already. */
 enum status ledger_apply(struct ledger *l, const struct pass_record *record, struct error *err) MUST_USE;
 /* Says that a pass has been trained on. The side tables of the newest such pass are kept. */
 enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
@@ -57,18 +60,19 @@ const struct ledger_log *ledger_events(const struct ledger *l, const struct join
 /* Returns the files of the delivery that has begun and not ended, if any. They are valid until the ledger changes. */
 struct delivery_files ledger_delivery(const struct ledger *l);
 
-/* Makes a configuration whose side tables are the copies that this pass had, where these exist.
- * With `events`, its event logs are likewise the files that are held. */
+/* Makes a configuration whose side tables are the run directory's copies of the versions that this pass had, where
+ * these exist. With `events`, its event logs are likewise the copied files whose events are in memory. */
 enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
                         struct arena *arena, struct data_cfg *out, struct error *err) MUST_USE;
 
-/* Returns ST_NOINPUT if a side table or a batch of events that the record brings can no longer be read. */
+/* Returns ST_NOINPUT if a side table or an event file that the pass's record adds can no longer be read. */
 enum status ledger_check_record(const char *run_dir, const struct pass_record *record, struct error *err) MUST_USE;
 
 /* Forgets what only passes up to `covered` need, the joins that are not configured, and old files
  * of events that have been deleted. */
 void ledger_forget(struct ledger *l, const struct data_cfg *data, uint64_t covered);
-/* Adds the hashes of the copies that are still needed. False when memory is short. */
+/* Adds the hashes that name the copies of side tables and event files that are still needed. False when memory is
+ * short. */
 bool ledger_copies(const struct ledger *l, struct text_set *out) MUST_USE;
 
 #endif

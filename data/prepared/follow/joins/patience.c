@@ -4,15 +4,15 @@
 
 #include <math.h>
 
-/* The present time of the rows' log. Before the first delivery, only the event log can tell it. */
+/* The present time of the training log. Before the first delivery, only the event log can tell it. */
 static double present(const struct waiting_rows *w)
 {
     double now = log_clock_now(w->clock);
     return isnan(now) ? w->watermark : now;
 }
 
-/* Whether the rows are far ahead of both the log and the host's clock. That clock is ignored if the log
- * is ahead of it too. */
+/* Whether the rows' times are far ahead of both the log's clock and the host's. The host's clock is ignored if the
+ * log is ahead of it too. */
 static bool is_ahead_of_host(const struct waiting_rows *w, double seconds)
 {
     return w->rows.first > present(w) + log_clock_reach(w->clock) && w->rows.first > w->time_of_day + seconds &&

@@ -17,8 +17,8 @@
 enum { RANGE_BYTES = 4 << 20, ROWS_PER_CHECK = 4096, SLACK_S = 60 };
 
 struct scanned_range {
-    struct buffer times; /* a double for each row */
-    struct buffer *sets; /* [n_counters] a record's tag is its row in the range */
+    struct buffer times; /* data.time of each row, as a double */
+    struct buffer *sets; /* [n_counters] input records, each tagged with its row's index in the range */
     uint64_t n_rows;
     bool cut;
 };
@@ -117,7 +117,8 @@ struct range_reader {
     struct counter_row *rows; /* [n_counters] */
 };
 
-/* Adds a row's time and counter records to its range. ST_DATA means a bad row, of which nothing is added. */
+/* Adds a row's time and its input records for the counters to the results of its range. ST_DATA means a bad row, of
+ * which nothing is added. */
 static enum status add_row(const struct row_scan *s, struct range_reader *r, const struct raw_row *row,
                            struct scanned_range *out, struct error *err)
 {
@@ -195,8 +196,9 @@ static bool has_row(const struct delivery_file *file, uint64_t row)
     return row >= file->from && (!file->end || row < file->end);
 }
 
-/* Appends the records of a range that lie within the delivery's rows of the file. `first` is the number of the
- * range's first row. The records lose their tags, which depend on how the file was divided. */
+/* Appends a counter's input records from one range of a file, as far as their rows belong to the delivery. `first`
+ * is the number of the range's first row. The records lose their row numbers, which depend on how the file was
+ * divided. */
 static void append_set(struct buffer *set, const struct delivery_file *file, uint64_t first, struct buffer *to)
 {
     for (size_t at = 0; at < set->n;) {
@@ -216,8 +218,8 @@ static void append_times(const struct scanned_range *r, const struct delivery_fi
         if (has_row(file, first + i) && !isnan(times[i])) buffer_add(to, &times[i], sizeof *times);
 }
 
-/* Adds the rows [file->from, file->end) to the lists. If the file has no end yet, it gets that of
- * the scan. */
+/* Adds the counter inputs and times of rows [file->from, file->end) to the lists. An unknown file->end becomes the
+ * number of rows that were scanned. */
 static enum status append(const struct row_scan *s, struct delivery_file *file, struct buffer *lists, struct error *err)
 {
     size_t n_lists = s->spec.followed->data->n_counters + 1;

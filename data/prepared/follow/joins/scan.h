@@ -29,16 +29,16 @@ struct row_scan;
 enum status row_scan_open(const struct row_scan_spec *spec, struct row_scan **out, struct error *err) MUST_USE;
 void row_scan_close(struct row_scan *s);
 
-/* Appends a file's rows to lists[n_counters + 1]: a set for each counter (counts.h), and then the
- * doubles of data.time. Bad rows are left out, and so is a row from a list whose key or time it
- * lacks. Sets the file's end, unless it has one. */
+/* Appends a file's rows to lists[n_counters + 1]: each counter's input records (counts.h), and then the doubles of
+ * data.time. Bad rows are left out, and a row is left out of each list for which it lacks the key or time. Sets
+ * file->end if it is unknown. */
 enum status row_scan_file(struct row_scan *s, struct delivery_file *file, struct buffer *lists,
                           struct error *err) MUST_USE;
 
 enum { ROWS_FOR_TIME = 1000 }; /* so many rows are enough to tell when a file begins */
 
 struct file_times {
-    struct time_span span, bulk; /* as times_span() and times_bulk() give them */
+    struct time_span span, bulk; /* the rows' time span without outliers, and without late rows too (times_bulk()) */
 };
 /* The times of the first rows of a file, by data.time or else by the first counter's time. They are
  * NaN without these, or if the file cannot be read. Side tables are not read. */

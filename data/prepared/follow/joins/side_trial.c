@@ -1,5 +1,5 @@
-/* Added files can only confirm a table. If they raise any doubt, the whole table is read, so the
- * verdict and its message never depend on what was known before. */
+/* Reading only the added files can accept a side table, but never refuse it. If they raise any doubt, the whole
+ * table is read, so the verdict and its message never depend on what was known before. */
 #include "data/prepared/follow/joins/side_trial.h"
 
 #include <math.h>
@@ -38,7 +38,7 @@ struct trial {
     const struct list_cfg **missing;
     size_t *column, n; /* the schema's indices of the columns that are read */
     struct text *texts;
-    struct raw_field *cells, *fields; /* a row in the table's columns, and in the schema's */
+    struct raw_field *cells, *fields; /* one row, ordered by the side table's columns and by the schema's */
     float *numbers;
     struct feature_scratch *scratch;
     struct feature_keys keys;
@@ -113,7 +113,7 @@ static double latest_time(const struct side_table *table)
     return latest;
 }
 
-/* Sets the `rows` and `latest` of the version. */
+/* Reads a side table to check it, and sets v->rows and v->latest. */
 static enum status try_table(struct trial *t, const struct data_cfg *data, struct side_version *v, struct error *err)
 {
     if (t->schema) TRY(list_columns(t, err));
@@ -149,7 +149,7 @@ static bool is_known(const struct side_trial *spec, size_t folder)
     return text_set_find(&spec->known->folders, raw_text_of(hash)) != SET_NONE;
 }
 
-/* Adds the keys and counts of the trial's table to the known rows. False if a key is known already, or memory is
+/* Adds the keys and row counts of the files just read to spec->known. False if a key is known already, or memory is
  * short. */
 static bool remember(const struct side_trial *spec, const struct trial *t)
 {
@@ -164,7 +164,7 @@ static bool remember(const struct side_trial *spec, const struct trial *t)
     return known->keys.n == expected && copies_add_hashes(spec->copy, &known->folders);
 }
 
-/* Judges the files that have been read together with the known ones. */
+/* Checks the bad rows and the memory of a side table, for the files just read together with those in spec->known. */
 static enum status judge(const struct side_trial *spec, struct trial *t, struct side_version *v, struct error *err)
 {
     struct known_rows *known = spec->known;

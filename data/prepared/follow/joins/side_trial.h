@@ -8,9 +8,9 @@
 #include "data/feature/schema.h"
 #include "data/prepared/follow/joins/copies.h"
 
-/* The keys and row counts of the last side table that passed a trial. Zeroed, it knows no table. */
+/* The keys and row counts of the last side table that side_trial_read() found sound. Zeroed, it knows no table. */
 struct known_rows {
-    struct text_set folders; /* the hashes of the table's copies */
+    struct text_set folders; /* the hashes that name the copies of the table's files */
     struct key_set keys;
     uint64_t n_good, n_bad;
     uint64_t bytes; /* at least what data.join_memory counts for the table */
@@ -21,17 +21,19 @@ struct side_trial {
     const struct data_cfg *data;
     const struct schema *schema; /* NULL: the values are not checked */
     size_t join;
-    const char *folder; /* the directory that has the copy */
+    const char *folder; /* the directory into which the table's files were copied */
     struct copy copy;
     struct known_rows *known;
 };
-/* Reads a side table on trial, and sets the `rows` and `latest` of the version. Errors name the original files. */
+/* Reads a copied side table to check that rows could be joined with it, and sets v->rows and v->latest. Errors name
+ * the original files. */
 enum status side_trial_read(const struct side_trial *spec, struct side_version *v, struct error *err) MUST_USE;
 
 /* Whether the rows of each file of this table stand by themselves. They replace another file's
  * only with join->replaces. */
 bool side_trial_has_separate_files(const struct join_cfg *join);
-/* Whether a table of separate files, which has these now, can gain a file: it is a folder or a pattern. */
+/* Whether a side table of independent files, which now has `files`, can gain a file: it is configured as a folder or
+ * a pattern. */
 bool side_trial_takes_uploads(const struct join_cfg *join, struct text_list files);
 
 /* Returns ST_DATA if a file that is joined has more bad rows than data.bad_rows allows. `bad` has counted them

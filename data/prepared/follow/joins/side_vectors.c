@@ -8,7 +8,7 @@
 
 struct comparison {
     size_t dim;
-    struct key_set keys;            /* of the files that have left */
+    struct key_set keys;            /* of the files that the side table no longer has */
     struct vector_sketch *sketches; /* [keys.n] */
     size_t max_sketches;
     struct vector_counts counts;
@@ -37,7 +37,8 @@ static enum status count_new(void *arg, const struct vector_batch *b, UNUSED str
     return ST_OK;
 }
 
-/* Gives the join those files of `copy` that `other` lacks. */
+/* Makes `out` a join that reads only those files of one version of a side table, `copy`, that the version `other`
+ * lacks. */
 static enum status list_own_files(const struct side_trial *spec, struct copy copy, struct copy other,
                                   struct arena *arena, struct join_cfg *out, struct error *err)
 {
@@ -57,8 +58,8 @@ static enum status list_own_files(const struct side_trial *spec, struct copy cop
     return has_memory ? arena_status(arena, "side table", err) : mem_error(err, "side table", n);
 }
 
-/* Compares the vectors of the new files with those of the files that have left. Old files that no longer fit the
- * configuration have nothing to compare. */
+/* Compares the vectors of a side table's new files with those of the files that it has lost, `left`. Lost files that
+ * no longer fit the configuration have nothing to compare. */
 static enum status compare(struct vector_source source, const struct join_cfg *left, bool is_whole,
                            struct comparison *c, struct error *err)
 {

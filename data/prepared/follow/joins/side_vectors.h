@@ -5,8 +5,8 @@
 
 #include "data/prepared/follow/joins/side_trial.h"
 
-/* Checks the vectors of the files that `before` lacks, which may be zeroed. ST_DATA for a bad vector, or if the
- * files that they replace had the vectors of another encoder. */
+/* Checks the vectors in the side table's files that its previous version, `before`, lacks. `before` may be zeroed.
+ * ST_DATA for a bad vector, or if the replaced files had the vectors of another encoder. */
 enum status side_vectors_check(const struct side_trial *spec, struct copy before, struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* A changed table is copied first, and then the copy is read on trial. */
+/* A changed side table is copied first, and then the copy is read to check it. */
 #include "data/prepared/follow/joins/side_watch.h"
 
 #include <inttypes.h>
@@ -19,9 +19,9 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/listing/listing.h"
 
-/* A table extends an earlier one until it has gained this share of rows. */
+/* A side table's version counts as a mere extension of an earlier one until it has gained this share of rows. */
 static const double MOST_ADDED = 0.1;
-static const double LEAST_KEPT = 0.9; /* share of a table's rows; with fewer it may be cut off */
+static const double LEAST_KEPT = 0.9; /* a new version with a smaller share of the old one's rows may be cut off */
 
 static const struct join_cfg *join_of(const struct side_watch *w)
 {
@@ -89,7 +89,7 @@ static enum status list_files(const struct side_watch *w, struct side_files *f, 
         f->folder_done &= e->done.exists && e->done.modified_ns >= g->modified_ns;
         f->marked_done &= done_file_covers(&e->done, g) || has_own_done_file(e);
     }
-    f->state = h.a >> 1; /* JSON has signed numbers */
+    f->state = h.a >> 1; /* drops a bit, because the journal's JSON has signed numbers */
     return ST_OK;
 }
 
@@ -145,8 +145,8 @@ static struct side_trial trial_of(struct side_watch *w, const struct schema *sch
     return (struct side_trial){&w->settings->data, schema, w->join, w->folder, copy_of(w, v), &w->known};
 }
 
-/* The hash of the copy that a version has of a file in this state, or NULL. Files keep their order,
- * so the search goes on from *at. */
+/* Returns the hash that names version v's copy of a file, or NULL. `state` is the hash of the file's name, size and
+ * time. Files keep their order, so the search goes on from *at. */
 static const char *find_copy(const struct side_watch *w, const struct side_version *v, uint64_t state, size_t *at)
 {
     const size_t n = v ? copies_n_folders(COPY_OF(v)) : 0;
@@ -158,7 +158,8 @@ static const char *find_copy(const struct side_watch *w, const struct side_versi
     return NULL;
 }
 
-/* Copies the files that `held` lacks. *n_kept counts the others. */
+/* Copies the side table's files that its version `held` has no copy of. *n_kept counts the files whose copies are
+ * reused. */
 static enum status copy_files(const struct side_watch *w, struct side_files *f, const struct side_version *held,
                               struct file_copies *out, size_t *n_kept, struct error *err)
 {
@@ -187,8 +188,8 @@ bool side_watch_may_be_cut(uint64_t rows_before, uint64_t rows)
     return (double)rows < LEAST_KEPT * (double)rows_before;
 }
 
-/* Refuses a new version of a side table that looks half written beside the current one. The first
- * version is believed, and so is one that its own done file vouches for. */
+/* Refuses a new version of a side table that looks half written compared with the current one. The first version is
+ * believed, and so is one that its own done file vouches for. */
 static enum status check_whole(const struct side_files *f, const struct side_version *current,
                                const struct side_version *next, struct error *err)
 {
@@ -205,8 +206,8 @@ static enum status check_whole(const struct side_files *f, const struct side_ver
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
                          "off; if it is whole, create %s.done",
                          rows, before, f->v[0]);
-    /* A dated table that is cut off may lose too few rows for the check above, but they are usually its
-     * newest. */
+    /* A side table with times that is cut off may lose too few rows for their count to show it, but they are usually
+     * its newest. */
     if (next->latest < current->latest)
         return error_set(err, ST_DATA,
                          "it has lost its newest rows and may be cut off; if it is "
@@ -234,7 +235,7 @@ static void note_extension(struct side_version *made, const struct side_version 
     made->extended_rows = rows;
 }
 
-/* The files whose vectors an upload may change. */
+/* The side table's files whose vectors a new file may replace: those of `held` with `replace`, and otherwise none. */
 static struct copy replaceable(const struct side_watch *w, const struct side_version *held)
 {
     return join_of(w)->replaces ? copy_of(w, held) : (struct copy){0};
@@ -247,7 +248,8 @@ static bool has_file(const struct side_version *v, const char *path)
     return false;
 }
 
-/* Whether a file has none of a version's keys. Otherwise they would appear twice in both together. */
+/* Whether the file in trial.copy has no key of the side table `held`. It reads both as one table, which fails if a
+ * key appears twice. */
 static bool has_only_new_keys(struct side_trial trial, struct copy held)
 {
     const struct copy file = trial.copy;
@@ -281,8 +283,9 @@ static void report_left_out(struct side_watch *w, struct file_copy file, const s
                join_of(w)->source.files.v[0], why->text, *why->hint ? "; " : "", why->hint);
 }
 
-/* Checks the vectors of each new file. One bad upload must not hold up those after it, so a file with a bad vector
- * is left out of the version, unless known keys would be lost with it. It is read again whenever the table changes. */
+/* Checks the vectors of each new file of a side table. One bad file must not hold up later ones, so it is left out
+ * of the new version `made`, unless keys of the old version would be lost with it. It is read again whenever the
+ * table changes. */
 static enum status check_uploads(struct side_watch *w, const struct schema *schema, const struct side_version *held,
                                  bool only_adds, struct side_version *made, struct error *err)
 {
@@ -333,10 +336,10 @@ struct upload {
 
 struct selection {
     const struct side_files *files;
-    struct file_copies copies; /* the copies of all files to choose from */
-    bool *is_taken;            /* [copies.n] the file is in the new version */
+    struct file_copies copies; /* the copies of all the side table's files, of which some are chosen */
+    bool *is_taken;            /* [copies.n] the file is chosen for the side table's new version */
     bool needs_line_ends;
-    struct side_version *made; /* the new version, which lists the chosen files and has room for all */
+    struct side_version *made; /* the side table's new version, which lists the chosen files and has room for all */
     struct copy replaceable;
 };
 
@@ -363,7 +366,7 @@ static bool blames_file(enum status st)
     return st == ST_DATA || st == ST_USAGE || st == ST_NOINPUT;
 }
 
-/* Adds file i to the new version if the table is sound with it. */
+/* Adds file i to the side table's new version if the table is sound with it. */
 static enum status try_upload(struct side_watch *w, const struct schema *schema, const struct selection *s, size_t i,
                               struct error *err)
 {
@@ -385,8 +388,9 @@ static enum status try_upload(struct side_watch *w, const struct schema *schema,
     return st;
 }
 
-/* Gives `made` the files of `held`, and each new file that fits. They are tried in the order of
- * their arrival, so that all watches choose the same of two files with one key. */
+/* Gives the side table's new version `made` the files of the old version `held`, and each new file with which it
+ * stays sound. They are tried in the order of their arrival, so that all watches choose the same of two files with
+ * one key. */
 static enum status select_uploads(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                   const struct side_version *held, struct file_copies copies, struct side_version *made,
                                   struct error *err)
@@ -416,8 +420,8 @@ static enum status select_uploads(struct side_watch *w, const struct schema *sch
 
 /* ---- the next version ---- */
 
-/* Reads a new version on trial, and checks that it is whole, unless the current version has the same contents.
- * `hash` is the text of made->hash. */
+/* Reads a side table's new version, and checks that it is sound and not cut off, unless the current version has the
+ * same contents. `hash` is the text of made->hash. */
 static enum status check_rows(struct side_watch *w, const struct schema *schema, const struct side_files *f,
                               const struct side_version *current, struct side_version *made, char *hash,
                               struct error *err)
@@ -435,7 +439,8 @@ static enum status check_rows(struct side_watch *w, const struct schema *schema,
     return ST_OK;
 }
 
-/* Checks a table that has only gained files. Usually all of them are sound, and one trial shows that. */
+/* Checks a side table that has only gained files. Usually all of them are sound, and reading them together once
+ * shows that. */
 static enum status check_gained(struct side_watch *w, const struct schema *schema, struct side_files *f,
                                 const struct side_version *current, struct side_version *made, char *hash,
                                 struct error *err)
@@ -520,7 +525,8 @@ void side_watch_prepare(struct side_watch *w, const struct schema *schema, const
         side_trial_forget(&w->known);
 }
 
-/* Hashes the state of the files with their done files, since a done file changes the verdict on the same contents. */
+/* Hashes the names, sizes and times of a side table's files together with their done files, since a done file
+ * changes the verdict on the same contents. */
 static uint64_t verdict_state(const struct side_files *f)
 {
     return hash_pair(f->state, 2 * f->marked_done + f->folder_done);
@@ -532,8 +538,8 @@ static void end_refusal(struct side_watch *w)
     w->refused = 0;
 }
 
-/* Notes that the files in this state are refused. Every new reason gets a warning, also while another table or state
- * is refused. */
+/* Notes that the side table's files, whose hash is `state`, are refused. Every new reason gets a warning, also while
+ * another table or other contents are refused. */
 static void refuse(struct side_watch *w, uint64_t state, const struct error *why, bool has_version)
 {
     bool has_begun = notice_count(NOTICE_SIDE_TABLE_REFUSED).since > 0;

@@ -1,4 +1,4 @@
-/* The thread sleeps on the event log's watch, and tells the joiner's owner that it is idle. */
+/* The waiting thread sleeps until the event log's folder changes, and tells the joiner's caller that it is idle. */
 #include "data/prepared/follow/joins/waiting.h"
 
 #include <math.h>
@@ -12,7 +12,8 @@
 
 enum {
     NAP_US = 200000,
-    TIMEOUTS_OF_UNREADABLE = 24 /* timeouts to wait for an unreadable file; read errors mostly pass */
+    TIMEOUTS_OF_UNREADABLE =
+        24 /* so many times events.timeout to wait for an unreadable file; read errors mostly pass */
 };
 
 static enum status stopped(struct error *err)
@@ -41,7 +42,7 @@ void waiting_close(struct waiting *w)
     mem_free(w->last);
 }
 
-/* Makes this the newest wait, and hands its record to the journal. */
+/* Begins a wait for events: keeps it as w->last, and hands its record to the journal. */
 static enum status begin(struct waiting *w, struct wait_record wait, struct error *err)
 {
     const struct journal_record record = {.kind = RECORD_WAIT, .wait = wait};
@@ -80,8 +81,8 @@ static double waited_since(const struct waiting *w, const struct event_log *log,
 
 /* ---- waiting ---- */
 
-/* Sleeps until a moment, or until a new file may have come. It is a notice once the rows have used
- * up half of their timeout, and the next file is overdue. */
+/* Sleeps until a time by clock_seconds(), or until a new event file may have come. It gives a notice once the rows
+ * have used up half of their timeout, and the next file is overdue. */
 static void sleep_until(struct waiting *w, struct event_log *log, double until)
 {
     const struct join_cfg *cfg = event_log_cfg(log);
@@ -99,8 +100,8 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
     watch_sleep(event_log_watch(log), (now < overdue ? fmin(overdue, until) : until) - now);
 }
 
-/* The wait is recorded as one for rows of the earliest possible time. It then counts for the first real
- * rows too, which do not wait for the whole timeout again. */
+/* The wait for the event log's first file is recorded as a wait for rows of the earliest possible time. It then
+ * counts for the first real rows too, which do not wait for the whole timeout again. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err)
 {
     const struct events_cfg *cfg = &event_log_cfg(log)->events;
@@ -118,8 +119,8 @@ enum status waiting_for_sample(struct waiting *w, struct event_log *log, const c
     return stopped(err);
 }
 
-/* The rows that are worth waiting for: most of the delivery, and a large later part if it is of the
- * host's present, as after a pause. */
+/* The time span of the rows whose events are worth waiting for: most of the delivery, and a large later part if its
+ * times are near the host's clock, as after a pause. */
 static struct time_span awaited_rows(const struct waiting *w)
 {
     const struct delivery *d = w->delivery;
@@ -131,8 +132,8 @@ static struct time_span awaited_rows(const struct waiting *w)
     return rows;
 }
 
-/* Waits until the rows' patience ends. It waits a little longer while an event file is about to
- * become complete, and for as long as the folder is away, because either may hold their events. */
+/* Waits for a delivery's events, at most until patience_end(). It waits a little longer while an event file is about
+ * to become complete, and for as long as the event log's folder is missing, because either may hold those events. */
 static enum status await_events(struct waiting *w, struct event_log *log, struct wait_record wait, struct error *err)
 {
     struct waiting_rows r = {.cfg = &event_log_cfg(log)->events, .clock = w->clock, .rows = awaited_rows(w)};
@@ -162,7 +163,7 @@ static enum status await_events(struct waiting *w, struct event_log *log, struct
     return stopped(err);
 }
 
-/* Waits for the event files that are about to become complete. A recorded delivery waits for nothing else. */
+/* Waits for the event files that are about to become complete. A replayed delivery waits for nothing else. */
 static enum status await_settling(const struct waiting *w, struct event_log *log, struct error *err)
 {
     double end = clock_seconds() + 2 * w->spec->settings->follow.settle_s;
@@ -174,8 +175,8 @@ static enum status await_settling(const struct waiting *w, struct event_log *log
     return ST_OK;
 }
 
-/* Calls event_log_plan(), and retries after errors of files. A disk that is full or a folder that is away delays the
- * rows, but costs them no label. A file that is there and cannot be read is given up in the end. */
+/* Calls event_log_plan(), and retries after errors of files. A full disk or a missing folder delays the rows, but
+ * costs them no label. A file that is there and cannot be read is given up in the end. */
 static enum status plan(const struct waiting *w, struct event_log *log, struct event_request *r, struct arena *arena,
                         struct events_change *out, struct error *err)
 {

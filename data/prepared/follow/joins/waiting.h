@@ -13,24 +13,25 @@
 struct waiting {
     const struct joiner_spec *spec;
     const struct delivery *delivery; /* the delivery that waits for its events */
-    const struct log_clock *clock;   /* of the log before the delivery */
-    struct journal_record *last;     /* the journal's newest wait, or NULL */
-    double since;                    /* the moment when `last` began (patience.h), or NaN */
+    const struct log_clock *clock;   /* the training log's clock before the delivery */
+    struct journal_record *last;     /* the journal's newest record of a wait for events, or NULL */
+    double since;                    /* when the wait in `last` began, by clock_seconds(), or NaN */
     bool said;
 };
 enum status waiting_open(struct waiting *w, struct error *err) MUST_USE;
 void waiting_close(struct waiting *w);
 
-/* Waits for a file with the log's columns. *path is NULL if the log has a flag, which needs none,
- * and the timeout has passed. */
+/* Waits for a file that shows the event log's columns. *path is NULL if the timeout has passed and the event log has
+ * a `flag` column, which needs no file. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log, const char **path, struct error *err) MUST_USE;
 
-/* Waits for the events of the delivery, and gives them as in event_log_plan(). `rows` describes it
- * but for its time. A delivery that the journal has already takes the events that are there. */
+/* Waits for the events of the delivery, and gives them as in event_log_plan(). `rows` describes the delivery, except
+ * for its time. With `is_recorded`, the delivery is replayed from the journal, and takes the events that are there. */
 enum status waiting_for_events(struct waiting *w, struct event_log *log, struct wait_record rows, bool is_recorded,
                                struct arena *arena, struct events_change *out, struct error *err) MUST_USE;
 
-/* The wait that an earlier process began for these rows of a file, or NULL. */
+/* Returns the record of an earlier process's wait for the events of a file's rows, which begin at row `from`, or
+ * NULL. */
 const struct wait_record *waiting_begun_for(const struct waiting *w, const char *path, uint64_t from);
 
 #endif
