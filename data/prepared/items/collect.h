@@ -11,29 +11,30 @@
 struct collection {
     struct catalogue *catalogue; /* this or `histories` may be NULL */
     struct histories *histories;
-    uint64_t step;                /* the step that the catalogue notes for these rows' items */
+    uint64_t step;                /* the training step that the catalogue stores as these items' last occurrence */
     bool times_by_step;           /* `step` stands for the rows' times, in a followed log that has none */
     bool takes_all;               /* the rows that training leaves out go into the catalogue too */
     bool skips_learnt;            /* the rows that a hot start skips are left out */
-    struct earlier_rows *earlier; /* is told of the positive rows; or NULL */
+    struct earlier_rows *earlier; /* counts the positive rows that an earlier run had too; or NULL */
 };
 
 /* collect_log(), collect_test() and collect_pass() are collective. Each worker reads a part of the rows, and all get
  * the same result. The old rows of erased ids (data.counter_past) go nowhere. */
 
-/* Adds the rows of a finished log to the collection; valid and eval may be NULL. The rows that training selects go
- * into the catalogue and into all histories. Any others go only into the seen items, and with times into the
- * catalogue's rests. With one_pass, this parses the whole source. */
+/* Adds the rows of a finished log to the catalogue and the histories; valid and eval may be NULL. The rows that
+ * training selects go into the catalogue and into all histories. Any others go only into the seen items and, if they
+ * have times, into the catalogues of unlearnt rows (catalogue_rest()). With one_pass, this parses the whole source. */
 enum status collect_log(const struct dataset *train, const struct dataset *valid, const struct dataset *eval,
                         const struct collection *into, struct error *err) MUST_USE;
 /* Adds rows for evaluation that collect_log() was not given. */
 enum status collect_test(const struct dataset *test, const struct collection *into, struct error *err) MUST_USE;
-/* Adds the rows of a pass. Those that it has left out go only into the seen items. */
+/* Adds the rows of a followed job's pass to the catalogue and the histories. Rows that it does not train on go only
+ * into the seen items. */
 enum status collect_pass(const struct dataset *pass, const struct collection *into, struct error *err) MUST_USE;
 
-/* Gives the items the cells of their side tables, whose files `data` names. With `catalogue:
- * table`, the items also become those of that table, and with `both` it adds to them.
- * After a failure, some may have new cells. */
+/* Gives the catalogue's items their values from the side tables, whose files `data` names. With `catalogue: table`,
+ * the items also become those of that table, and with `both` it adds to them. After a failure, some items may have
+ * new values. */
 enum status collect_tables(struct catalogue *c, const struct item_columns *columns, const struct data_cfg *data,
                            struct error *err) MUST_USE;
 

@@ -1,5 +1,6 @@
-/* Each worker reads some shares of the rows (collect_share.h). All workers then merge all shares in
- * the order of the rows, which gives what one reader would. */
+/* Each worker builds small catalogues and histories from some *shares*, stretches of consecutive rows
+ * (collect_share.h). All workers then merge all of these in the order of the rows, which gives what one reader
+ * would. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -20,24 +21,25 @@
 struct eval_rows {
     const struct source_cfg *source; /* data.eval, if it has the very files of data.train; else NULL */
     bool is_apart;                   /* data.eval shares no file with data.train */
-    double first_time;               /* of data.eval; INFINITY if it has none */
+    double first_time;               /* the time of data.eval's first row; INFINITY if it has none */
 };
 
 struct collector {
     const struct dataset *d;
     const struct collection *into;
     struct share_maker maker;
-    /* The filters that give roles to the rows, in the order in which they are applied. */
+    /* The filters that tell whether a row is for training, validation or testing, in the order in which they are
+     * applied. */
     struct giver {
         struct filter filter;
         enum row_role role;
     } givers[3];
     size_t n_givers;
     enum row_role unselected, roles[PAGE_ROWS];
-    uint64_t turn;        /* of these rows in the histories */
-    struct buffer shares; /* as share_end() appends them */
+    uint64_t turn;        /* stamps the histories that these rows change (histories_next_turn()) */
+    struct buffer shares; /* this worker's partial catalogues and histories, packed by share_end() */
     struct page page;
-    struct filter shown; /* applies `where` alone, if it says which rows were shown */
+    struct filter shown; /* applies `where` alone, if that tells which items were shown to their users */
     bool has_unshown;
 };
 
@@ -57,7 +59,8 @@ static enum status add_giver(struct collector *c, const struct source_cfg *sourc
     return ST_OK;
 }
 
-/* Opens the filters that give roles to the rows. A pass has no source, so its filter selects all rows. */
+/* Opens the filters that tell whether a row is for training, validation or testing. A followed job's pass has no
+ * source, so its filter selects all rows. */
 static enum status open_givers(struct collector *c, const struct eval_rows *eval, struct error *err)
 {
     const struct dataset_spec *spec = &c->d->spec;
@@ -100,8 +103,8 @@ static void give_all(struct collector *c, enum row_role role)
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
-/* Adds a slice without the rows that were never shown. Such a row says nothing about its user, unless another source
- * selects it. */
+/* Collects some rows of a page, except those whose item was never shown. Such a row says nothing about its user,
+ * unless another data source selects it. */
 static enum status add_shown(struct collector *c, const struct page_slice *s, struct error *err)
 {
     bool is_shown[PAGE_ROWS] = {0};
@@ -157,7 +160,7 @@ static enum status merge_items(struct catalogue *to, struct text bytes, uint64_t
     return st;
 }
 
-/* The catalogue that gets this part of a share, or NULL if there is none. */
+/* The catalogue into which this kind of partial result (enum share_part) is merged, or NULL if there is none. */
 static struct catalogue *catalogue_of(const struct collector *c, size_t part)
 {
     struct catalogue *whole = c->into->catalogue;
@@ -190,8 +193,8 @@ static enum status merge_in_order(const struct collector *c, struct error *err)
     return st;
 }
 
-/* Collective. Merges the shares of all workers in the order of the rows. `st` is the outcome of reading this
- * worker's. */
+/* Collective. Merges the partial catalogues and histories of all workers, in the order of the rows. `st` is the
+ * outcome of reading this worker's rows. */
 static enum status merge_shares(struct collector *c, enum status st, struct error *err)
 {
     const struct team *team = c->d->spec.team;
@@ -204,7 +207,7 @@ static enum status merge_shares(struct collector *c, enum status st, struct erro
 
 /* ---- where the rows come from ---- */
 
-/* Makes one share of slices that slice_pack() has appended. */
+/* Builds one partial catalogue, with histories, from rows that slice_pack() has packed. */
 static enum status read_packed(struct collector *c, struct text slices, uint64_t position, take_slice *take,
                                struct error *err)
 {
@@ -241,8 +244,8 @@ static enum status read_parts(struct collector *c, const struct pass *pass, stru
     return ST_OK;
 }
 
-/* Collects the rows of data.one_pass by parsing its source. They have the numbers that they will have in training,
- * so the same ones are held out. */
+/* Collects the rows of data.one_pass by parsing its source. The rows have the numbers that they will have in
+ * training, so the same ones are held out for validation. */
 static enum status collect_one_pass(struct collector *c, struct error *err)
 {
     const struct settings *s = c->d->spec.schema->settings;
@@ -269,8 +272,8 @@ static enum status read_all(struct collector *c, struct error *err)
     return merge_shares(c, read_prepared(c, err), err);
 }
 
-/* Whether the rows are known to be new to the collection. Without times, equal entries of two runs are the same rows
- * only if the runs share a file. */
+/* Whether the rows are certainly not in the catalogue yet. Without times, rows of two runs that look equal are the
+ * same rows only if the runs share a file. */
 static bool are_rows_new(const struct collector *c)
 {
     const struct earlier_rows *earlier = c->into->earlier;
@@ -279,8 +282,9 @@ static bool are_rows_new(const struct collector *c)
     return !earlier->learnt && !earlier->seen && !earlier->repeats_all;
 }
 
-/* Reads the rows, some of which a hot start or another source may have brought already. So the catalogues' latest
- * rows so far are set aside, and are united with the new ones. */
+/* Reads the rows into the catalogues. A hot start or another data source may have brought some of them already. So
+ * each catalogue's list of latest positive rows is set aside meanwhile, and then united with the new list, which
+ * counts such a row once. */
 static enum status read_once(struct collector *c, struct error *err)
 {
     struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};

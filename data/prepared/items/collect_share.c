@@ -94,7 +94,7 @@ static const struct data_cfg *data_of(const struct share_maker *m)
     return &m->layout->schema->settings->data;
 }
 
-/* Whether a row of this time has an erased value in the column. */
+/* Whether `mtps forget` has erased this value of the column, for a row of this time. */
 static bool is_erased(const struct share_maker *m, const char *column, struct text value, double time)
 {
     const struct counter_past *past = data_of(m)->counter_past;
@@ -113,21 +113,22 @@ static bool is_of_returner(const struct share_maker *m, const struct page *p, si
 
 /* ---- the items ---- */
 
-/* The rows of one slice, on their way into a catalogue. */
+/* Some rows of one page, while they are added to a catalogue. */
 struct item_slice {
     struct share_maker *maker;
     const struct page *page;
     uint64_t first_row; /* the number of the page's first row */
     struct catalogue *to;
-    size_t part;         /* which part of the share `to` is */
+    size_t part;         /* which catalogue `to` is, as an enum share_part */
     const double *times; /* [PAGE_ROWS] each row's own time, or NaN */
-    /* These arrays are indexed by the code of an item's id in the page. */
+    /* These arrays are indexed by the dictionary code of an item's id in the page. */
     bool is_met[MOST_CODES];
-    uint32_t places[MOST_CODES];      /* in the catalogue; SET_NONE: the id is no item */
-    uint32_t latest_rows[MOST_CODES]; /* the row whose cells the item gets; or SET_NONE */
+    uint32_t places[MOST_CODES];      /* each item's index in the catalogue; SET_NONE: the id is no item */
+    uint32_t latest_rows[MOST_CODES]; /* the row whose column values the item gets; or SET_NONE */
 };
 
-/* Finds or adds the item of a code in the catalogue. With `catalogue: table`, the table has named all items before. */
+/* Finds or adds in the catalogue the item whose id has this dictionary code in the page. With `catalogue: table`,
+ * the side table has named all items before. */
 static enum status meet_item(struct item_slice *s, uint32_t code, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -200,8 +201,8 @@ static enum status count_row(struct item_slice *s, uint32_t row, double time, st
     return count_positive(s, row, (struct latest_entry){time, place, 1}, err);
 }
 
-/* Gives an item the cells of this row, if it is the item's latest. Two spellings of one id have two codes, so the
- * rows are taken in their order. */
+/* Gives an item the column values of this row, if it is the item's latest. Two spellings of one id have two
+ * dictionary codes, so the rows are taken in their order. */
 static enum status take_cells(const struct item_slice *s, uint32_t row, double time, struct error *err)
 {
     const struct share_maker *m = s->maker;
@@ -217,7 +218,7 @@ static enum status take_cells(const struct item_slice *s, uint32_t row, double t
     return ST_OK;
 }
 
-/* The rows of a slice, and what is known of each row of their page. */
+/* Some rows of a page, and what is known of each row of that page. */
 struct timed_slice {
     const struct page_slice *slice;
     const enum row_role *roles;
@@ -230,7 +231,7 @@ static double item_time(const struct share_maker *m, double time)
     return isnan(time) ? -(double)INFINITY : time;
 }
 
-/* The catalogue that a row goes into. */
+/* Returns which catalogue a row goes into, as an enum share_part. SHARE_HISTORIES stands for none. */
 static size_t part_of(const struct share_maker *m, enum row_role role, double time)
 {
     if (role == ROW_SEEN_ONLY) return SHARE_HISTORIES;

@@ -1,5 +1,5 @@
-/* Reads the item's side tables one at a time, in the order of data.joins, since the key of one may
- * be a cell of an earlier one. */
+/* Reads the item's side tables one at a time, in the order of data.joins, since the key of one may be a column of an
+ * earlier one. */
 #include <math.h>
 
 #include "common/base/mem.h"
@@ -92,7 +92,7 @@ static enum status take_cells(struct item_table *t, struct catalogue *c, struct 
 static enum status take_table(struct item_table *t, struct catalogue *c, const struct item_columns *columns,
                               const struct data_cfg *data, size_t join, struct error *err)
 {
-    /* Preparing the rows reports the bad rows of a side table. */
+    /* Bad rows of the side table are ignored here, since preparing the training data reports them. */
     struct bad_rows unheeded = {.max = INFINITY};
     uint64_t used = 0;
     TRY(choose_columns(t, c, columns, join, err));

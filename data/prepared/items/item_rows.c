@@ -1,5 +1,5 @@
-/* Items take the way of the log's rows, from fields through a page to records. So a negative has
- * the same values as a training row of that item. */
+/* Items are parsed and transformed by the same code as the log's rows. So a negative has the same feature values as
+ * a training row of that item. */
 #include "data/prepared/items/item_rows.h"
 
 #include <math.h>
@@ -30,7 +30,7 @@ struct conversion {
     struct feature_scratch *scratch;
     struct feature_keys list;
     struct buffer bytes;
-    uint32_t rows[PAGE_ROWS]; /* rows[i] is i, so that a slice can list a whole page */
+    uint32_t rows[PAGE_ROWS]; /* rows[i] is i, so that a page_slice can list a whole page */
     struct arena arena;
 };
 
@@ -123,7 +123,7 @@ static enum status add_item(struct conversion *v, size_t place, struct error *er
     return ST_OK;
 }
 
-/* Moves the writer's rows to the store. They are the items before place `end`. */
+/* Moves the rows in the page writer to the in-memory store. They are the catalogue's items before index `end`. */
 static enum status flush(struct conversion *v, size_t end, struct error *err)
 {
     size_t n = v->writer.n_rows;

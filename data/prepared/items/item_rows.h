@@ -13,27 +13,29 @@ struct item_rows {
     struct record record;
     struct store *store;
     struct pool_source pool;
-    /* The places of the items that can be negatives, which are those with a training row. Any other
-     * would only ever be pushed down, and so would never be shown and get its first row. If the
-     * item's side reads only the id, such an item's vector is noise, and all can be negatives. */
+    /* The catalogue indices of the items that can be negatives, which are those with a training row. Training would
+     * only ever lower the score of any other item, which so would never be shown and get its first row. If the
+     * item's side reads only the id, such an item's vector is noise, and all items can be negatives. */
     uint32_t *drawable;
     size_t n_drawable;
     double *cumulative; /* [n_drawable] the running sum of the drawable items' weights */
-    /* The number of cells that their feature cannot parse, which count as missing, and what is wrong with the first. */
+    /* The number of the catalogue's values that their feature cannot parse, which count as missing, and what is
+     * wrong with the first. */
     size_t n_bad_cells;
     struct error first_bad;
     struct arena arena;
 };
 
-/* Makes the rows of a catalogue's items. The schema, the fit and item_side[n_features] are borrowed. */
+/* Converts a catalogue's items into feature rows in memory. The schema, the statistics in `fit` and
+ * item_side[n_features] are borrowed. */
 enum status item_rows_create(const struct catalogue *c, const struct schema *s, const struct fit *fit,
                              const bool *item_side, struct item_rows **out, struct error *err) MUST_USE;
 void item_rows_destroy(struct item_rows *r);
 
 /* The number of negatives in each step. It is 0 if no item can be one. */
 size_t item_rows_pool_size(const struct item_rows *r);
-/* Writes the places of a step's negatives, in ascending order. An item's probability is in
- * proportion to (count + 1) ^ retrieve.sampling. */
+/* Draws a step's negative items, and writes their indices in the catalogue in ascending order. An item's probability
+ * is in proportion to (count + 1) ^ retrieve.sampling. */
 void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step, uint32_t *drawn);
 
 #endif

@@ -21,12 +21,12 @@ struct finder {
     const struct queries_spec *spec;
     const struct layout *layout;
     struct queries *out;
-    const struct counter_histories *seen; /* or NULL */
-    bool drops_seen;                      /* otherwise seen items only tell the queries apart */
+    const struct counter_histories *seen; /* the histories of retrieve.seen, or NULL */
+    bool drops_seen; /* seen items are left out of the results; else they only tell queries apart */
     struct kept_counter seen_reader;
     size_t user_column;   /* the index of data.user in a page, or SIZE_MAX */
-    size_t list;          /* the feature that reads the timed list of seen items, or SIZE_MAX */
-    struct row_expr time; /* given only if the earlier rows count as seen */
+    size_t list;          /* the feature that reads retrieve.seen as a list with times, or SIZE_MAX */
+    struct row_expr time; /* the rows' time; set only if earlier evaluated rows count as seen */
     struct filter filter;
     struct key_set identities, groups;
     struct target *targets;
@@ -48,7 +48,8 @@ static uint64_t hash_list(uint64_t h, const struct page *p, size_t row, size_t f
     const struct layout *l = p->layout;
     size_t m = l->schema->plan->features[feature].at;
     size_t first = page_starts(p, m)[row], end = page_starts(p, m)[row + 1];
-    /* Only training reads the row's own value, which follows the group in a reference. */
+    /* A list without times is stored as the keys of its group and of the row's own value (struct list_reference).
+     * Only training reads the second, so it is not hashed. */
     if (schema_untimed_list(l->schema, feature) && end > first) end = first + 1;
     for (size_t i = first; i < end; i++) {
         h = hash_pair(h, column_key(&p->columns[l->items + m], i));
@@ -249,8 +250,8 @@ static enum status sight_slice(void *finder, const struct page_slice *s, struct 
     return ST_OK;
 }
 
-/* Goes through all rows to note the items that their users have seen. A sample of data.one_pass holds only selected
- * rows. */
+/* Goes through all rows to note the items that their users have seen. With data.one_pass, the data set is a sample
+ * that holds only selected rows. */
 static enum status sight_rows(struct finder *f, struct error *err)
 {
     const struct dataset *d = f->spec->data;
@@ -277,7 +278,8 @@ static enum status find_seen(struct finder *f, struct error *err)
 
 /* ---- the whole ---- */
 
-/* Finds the feature that keeps most of the timed list of seen items, or SIZE_MAX. */
+/* Finds the feature with the largest max_len among those that read the counter `seen`, a list with times; or
+ * SIZE_MAX. */
 static size_t find_list(const struct schema *s, const struct counter_cfg *seen)
 {
     size_t best = SIZE_MAX, longest = 0;

@@ -17,7 +17,7 @@ struct row_choice {
     void *arg;
 };
 
-/* What queries are made from. Everything that this points to is borrowed. */
+/* What the evaluation queries of a retrieval task are made from. Everything that this points to is borrowed. */
 struct queries_spec {
     const struct dataset *data;
     size_t task; /* the task whose positive rows count, as an index among all tasks */
@@ -33,11 +33,11 @@ struct queries_spec {
 
 struct query {
     uint32_t user;           /* the query's user, numbered from 0 */
-    uint32_t n_targets;      /* including the targets that the catalogue lacks */
-    size_t first, n_known;   /* the targets that the catalogue has: a range of `places`, ascending */
-    size_t listed, n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
+    uint32_t n_targets;      /* the query's distinct positive items, even those that the catalogue lacks */
+    size_t first, n_known;   /* the positive items that the catalogue has: a range of queries.places, ascending */
+    size_t listed, n_listed; /* a range of queries.listed: the items in the row's own value of retrieve.seen */
     uint64_t group;          /* the query's group in the counter of retrieve.seen */
-    double moment;           /* which of the group's items it has seen (histories.h) */
+    double moment;           /* the query's time, which tells what its user has seen by then (histories.h) */
     uint64_t row;            /* the number of the query's first row */
 };
 
@@ -53,14 +53,15 @@ struct queries {
     size_t most_seen; /* the largest result of queries_seen() */
 };
 
-/* Reads the rows into queries. Not collective. Close the result also after a failure. */
+/* Groups the positive held-out rows into queries, for evaluating retrieval. Not collective. Close the result also
+ * after a failure. */
 enum status queries_open(const struct queries_spec *spec, struct queries *out, struct error *err) MUST_USE;
 void queries_close(struct queries *q);
 
-/* Writes the places of the items that query i has seen, in any order and perhaps repeated, and
- * returns their number. If retrieve.seen names a list with times, they are those of the group's
- * training rows, and of the row's own value if a feature reads it. With retrieve.keep_seen there
- * are none. Thread-safe. */
+/* Writes the catalogue indices of the items that the user of query i has seen, in any order and perhaps repeated,
+ * and returns their number. If retrieve.seen names a list with times, these are the items of the group's training
+ * rows, and those in the row's own value of the list if a feature reads it. With retrieve.keep_seen there are none.
+ * Thread-safe. */
 size_t queries_seen(const struct queries *q, size_t i, uint32_t *out);
 
 #endif

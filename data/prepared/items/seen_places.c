@@ -50,7 +50,8 @@ static int compare_by_place(const void *a, const void *b)
     return compare_sightings(a, b);
 }
 
-/* Keeps only a group's first sighting of an item, or a bot would cost the square of its rows. */
+/* Sorts the items of the evaluated rows by group and time. Only a group's first row with each item is kept, or a bot
+ * would cost the square of its rows. */
 void seen_places_sort(struct seen_places *s)
 {
     size_t n = 1;
@@ -64,7 +65,7 @@ void seen_places_sort(struct seen_places *s)
     qsort(s->earlier, n, sizeof *s->earlier, compare_sightings);
 }
 
-/* The number of sightings that come before this group and time. */
+/* The number of entries in s->earlier that sort before this group and time. */
 static size_t count_before(const struct seen_places *s, uint64_t group, double time)
 {
     const struct sighting bound = {.group = group, .time = time};

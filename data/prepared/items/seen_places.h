@@ -1,5 +1,5 @@
-/* What the queries of an evaluation have seen, as places in the catalogue: the histories of
- * retrieve.seen, and the earlier ones of the evaluated rows. A request would bring those as events. */
+/* The items that the users of an evaluation have seen, as indices in the catalogue: those in the histories of
+ * retrieve.seen, and those of earlier evaluated rows. A request would bring the latter as events. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
 #define MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
 
@@ -13,16 +13,17 @@ struct sighting {
     uint32_t place;
 };
 
-/* The seen items of all groups, as places in the catalogue. A zeroed struct has none. */
+/* The seen items of all users, or other groups of retrieve.seen, as indices in the catalogue. A zeroed struct has
+ * none. */
 struct seen_places {
     const struct counter_histories *histories;
-    uint32_t *by_code;        /* the catalogue place of each id of the histories, or SET_NONE */
+    uint32_t *by_code;        /* the catalogue index of each id of the histories, or SET_NONE */
     struct sighting *earlier; /* [n_earlier] sorted by group and time */
     size_t n_earlier, max_earlier;
-    struct key_set evaluated; /* pairs of a group and a place */
+    struct key_set evaluated; /* the pairs of a group and an item's catalogue index that evaluated rows have */
 };
 
-/* Finds the catalogue's place for each id of the histories, which are borrowed. Close the result also after a
+/* Finds the index in the catalogue of each id of the histories, which are borrowed. Close the result also after a
  * failure. */
 enum status seen_places_open(const struct counter_histories *h, const struct catalogue *c, struct seen_places *out,
                              struct error *err) MUST_USE;
@@ -32,8 +33,8 @@ void seen_places_close(struct seen_places *s);
 enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected, struct error *err) MUST_USE;
 void seen_places_sort(struct seen_places *s);
 
-/* Writes the places that a row of this group and this moment (histories.h) has seen, in any order and perhaps
- * repeated, and returns their number. This and seen_places_most() are thread-safe. */
+/* Writes the catalogue indices of the items that this group has seen by this moment (histories.h), in any order and
+ * perhaps repeated, and returns their number. This and seen_places_most() are thread-safe. */
 size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment, uint32_t *out);
 /* Returns an upper bound on the result of seen_places_of(). */
 size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment);

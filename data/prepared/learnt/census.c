@@ -1,5 +1,5 @@
-/* Takes and packs the census of a pass. Checkpoints hold its checksums, so the way in which they are computed must
- * not change. */
+/* Counts the rows of a pass, and packs a sample of their fingerprints. Checkpoints hold the passes' checksums, so
+ * the way in which these are computed must not change. */
 #include "data/prepared/learnt/census.h"
 
 #include <math.h>
@@ -9,7 +9,7 @@
 
 struct row_hashes {
     uint64_t by[N_IDENTITIES];
-    uint64_t labelled; /* the row's part of the checksum */
+    uint64_t labelled; /* the row's hash with its labels, for the pass's checksum */
 };
 
 unsigned census_column_origin(const struct data_cfg *data, const struct raw_columns *all, const char *name)
@@ -58,9 +58,9 @@ static enum status read_time(struct census_taker *t, const struct page *page, si
     return st == ST_DATA ? ST_OK : st;
 }
 
-/* Chooses the features that identify a row: the first that come from the row itself, since joined
- * ones may differ when it comes again. The first id columns among them are a second identity,
- * which is left out if it would equal the first. */
+/* Chooses the features that identify a row: the first that come from the log itself, since joined ones may differ
+ * when the row is delivered again. The first id columns among them identify it in a second way, which is left out if
+ * it would equal the first. */
 void census_choose_features(struct census_taker *t, const struct schema *s)
 {
     for (size_t f = 0; f < s->n_features && t->n_features < FINGERPRINT_FEATURES; f++) {
@@ -124,13 +124,13 @@ void census_close(struct census_taker *t)
 
 /* ---- storing ---- */
 
-/* The share of the hashes that is stored, so that a pass has about CENSUS_HASHES at most. */
+/* The share of a pass's rows whose fingerprints are stored, so that there are about CENSUS_HASHES at most. */
 static float rate_of(uint64_t rows)
 {
     return rows > CENSUS_HASHES ? (float)(CENSUS_HASHES / (double)rows) : 1;
 }
 
-/* Packs the number of sampled hashes, and then those. A row's hash is always stored, and stays if
+/* Packs the number of sampled fingerprints, and then those. Every row's fingerprint is written, and is kept only if
  * it is sampled: a branch on that could not be predicted. */
 static void pack_sample(const struct census_taker *t, size_t n_rows, enum identity by, struct buffer *out)
 {

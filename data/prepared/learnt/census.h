@@ -10,10 +10,10 @@
 #include "data/prepared/learnt/fingerprint.h"
 #include "data/raw/join/moments.h"
 
-/* A row is identified in two ways, both with data.time and without its labels. */
+/* The two ways in which a row's fingerprint identifies it. Both cover data.time, and neither the labels. */
 enum identity {
     BY_FEATURES, /* identifies a row by its features, which tells most rows apart */
-    BY_MAIN_IDS, /* identifies a row by its first two id columns; survives a backfill of the others */
+    BY_MAIN_IDS, /* identifies a row by its first two id columns; survives a backfill of other columns */
     N_IDENTITIES
 };
 void census_kinds(const struct schema *s, struct fingerprint_kind out[N_IDENTITIES]);
@@ -23,13 +23,14 @@ enum { CENSUS_HASHES = 1 << 14 }; /* about so many rows of a large pass are samp
 struct census {
     uint64_t rows;
     uint64_t checksum; /* of the features and labels of all rows */
-    float rate;        /* the sampling rate, as in fingerprint_is_sampled() */
-    /* The fingerprints of the sampled rows. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
+    float rate;        /* the share of the rows whose fingerprints are sampled (fingerprint_is_sampled()) */
+    /* The fingerprints of the sampled rows, by enum identity. BY_MAIN_IDS has none if it would equal BY_FEATURES. */
     const uint64_t *hashes[N_IDENTITIES];
     size_t n[N_IDENTITIES];
 };
 
-/* Returns a view of a packed census, whose bytes stay borrowed. Damaged ones set u->bad. */
+/* Returns a view of a pass's packed row count and sampled fingerprints. The bytes stay borrowed. Damaged ones set
+ * u->bad. */
 struct census census_unpack(struct unpacker *u);
 
 enum { MAIN_IDS = 2 };
@@ -43,16 +44,17 @@ struct census_taker {
     struct row_hashes *rows; /* [n] the rows so far; lowering n forgets the last ones */
     size_t n, capacity;
 };
-/* Sets only the features and ids of a zeroed taker. */
+/* Chooses the features and id columns that identify a row. It sets only these in `t`, which is zeroed. */
 void census_choose_features(struct census_taker *t, const struct schema *s);
-/* Begins a census. with_time: the pages will keep the columns of t->time. Close the taker also after a failure. */
+/* Begins to count and fingerprint the rows of a pass. with_time: the pages will keep the columns of t->time. Close
+ * `t` also after a failure. */
 enum status census_open(const struct schema *s, bool with_time, struct census_taker *t, struct error *err) MUST_USE;
-/* Adds the rows of a slice to the census. The arguments are those of take_slice. */
+/* Counts and fingerprints some rows of a page. The arguments are those of take_slice. */
 enum status census_add(void *taker, const struct page_slice *s, struct error *err) MUST_USE;
 void census_pack(const struct census_taker *t, struct buffer *out);
 void census_close(struct census_taker *t);
 
-/* Where the columns of a feature or an expression come from, as flags. 0: the rows' own. */
+/* Where the columns of a feature or an expression come from, as flags. 0: from the log's files themselves. */
 enum { OF_PATH = 1, OF_COUNTER = 2, OF_SIDE_TABLE = 4, OF_EVENTS = 8 };
 unsigned census_column_origin(const struct data_cfg *data, const struct raw_columns *all, const char *name);
 unsigned census_origins(const struct schema *s, const size_t *columns, size_t n);

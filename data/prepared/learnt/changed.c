@@ -73,7 +73,7 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
                               struct own_files *out, struct error *err)
 {
     struct file_classes c;
-    size_t n_others = 0; /* files that are not intact */
+    size_t n_others = 0; /* files that are not the run's own, unchanged or grown */
     ARENA_ARRAY(arena, out->intact.v, n + 1);
     ARENA_ARRAY(arena, out->newer.v, n + 1);
     TRY(file_classes_make((struct file_index){.entries = l->files, .n = l->n_files}, paths, n, arena, &c, err));
@@ -81,9 +81,10 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
     for (size_t i = 0; i < n; i++) {
         char pattern[2 * PATH_MAX];
         const struct file_match m = c.files[i].match;
-        /* Only the first of two copies is the run's own. */
+        /* If two files match one that the run has read, only the first counts as that file. */
         const bool is_intact = m.entry >= l->n_earlier && m.relation >= FILE_GROWN && c.fates[m.entry].n_files;
-        /* A retraining may leave out the files of earlier runs, which its states have all the same. */
+        /* Unchanged files of earlier runs are skipped: a retraining may leave them unread, and its counters include
+         * their rows anyway. */
         if (!c.files[i].state.bytes || (m.entry < l->n_earlier && m.relation == FILE_SAME)) continue;
         log_file_pattern(paths[i], pattern);
         const char *name = arena_strdup(arena, pattern);
@@ -93,7 +94,8 @@ static enum status sort_files(const struct learnt *l, const char *const *paths, 
         if (!is_intact && !n_others++) out->other = paths[i];
     }
     out->n_lost = out->n - out->intact.n;
-    /* A window of days loses its oldest file for each that it gains. */
+    /* A rolling window of days loses its oldest file for each that it gains, so the numbers of files alone would not
+     * show a deletion. */
     out->has_deleted = out->n_lost > n_others || (out->intact.n && lacks_oldest);
     return arena_status(arena, "learnt files", err);
 }

@@ -4,22 +4,23 @@
 
 #include "data/prepared/learnt/record.h"
 
-/* A hash of the side tables whose columns the split reads, or 0 if there are none. Event logs and
- * dated tables are left out, because their new rows say nothing about older examples. */
+/* A hash of the side tables whose columns a training's row filters read, or 0 if there are none. Event logs and
+ * tables with times are left out, because their new rows say nothing about older examples. */
 uint64_t learnt_hash_sides(const struct schema *s, const struct learnt_split *split);
 
-/* What has become of the files of a checkpoint's own run. */
+/* What has become of the training files of the run that wrote a checkpoint. */
 struct own_files {
-    size_t n, n_lost; /* n is 0 if the checkpoint lists none */
+    size_t n, n_lost; /* the run's files, and those that are gone or rewritten; n is 0 if none is listed */
     bool is_list_cut; /* the checkpoint lists only some files, and n is 0 too */
     /* Patterns for the files that are unchanged, or have only grown. */
     struct list_cfg intact;
     /* Patterns for all files of the source but the unchanged ones. */
     struct list_cfg newer;
-    const char *other; /* a file of the source that is not intact, or NULL */
-    bool has_deleted;  /* not all lost files can have been rewritten */
+    const char *other; /* a file of the source that is new or rewritten, or NULL */
+    bool has_deleted;  /* some of the lost files must have been deleted, and not just rewritten */
 };
-/* Looks for the files of the checkpoint's own run among those that the source has now. The arena gets the names. */
+/* Looks for the training files of the run that wrote the checkpoint, among those that the source has now. The arena
+ * gets the names. */
 enum status learnt_find_own_files(struct ckpt *ckpt, const struct source_cfg *source, struct arena *arena,
                                   struct own_files *out, struct error *err) MUST_USE;
 

@@ -1,4 +1,5 @@
-/* Finds today's chunks in the record, by the hashes at which they begin. */
+/* Files without times are cut into chunks where the hash of the last rows says so (slots.h). This finds today's
+ * chunks among those that earlier runs have learnt, by those hashes. */
 #include "common/base/hash.h"
 #include "data/prepared/learnt/row_selection.h"
 
@@ -7,9 +8,9 @@
 struct alignment {
     const struct row_selection *judge;
     size_t n_slots;
-    struct key_set anchors; /* the hashes at which the recorded chunks begin */
-    bool *is_taken;         /* by slot: a chunk has it already, and no other may */
-    size_t next;            /* the slot after the one that was taken last */
+    struct key_set anchors; /* the hashes at which the chunks of the earlier run begin */
+    bool *is_taken;         /* for each recorded chunk: one of today's has matched it, and no other may */
+    size_t next;            /* the recorded chunk after the one that was matched last */
 };
 
 static const struct learnt_slot *slot_at(const struct alignment *a, size_t i)
@@ -23,7 +24,8 @@ static void take(struct alignment *a, size_t i, struct group *g)
     g->slot = slot_at(a, i);
 }
 
-/* Returns the index of the chunk's recorded slot, or n_slots. */
+/* Matches one of today's chunks of rows with a recorded chunk that begins at the same hash. Returns that one's
+ * index, or a->n_slots. */
 static size_t find_slot(struct alignment *a, struct group *g)
 {
     if (key_set_find(&a->anchors, hash_mix((uint64_t)g->first)) == SET_NONE) return a->n_slots;
@@ -37,8 +39,8 @@ static size_t find_slot(struct alignment *a, struct group *g)
     return a->n_slots;
 }
 
-/* Gives a file's chunks their periods. Only what lies between unchanged chunks belongs to a recorded period. The
- * rest of the file is new, at whichever end the export grows. */
+/* Assigns a file's chunks of rows to periods, the units that are learnt again as a whole. Only what lies between
+ * unchanged chunks belongs to a recorded period. The rest of the file is new, at whichever end the export grows. */
 static void set_periods(const struct row_selection *j, struct group *first, struct group *end)
 {
     while (first < end && selection_has_other_rows(j, first)) first++;
@@ -49,8 +51,8 @@ static void set_periods(const struct row_selection *j, struct group *first, stru
     }
 }
 
-/* Finds the recorded slots of one file's chunks. The first chunk has no hash, so it gets the slot before that of the
- * second. */
+/* Matches one file's chunks of rows with the recorded chunks. The first chunk begins at no hash, so it gets the
+ * recorded chunk before the match of the second. */
 static void align_file(struct alignment *a, struct group *first, struct group *end)
 {
     for (struct group *g = first; g < end; g++) {
@@ -69,7 +71,8 @@ static void align_files(struct alignment *a, bool are_known)
     }
 }
 
-/* Aligns known files first, so that another file with the same rows counts as new while they remain. */
+/* Matches today's chunks of rows with the recorded ones. Files that were learnt come first, so that another file
+ * with the same rows counts as new while they remain. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err)
 {
     struct alignment a = {j, .n_slots = slots_count(j->record, &j->record->chunks)};

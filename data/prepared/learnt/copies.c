@@ -1,5 +1,6 @@
-/* One reading finds the stretch of each file that has learnt probes. Only if there is any, a second
- * counts the other probes in it. */
+/* Only *probes*, the rows whose fingerprints fall into the sample, can be looked up among the learnt rows. One
+ * reading finds the stretch of each file that has learnt probes. Only if there is any, a second counts the unlearnt
+ * probes in it. */
 #include "data/prepared/learnt/copies.h"
 
 #include <assert.h>
@@ -9,7 +10,7 @@
 
 #define WHAT "the search for learnt rows"
 
-/* Matches count only if they are far more than chance gives. */
+/* Rows that match the sample of learnt rows count only if they are far more than chance gives. */
 static const double LEAST_SHARE = 0.02, TIMES_CHANCE = 3;
 static const double LEAST_IF_PARTIAL = 0.002, LEAST_IF_AMBIGUOUS = 0.9;
 enum { LEAST_MATCHES = 8 };
@@ -17,9 +18,9 @@ enum { LEAST_MATCHES = 8 };
 /* The stretch of a file that has learnt rows. A row's *position* is its time if the fingerprints have that, and
  * otherwise its number. */
 struct copied_stretch {
-    double first, last; /* the positions of learnt probes */
+    double first, last; /* the times, or row numbers, of the first and last sampled row that is learnt */
     uint64_t n_learnt;
-    uint64_t n_before, n_within, n_after; /* probes that are not learnt */
+    uint64_t n_before, n_within, n_after; /* sampled rows that are not learnt, before, within and after the stretch */
 };
 
 static bool is_timed(const struct learnt_copies *c)
@@ -64,7 +65,8 @@ static void add_stretch(struct copied_stretch *to, struct copied_stretch s)
     to->n_after += s.n_after;
 }
 
-/* Makes the hash set of the sample, on first need. The rows of a later day are no probes, and need none. */
+/* Makes the hash set of the learnt rows' fingerprints, on first need. Rows of a later day cannot be among them, and
+ * need no look-up. */
 static enum status need_index(struct learnt_copies *c, struct error *err)
 {
     if (c->sampled.n) return ST_OK;
@@ -79,7 +81,7 @@ static enum status need_index(struct learnt_copies *c, struct error *err)
 struct reading {
     struct learnt_copies *copies;
     bool counts_learnt;
-    struct copied_stretch *own; /* [n_files] what this worker adds */
+    struct copied_stretch *own; /* [n_files] this worker's counts, before those of all workers are added up */
 };
 
 static enum status count_probes(void *reading, const struct page_slice *s, const struct fingerprints *f,
@@ -134,7 +136,7 @@ static enum status read_rows(struct learnt_copies *c, const struct dataset *d, b
 
 static enum status make_stretches(struct learnt_copies *c, struct error *err)
 {
-    /* The second half of the array becomes `own` of struct reading. */
+    /* The second half of the array is for this worker's own counts (`own` of struct reading). */
     c->files = mem_zeroed(2 * c->n_files, sizeof *c->files);
     return c->files ? ST_OK : mem_error(err, WHAT, c->n_files * sizeof *c->files);
 }
@@ -157,8 +159,8 @@ void learnt_copies_close(struct learnt_copies *c)
     mem_free(c->files);
 }
 
-/* A stretch of copies goes on where no probe speaks against it. But logs grow at their end, so it does that there
- * only up to the learnt time. */
+/* A file's stretch of learnt rows is taken to go on as long as no sampled row is unlearnt. But logs grow at their
+ * end, so there it ends at the last learnt time. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i)
 {
@@ -167,7 +169,8 @@ enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struc
     if (c->head->is_partial || is_ambiguous(c)) return COPY_AMONG_FEW;
     if (is_probe(c, f, i)) return is_learnt(c, f->v[i]) ? COPY_SAMPLED : COPY_NONE;
     double at = position_of(c, s, f, i);
-    /* Some probes before the first learnt one are usual if the stretch has such probes too. */
+    /* A few unlearnt sampled rows before the first learnt one do not end the stretch, if it has unlearnt ones inside
+     * too. */
     bool begins_here = t->n_before > (t->n_within ? LEAST_MATCHES : 0);
     if (isnan(at) || (at < t->first && begins_here)) return COPY_NONE;
     if (at > t->last && (t->n_after || !is_timed(c))) return COPY_NONE;

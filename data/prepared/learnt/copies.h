@@ -5,7 +5,8 @@
 
 #include "data/prepared/learnt/sample.h"
 
-/* Where a data set has copies of a sample's rows. The members are private, except for `are_found`. */
+/* Where a data set repeats rows that a model has learnt, judged by a sample of their fingerprints. The members are
+ * private, except for `are_found`. */
 struct learnt_copies {
     bool are_found;
     const struct learnt_sample_head *head;
@@ -15,20 +16,20 @@ struct learnt_copies {
     size_t n_files;
 };
 
-/* Collective. Searches a data set for the rows of a sample, which is borrowed. Close the result also after a
- * failure. */
+/* Collective. Searches a data set for the rows in a sample of learnt rows, which is borrowed. Close the result also
+ * after a failure. */
 enum status learnt_copies_find(const struct learnt_sample *sample, const struct dataset *d, struct learnt_copies *out,
                                struct error *err) MUST_USE;
 void learnt_copies_close(struct learnt_copies *c);
 
 enum copy_verdict {
     COPY_NONE,
-    COPY_AMONG_FEW, /* few of the probes around the row are learnt, or the sample cannot tell more */
+    COPY_AMONG_FEW, /* few of the sampled rows near this one are learnt, or the sample cannot tell more */
     COPY_AMONG_MOST,
     COPY_AMONG_ALL,
     COPY_SAMPLED
 };
-/* Tells whether row i of a slice is a copy of a learnt row, or lies among such copies. */
+/* Tells whether row i of `s` repeats a row that the model has learnt, or lies among rows that do. */
 enum copy_verdict learnt_copies_judge(const struct learnt_copies *c, const struct page_slice *s,
                                       const struct fingerprints *f, size_t i);
 

@@ -6,8 +6,8 @@
 
 #define WHAT "the list of known files"
 
-/* Builds the index of the entries. Each key has a list of links, which 0 ends. Entry i has the link 2i + 1 for its
- * head or hash, and 2i + 2 for its name. */
+/* Builds the hash index of the stored list of files. Each key has a list of links, which 0 ends. File i has the link
+ * 2i + 1 for a hash of its contents, and 2i + 2 for its name. */
 static enum status make_index(struct file_index *x, struct arena *arena, struct error *err)
 {
     ARENA_ARRAY(arena, x->first, 2 * x->n + 1);
@@ -35,7 +35,7 @@ static void add_matches(struct file_index *x, uint64_t key, uint64_t stamp)
     }
 }
 
-/* Finds a file's entries by its name and its hash. A file that nothing has touched is not read. */
+/* Looks a file up in the stored list by its name and its hash. A file that nothing has touched is not read. */
 static enum status find_by_name(struct file_index *x, const char *path, uint64_t bytes, uint64_t stamp,
                                 struct error *err)
 {
@@ -53,8 +53,8 @@ static enum status find_by_name(struct file_index *x, const char *path, uint64_t
     return ST_OK;
 }
 
-/* Finds a file's entries by the hashes of its first bytes. Of a large object, the list has only the head and the
- * size. */
+/* Looks a file up in the stored list by the hashes of its first bytes. Of a large object in a store, the list has
+ * only that hash and the size. */
 static enum status find_by_head(struct file_index *x, const char *path, uint64_t bytes, uint64_t stamp,
                                 struct error *err)
 {

@@ -8,48 +8,50 @@
 #include "data/prepared/learnt/record.h"
 #include "data/raw/io/source_guard.h"
 
-/* How a file relates to an entry of the list. A later value is a closer relation. */
+/* How one of today's files relates to a file in a stored list. A later value is a closer relation. */
 enum file_relation {
     FILE_UNKNOWN,
-    FILE_EDITED, /* the file has only the entry's beginning, or its name */
-    FILE_GROWN,  /* the file begins with the entry's whole text, perhaps compressed */
+    FILE_EDITED, /* the file has only the listed file's beginning, or its name */
+    FILE_GROWN,  /* the file begins with the listed file's whole text, perhaps compressed */
     FILE_SAME
 };
 
 struct file_match {
     size_t entry;
     enum file_relation relation;
-    bool is_proven; /* a write between the samples would have been noticed */
+    bool is_proven; /* a write outside the sampled bytes of the file would have been noticed */
 };
 
 /* An index of a stored list of files. Set the first three members, which are borrowed, and zero the rest. */
 struct file_index {
     const struct learnt_file *entries;
     size_t n;
-    /* NULL, or [n] hashes of the paths. A list with names has no heads, so it cannot tell that a file has grown. */
+    /* NULL, or [n] hashes of the paths. A list with these has no hashes of the files' first bytes, so it cannot tell
+     * that a file has grown. */
     const uint64_t *names;
 
-    struct file_match *matches; /* [n_matches] of the file that was looked up last */
+    struct file_match *matches; /* [n_matches] the listed files that the file looked up last relates to */
     size_t n_matches;
     uint64_t hash; /* of the file that was looked up last, if the list has names */
     struct key_set keys;
     uint32_t *first, *next;
 };
-/* Finds all entries that the file relates to. The arena gets the index, apart from `keys`, which the caller closes. */
+/* Finds all files in the stored list that the file at `path` equals, extends or resembles, and sets x->matches. The
+ * arena gets the index, apart from `keys`, which the caller closes. */
 enum status file_index_find(struct file_index *x, const char *path, const struct source_guard *state,
                             struct arena *arena, struct error *err) MUST_USE;
 
 struct file_classes {
     struct classified_file {
-        struct source_guard state; /* zeros if the file is gone */
+        struct source_guard state; /* the file's size and times; zeros if it is gone */
         uint64_t hash;
-        /* The list's entry with the file's name. Without names, it is the closest entry, and of equal ones the
-         * newest that no other file has. */
+        /* The file in the stored list that has this file's name. If the list has no names, it is the most similar
+         * one, and of equal ones the newest that no other file has matched. */
         struct file_match match;
     } * files;
     struct entry_fate {
-        enum file_relation closest; /* the closest relation that any file has to the entry */
-        size_t n_files;             /* that match the entry, and hold its rows */
+        enum file_relation closest; /* the closest relation that any of today's files has to this listed file */
+        size_t n_files;             /* today's files that match this listed file, and hold its rows */
     } * fates;
 };
 /* Matches today's files with a stored list. The arena gets the result. A file that cannot be read is unknown, and

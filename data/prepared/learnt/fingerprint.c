@@ -1,4 +1,5 @@
-/* Computes fingerprints from the values of prepared rows. The hash of a context rolls from row to row. */
+/* Computes fingerprints from the values of prepared rows. The hash of the preceding rows, a row's *context*, is a
+ * rolling hash. */
 #include "data/prepared/learnt/fingerprint.h"
 
 #include <assert.h>
@@ -15,9 +16,9 @@ struct fingerprinter {
     const struct dataset *data;
     struct fingerprint_kind kind;
     size_t features[FINGERPRINT_FEATURES], task;
-    size_t n_features; /* 0 if a column is missing */
+    size_t n_features; /* 0 if the data lacks a feature that the fingerprints cover */
     struct row_expr time;
-    struct cursor *behind;                 /* reads the rows before a page */
+    struct cursor *behind; /* reads the rows before a page, which the fingerprints of its first rows cover */
     uint64_t context[FINGERPRINT_CONTEXT]; /* the hashes of the last rows, as a ring */
     uint64_t n_rolled, next_row, sum, oldest_factor;
     uint64_t of_page[PAGE_ROWS];
@@ -47,8 +48,8 @@ static uint64_t label_name(const struct schema *s, size_t task)
     return text && s->plan->tasks[task].label.expr ? hash_id(text, strlen(text)) : 0;
 }
 
-/* Returns the name of the plain feature with the most distinct values in the page. Ids come before numbers, which
- * another format may round. */
+/* Returns the name, as a hash, of the feature with the most distinct values in the page, among the single values
+ * from the log itself. Ids come before numbers, which another file format may round. */
 static uint64_t most_varied(const struct page *page, uint64_t other_than)
 {
     const struct layout *l = page->layout;
@@ -78,7 +79,7 @@ enum status fingerprint_choose(const struct dataset *d, struct fingerprint_kind 
                                      .is_short = time.expr != NULL};
     if (st == ST_OK) st = cursor_seek(c, 0, err);
     for (size_t i = 0; st == ST_OK && i < 2; i++) out->features[i] = most_varied(&c->page, out->features[0]);
-    /* The order is fixed, so that the samples of several runs can be merged. */
+    /* The two features are sorted, so that several runs get the same fingerprints and can merge their samples. */
     if (out->features[0] < out->features[1])
         memcpy(out->features, (uint64_t[]){out->features[1], out->features[0]}, 2 * sizeof *out->features);
     row_expr_close(&time);
@@ -179,7 +180,7 @@ void fingerprint_add_label(const struct page_slice *s, size_t task, uint64_t *ha
 {
     const struct column *c = &s->page->columns[s->page->layout->labels + task];
     for (size_t i = 0; i < s->n; i++) {
-        /* A row without a label is the same row, whatever the cause (LABEL_UNKNOWN). */
+        /* A missing label is hashed alike whatever its cause, also if it is LABEL_UNKNOWN. */
         const uint32_t code = column_code(c, s->rows[i]);
         hashes[i] = fold(hashes[i], c->words[code] & (isnan(c->numbers[code]) ? INT32_MAX : UINT32_MAX));
     }
@@ -221,7 +222,8 @@ static void roll_through(struct fingerprinter *f, const struct cursor *c)
     }
 }
 
-/* Brings the rolling context up to the cursor's page. A context begins anew with each file, since files come and go. */
+/* Brings the rolling hash of the preceding rows up to the cursor's page. It begins anew with each file, since files
+ * come and go. */
 static enum status roll_page(struct fingerprinter *f, const struct cursor *c, struct error *err)
 {
     size_t first = c->segment;

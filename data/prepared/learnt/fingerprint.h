@@ -6,8 +6,9 @@
 
 #include "data/prepared/read/cursor.h"
 
-/* The most features in a fingerprint, and the number of earlier rows in its context. A list that is shown twice must
- * not look like a copy, so the context is longer than usual lists. */
+/* The most features in a row's fingerprint, and the number of preceding rows that it covers if there is no time. A
+ * list of items that is shown twice must not look like repeated rows, so that number is above the length of usual
+ * lists. */
 enum { FINGERPRINT_FEATURES = 16, FINGERPRINT_CONTEXT = 128 };
 enum fingerprint_way { FINGERPRINT_ALONE, FINGERPRINT_TIMED, FINGERPRINT_IN_CONTEXT };
 
@@ -22,14 +23,15 @@ struct fingerprint_kind {
  * first label, and the time if the rows have one. */
 enum status fingerprint_choose(const struct dataset *d, struct fingerprint_kind *out, struct error *err) MUST_USE;
 
-/* Whether a sample of this share of all rows has the row. It then is in all larger samples. */
+/* Whether the row with this fingerprint belongs to a sample of the share `rate` of all rows. If so, it belongs to
+ * all larger samples too. */
 static inline bool fingerprint_is_sampled(uint64_t fingerprint, float rate)
 {
     return (double)(fingerprint >> 11) < (double)rate * 0x1p53;
 }
 
-/* Keeps 30 significant bits of a fingerprint. Whoever tries all items and times for an erased user then finds mostly
- * false rows. */
+/* Keeps 30 significant bits of a row's fingerprint. Someone who tries all items and times to recover an erased
+ * user's rows then finds mostly false ones. */
 static inline uint64_t fingerprint_shorten(uint64_t fingerprint)
 {
     int n = fingerprint >> 30 ? 34 - __builtin_clzll(fingerprint) : 0;
@@ -50,7 +52,7 @@ uint64_t fingerprint_finish(uint64_t hash, double time);
 /* The fingerprints of the rows of a slice. */
 struct fingerprints {
     size_t file; /* the file's index in the data set; with one_pass, the segment's */
-    /* The fingerprint of each row. 0: the row lacks a column, its time, or enough rows before it. */
+    /* The fingerprint of each row. 0: the row lacks a column, its time, or enough preceding rows to hash. */
     uint64_t v[PAGE_ROWS];
     double times[PAGE_ROWS]; /* each row's time, or NaN */
 };
@@ -61,7 +63,8 @@ struct fingerprinter;
 enum status fingerprinter_create(const struct dataset *d, struct fingerprint_kind kind, struct fingerprinter **out,
                                  struct error *err) MUST_USE;
 void fingerprinter_destroy(struct fingerprinter *f);
-/* Computes the fingerprints of a slice of the cursor's page. The result is valid until the next call. */
+/* Computes the fingerprints of some rows of the page that the cursor has loaded. The result is valid until the next
+ * call. */
 enum status fingerprinter_run(struct fingerprinter *f, const struct cursor *c, const struct page_slice *s,
                               const struct fingerprints **out, struct error *err) MUST_USE;
 

@@ -15,12 +15,13 @@ struct label_count {
 };
 _Static_assert(sizeof(struct label_count) == 40, "checkpoints store it");
 
-/* Raises the counts to those of the record, which has the tasks of `s`. With `with_expired`, the labels that earlier
- * runs have learnt count too, as far as the record knows of them. */
+/* Raises each task's daily counts of labels to those in the record of learnt rows, which has the tasks of `s`. With
+ * `with_expired`, labels that earlier runs have learnt and today's rows lack count too, as far as the record knows
+ * of them. */
 void label_counts_raise(struct buffer *counts, const struct learnt_slots *record, const struct settings *s,
                         bool with_expired);
 
-/* Gives each renamed task a copy of the counts of its old name, unless its `label` has changed too.
+/* Gives each renamed task a copy of the daily label counts of its old name, unless its `label` has changed too.
  * `then` are the checkpoint's settings. */
 void label_counts_rename(struct buffer *counts, const struct settings *now, const struct settings *then);
 

@@ -1,16 +1,17 @@
-/* Decides what is learnt again of a period that has changed. A second pass over rows overfits, so late
- * rows are learnt without their period, unless the task would then see a biased sample. */
+/* Decides which rows a hot start learns again of a period (a day or a file) that has changed. Learning rows twice
+ * overfits, so late rows are learnt without the rest of their period, unless the task would then see a biased
+ * sample. */
 #include <math.h>
 
 #include "common/math/divergence.h"
 #include "data/prepared/learnt/row_selection.h"
 
-/* A difference counts if chance gives it less often than e^-14. */
+/* A difference in the rate of positive labels counts if chance gives it less often than e^-14. */
 static const double LEAST_EVIDENCE = 14;
-/* A slot that differs in less than this share of its rows may be spared. Repeating such slots may add
- * the same share to a run's new rows. */
+/* A learnt time span that has changed in less than this share of its rows need not be learnt again. It is learnt
+ * again anyway if all such spans add at most the same share to a run's new rows. */
 static const double FEW = 0.25;
-/* Up to this share of a period's labels may change without a second pass. */
+/* Up to this share of a period's labels may change without the period being learnt again. */
 static const double FEW_LABELS = 0.02;
 
 /* ---- shares of positive labels ---- */
@@ -44,7 +45,8 @@ static bool differ_beyond_chance(struct labels part, struct labels other)
     return fmin(part.n, other.n) * share_divergence(share_of(part), share_of(other)) >= LEAST_EVIDENCE;
 }
 
-/* Counts the labels for index k in the training rows that remain if this kind of rows is skipped. */
+/* Counts the labels of task k - 1 in the training rows of `g` that remain if the rows of the kind `skipped`
+ * (tally.h) are left out. */
 static struct labels labels_left(const struct row_selection *j, const struct group *g, uint8_t skipped, size_t k)
 {
     if (skipped == TALLY_OFFERED) return (struct labels){0};
@@ -72,8 +74,8 @@ static double n_gained(const struct group *g)
     return (double)g->n_offered - (double)g->slot->n_offered;
 }
 
-/* Whether the slot's rows were learnt for index k, but for a share or for rows that are still held out.
- * The counts of a frozen task are 0. */
+/* Whether an earlier run has learnt the rows of g's time span or file (k = 0), or their labels of task k - 1, except
+ * those held out for validation. A frozen task has learnt nothing, since its counts are 0. */
 static bool was_learnt(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -81,13 +83,13 @@ static bool was_learnt(const struct row_selection *j, const struct group *g, siz
     return s->sums[k] == recorded_lists(j, g)[k] || s->fraction > 0 || g->sums[TRAINING][0] != g->sums[OFFERED][0];
 }
 
-/* Whether a few of the group's rows may be unlearnt, and nothing tells them from the others. With as many
- * rows as before, some have been repaired. */
+/* Whether the rows of g's time span or file differ from the learnt ones in only a few, which cannot be told from the
+ * rest. False if they differ although their number is the same, since some have then been repaired. */
 static bool differs_little(const struct row_selection *j, const struct group *g)
 {
     if (!was_learnt(j, g, 0) || selection_proven_by(j, g, 0)) return false;
     if (labels_in(j, recorded_lists(j, g), 0).n != (double)g->slot->n_offered)
-        return false; /* the first rules have not counted some of them */
+        return false; /* a record of the oldest format has not counted all rows */
     if (n_gained(g) == 0 && selection_has_other_rows(j, g)) return false;
     const double share = fmax(fabs(n_gained(g)), distance(j, g, 0)) / (double)g->n_offered;
     return share + fmax(g->slot->fraction - j->fraction, 0) < FEW;
@@ -98,7 +100,8 @@ static bool uses_first_rules(const struct row_selection *j)
     return j->record->rules == SLOT_RULES_FIRST;
 }
 
-/* Today's lists of just the rows that the slot has recorded, or NULL if they cannot be told from others. */
+/* Returns today's checksums and counts (enum slot_list) of just those rows of `g` that the earlier run had too, or
+ * NULL if these cannot be told from new rows. */
 static const uint64_t *lists_of_old_rows(const struct row_selection *j, const struct group *g)
 {
     if (!g->slot || j->record->rules != SLOT_RULES_CURRENT) return NULL;
@@ -106,8 +109,9 @@ static const uint64_t *lists_of_old_rows(const struct row_selection *j, const st
     return g->sums[LISTED][0] == recorded_lists(j, g)[0] ? g->sums[LISTED] : NULL;
 }
 
-/* Whether task k lacks only a few labels of the old rows: corrected ones, or those that were held out for validation
- * when it was added. Nothing tells these from the others, so the task skips the rows that the model has learnt. */
+/* Whether task k - 1 has learnt all but a few labels of the old rows in `g`. The few were corrected since, or held
+ * out for validation when the task was added. Nothing tells them from the others, so the task skips the rows that
+ * the model has learnt. */
 static bool lacks_few_labels(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
@@ -138,7 +142,7 @@ static uint8_t find_learnt(const struct row_selection *j, const struct group *g)
     return kind;
 }
 
-/* Whether the slot has all its recorded rows, and their labels are not the learnt ones. */
+/* Whether g's time span or file has all the rows that were learnt of it, but with other labels. */
 static bool has_other_labels(const struct row_selection *j, const struct group *g)
 {
     if (g->skipped == TALLY_OFFERED || selection_offers_the_same(j, g)) return false;
@@ -156,7 +160,8 @@ static struct group *end_of_period(struct group *first, const struct group *all_
     return end;
 }
 
-/* Estimates how many of the old rows have another label. Each is in the sketch's distance twice. */
+/* Estimates how many rows of `g` that were learnt before now have another label for task k - 1. Each counts twice in
+ * sketch_distance(): once with its old label, and once with its new one. */
 static double count_corrected(const struct row_selection *j, const struct group *g, size_t k)
 {
     const uint64_t *old = lists_of_old_rows(j, g);
@@ -167,9 +172,9 @@ static double count_corrected(const struct row_selection *j, const struct group 
                 fmax(fabs(now.n - then.n), fabs(now.positive - then.positive)));
 }
 
-/* Marks the tasks whose corrected labels are too few to repeat a period for. They are few if they are a small share
- * of the period's labels, and also of its positive ones. For a rare label, they may be as many as the standard
- * deviation of that count. */
+/* Marks the tasks that have too few corrected labels in the period [first, end) to learn it again. They are few if
+ * they are a small share of the period's labels, and also of its positive ones. For a rare label, they may be as
+ * many as the standard deviation of the positive count. */
 static void find_few_corrections(const struct row_selection *j, struct group *first, const struct group *end)
 {
     for (size_t k = 1; k < j->width && k < 64; k++) {
@@ -189,13 +194,14 @@ static void find_few_corrections(const struct row_selection *j, struct group *fi
     }
 }
 
-/* Whether the labels of spared slots count as changed, which no sum can prove. They do if far more labels than rows
- * differ, or if the rows that came and went do not explain the number of positive ones. */
+/* Whether the labels of task k - 1 count as changed in the time spans that are skipped despite a few changed rows.
+ * Checksums cannot tell, since the rows differ too. The labels count as changed if far more of them differ than
+ * rows, or if the rows that came and went do not explain the number of positive ones. */
 static bool hides_labels(const struct row_selection *j, const struct group *first, const struct group *end, size_t k)
 {
     static const double LEAST_FACTOR = 3;
     struct labels then = {0}, now = {0};
-    double n_rows = 0, n_labels = 0; /* rows and labels that differ from the record */
+    double n_rows = 0, n_labels = 0; /* rows and labels that differ from the learnt ones */
     for (const struct group *g = first; g < end; g++) {
         if (!g->is_spared || !was_learnt(j, g, k)) continue;
         then = sum_of(then, labels_in(j, recorded_lists(j, g), k));
@@ -220,8 +226,9 @@ static bool has_changed(const struct row_selection *j, const struct group *first
     return false;
 }
 
-/* Marks a period's shortened slots as remnants if they have no more positive labels than before, but a far higher
- * share of them. When a day's views leave an export, its late likes may stay for another night. */
+/* Sets `is_remnant` for a period's time spans that have lost rows, if they have no more positive labels than before,
+ * but a far higher share of them. When a day's views leave an export, its late likes may stay for another day, and
+ * would be a biased sample. */
 static void find_remnants(const struct row_selection *j, struct group *first, const struct group *end)
 {
     bool is_biased = false;
@@ -251,9 +258,9 @@ static bool was_joined(const struct row_selection *j, const struct group *first,
 
 /* ---- all periods ---- */
 
-/* Marks the slots that differ little as spared, so that they are not repeated for their late rows. They are repeated
- * after all if that adds little to the run, or if those rows are much of the news, as when the times are dates and
- * the day goes on. */
+/* Sets `is_spared` for the time spans that differ from the learnt rows in only a few, so that they are not learnt
+ * again for those late rows. They are learnt again after all if that adds little to the run, or if the late rows are
+ * a large part of the new ones, as when the times are dates and the day goes on. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
@@ -269,8 +276,9 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
     for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
 }
 
-/* Whether the late rows would bias task k: they move its odds in this run away from those of the new rows, and of
- * their whole periods. Late positive rows are harmless if they only make up for those that the new rows still lack. */
+/* Whether learning the late rows without their periods would bias task k - 1: they move its odds of a positive label
+ * in this run away from those of the new rows, and of their whole periods. Late positive rows are harmless if they
+ * only make up for those that the new rows still lack. */
 static bool is_biased(const struct row_selection *j, struct group *groups, size_t n, size_t k)
 {
     static const double MOST_FACTOR = 1.1;
@@ -299,7 +307,8 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     for (struct group *first = groups, *end; first < groups + n; first = end) {
         end = end_of_period(first, groups + n);
         find_remnants(j, first, end);
-        /* A run without new rows was started for the sake of the corrections. */
+        /* A few corrected labels are ignored only if there are new rows. A run without any was started for the sake
+         * of the corrections. */
         if (has_new_rows) find_few_corrections(j, first, end);
     }
     for (struct group *g = groups; g < groups + n; g++) {
@@ -316,8 +325,9 @@ void selection_decide_periods(const struct row_selection *j, struct group *group
     }
 }
 
-/* Repeats a known file if its added rows look like late conversions. Without times, these show only in the odds of a
- * positive label, which then differ from those of the file's learnt rows by a large factor, and by more than chance. */
+/* Decides which rows of a learnt file to skip. All are learnt again if the added rows look like late conversions.
+ * Without times, these show only in the odds of a positive label, which then differ from those of the file's learnt
+ * rows by a large factor, and by more than chance. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows)
 {
     static const double LEAST_FACTOR = 2;

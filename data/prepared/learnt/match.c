@@ -11,15 +11,15 @@
 struct matching {
     const struct learnt *record;
     const struct dataset *data;
-    struct learnt_split split; /* how the present data set is split */
+    struct learnt_split split; /* the data set's own `where` and validation split */
     struct file_place *places;
     struct file_index index;
-    bool *has_other_sides; /* by split: a side table that it reads has changed */
+    bool *has_other_sides; /* for each recorded set of filters: a side table that they read has changed */
     struct arena arena;
-    /* Is called with each entry of the record that the file relates to. */
+    /* Is called with each learnt file `e` that the data set's file equals, extends or resembles. */
     void (*compare)(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation);
     struct buffer *spans;
-    uint64_t best_rank; /* the best rank among the current file's entries */
+    uint64_t best_rank; /* the highest priority among the learnt files that match the current file */
     bool is_uncertain, is_strict;
     bool *is_whole; /* by file: a training has had just that file */
 };
@@ -40,7 +40,7 @@ static bool validates_by_number(const struct learnt_split *s)
     return s->valid_fraction > 0 && !*s->valid_by;
 }
 
-/* Whether the data set has only rows that were validation rows in that training too. */
+/* Whether the data set has only validation rows of this file, which the training that read it as `e` held out too. */
 static bool was_held_out(const struct matching *m, const struct learnt_file *e, struct file_place place)
 {
     const struct learnt_split *then = &m->record->splits[e->split];
@@ -52,7 +52,7 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e, 
     return !validates_by_number(then) || (e->number == place.split_number && e->end_row == place.n_rows);
 }
 
-/* Adds a span that guesses at all rows of the file. Only the training's conditions can show that it has none of
+/* Notes that a training may have read any rows of the file. Only its filters can show that it has learnt none of
  * them. */
 static void add_guess(struct matching *m, const struct learnt_file *e, struct file_place place)
 {
@@ -111,7 +111,7 @@ static enum status match_file(struct matching *m, size_t file, struct error *err
     return ST_OK;
 }
 
-/* Compares each file of the data set with the record's entries. The caller frees m->places. */
+/* Compares each file of the data set with the list of learnt files. The caller frees m->places. */
 static enum status match_files(struct matching *m, struct error *err)
 {
     const struct dataset *d = m->data;
@@ -157,8 +157,8 @@ enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, 
 
 /* ---- the validation split ---- */
 
-/* Gives a file the row numbers by which a training has split it. The newest entry decides. But a resume must find
- * the file's own entry, also among equal files. */
+/* Gives a file the row numbers by which an earlier training chose its validation rows. The newest matching learnt
+ * file decides. But a resume must find the entry that its run made for this very file, also among equal files. */
 static void find_number(struct matching *m, size_t file, const struct learnt_file *e, enum file_relation relation)
 {
     struct file_place *place = &m->places[file];

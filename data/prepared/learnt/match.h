@@ -5,18 +5,20 @@
 
 #include "data/prepared/learnt/record.h"
 
-/* Accepted rows of one file of the data set, of which a training has learnt those that its split selects. */
+/* A range of rows in one file of the data set that a training has read. It has learnt those that its filters,
+ * `split`, select. */
 struct learnt_span {
     uint64_t file_row;   /* the data set's number of the file's first row */
     uint64_t first, end; /* the span's rows, counted within the file */
     uint64_t number;     /* the number that the training gave to the file's first row */
     uint32_t split;
-    uint16_t is_guess;   /* the training may have had any rows of the file, under other numbers */
-    uint16_t is_earlier; /* the training is that of an earlier run */
+    uint16_t is_guess;   /* it is unknown which of the file's rows the training had, and how it numbered them */
+    uint16_t is_earlier; /* the rows were read by an earlier run, not by the model's own */
 };
 
-/* Leader. Appends the data set's learnt spans to `out`, in the order of the files. A sample of one pass has no
- * spans, and *is_uncertain is set if it has a learnt file. `is_strict` leaves out void entries. */
+/* Leader. Appends a struct learnt_span to `out` for each range of the data set's rows that a training has read, in
+ * the order of the files. With data.one_pass there are none, and *is_uncertain is set if a file was learnt.
+ * `is_strict` ignores the learnt files that are marked `is_void`. */
 enum status learnt_match(const struct learnt *l, const struct dataset *d, bool is_strict, struct buffer *out,
                          bool *is_uncertain, struct error *err) MUST_USE;
 
@@ -25,11 +27,12 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d, bool i
 enum status learnt_match_whole(const struct learnt *l, const struct dataset *d, struct buffer *out,
                                struct error *err) MUST_USE;
 
-/* Gives each learnt file its old validation split. data.valid.fraction splits rows by their numbers, which move when
- * a file before them comes, goes or grows. Collective, and only the leader needs the record. The data set is one of
- * data.train, and has no open scan. */
+/* Gives each learnt file the validation rows that it had before. data.valid.fraction splits rows by their numbers,
+ * which move when an earlier file comes, goes or grows. Collective, and only the leader needs `l`. The data set is
+ * one of data.train, and has no open scan. */
 enum status learnt_keep_split(const struct learnt *l, struct dataset *d, struct error *err) MUST_USE;
-/* Collective. Makes the training data select its validation rows too, and any learnt ones that were left out. */
+/* Collective. Makes the training data select its validation rows too, and the rows that were left out as learnt
+ * already. */
 enum status learnt_drop_split(struct dataset *train, struct error *err) MUST_USE;
 
 #endif

@@ -61,7 +61,7 @@ struct hashing {
     const size_t *features;
     size_t n_features;
     enum { ALL_ROWS, POSITIVE_ROWS, LABELLED_ROWS } rows; /* with ALL_ROWS, the label is not hashed */
-    const struct min_hashes *among;                       /* if set, only rows whose features it has count */
+    const struct min_hashes *among; /* if set, only rows whose features occur in this sketch count */
     struct min_hashes *out;
 };
 
@@ -111,7 +111,7 @@ static enum status take(const struct dataset *d, struct hashing h, struct error 
 {
     struct buffer message = {0};
     h.out->n = 0;
-    struct source_hash key = {1, h.rows}; /* 1 is the version of the results */
+    struct source_hash key = {1, h.rows}; /* 1 is the version of the cached sketches */
     source_hash_add(&key, h.features, h.n_features * sizeof *h.features);
     TRY(survey_run_as(d, &(struct survey){h.among ? NULL : &key, read_segment, take_segment, &h}, "hashes", err));
     pack(&message, h.out->v, h.out->n * sizeof *h.out->v);
@@ -128,7 +128,7 @@ enum status min_hashes_of_feature(const struct dataset *d, size_t feature, struc
     return take(d, (struct hashing){&feature, 1, ALL_ROWS, NULL, out}, err);
 }
 
-/* Hashes the log's own features. */
+/* Sketches the data set's rows by the features that come from the log itself. */
 static enum status take_rows(const struct dataset *d, struct hashing h, struct error *err)
 {
     struct census_taker chosen = {0};
@@ -171,7 +171,8 @@ static bool has_most_of(const struct min_hashes *now, const struct min_hashes *t
     return n_found >= LEAST_FOUND && 3 * n_found >= 2 * n_then && (double)n_alike <= LEARNT_MOST_CHANCE * (double)n_now;
 }
 
-/* Whether the rows of `then` that are gone have come again with other labels. A rolling export drops them instead. */
+/* Whether the rows of `then` that `now` lacks are there with other labels, and so are different examples. A rolling
+ * export would lack them altogether. */
 static bool has_other_labels(const struct min_hashes *now, const struct min_hashes *then)
 {
     enum { CORRECTED_ONE_IN = 50 }; /* fewer changed labels may be corrections */

@@ -1,5 +1,5 @@
-/* The leader matches the files. Each worker then tests its share of the selected rows, and all
- * exchange the marks. */
+/* The leader matches the data set's files with the learnt ones. Each worker then tests its share of the selected
+ * rows, and all exchange bitmaps of the learnt rows. */
 #include "data/prepared/learnt/overlap.h"
 
 #include <assert.h>
@@ -15,7 +15,7 @@
 
 #define WHAT "the split of an earlier training"
 
-/* The learnt rows among 64 accepted ones that are in one file. */
+/* A word of a bitmap: which of 64 consecutive rows are learnt, within one file. */
 struct marks {
     uint64_t word, learnt, own; /* `own` are those that the model's own run has learnt */
     uint64_t doubtful;
@@ -24,17 +24,17 @@ struct marks {
 
 struct search {
     struct dataset *data;
-    uint64_t least_rows; /* rows that must remain; 0: none are left out */
+    uint64_t least_rows; /* unlearnt rows that must remain; 0: no learnt rows are left out */
     uint64_t new_tasks;
-    bool by_files, by_samples; /* either searches all accepted rows */
+    bool by_files, by_samples; /* search by learnt files alone, or fingerprints alone, and in unselected rows too */
     uint64_t **bits;           /* receives the result of overlap_list() */
-    struct dataset *wider;     /* the data set with more kept columns, if the splits need them */
-    struct buffer message;     /* from the leader */
-    struct learnt *splits;     /* a record without files */
+    struct dataset *wider;     /* the data set with more raw columns, if earlier trainings' filters read them */
+    struct buffer message;     /* the leader's matches of the files, as sent to all workers */
+    struct learnt *splits;     /* the record of learnt rows without its files, for the trainings' filters */
     const struct learnt_span *spans;
     size_t n_spans;
-    bool *applies;        /* by split: a span has the split, and it fits these files */
-    const char **columns; /* the columns that the splits read and the data set does not keep */
+    bool *applies;        /* for each training's filters: they are needed, and fit these files */
+    const char **columns; /* the raw columns that earlier trainings' filters read, and the data set lacks */
     size_t n_columns, max_columns;
     struct learnt_copies copies[LEARNT_MOST_SAMPLES];
     struct buffer marks;
@@ -42,13 +42,13 @@ struct search {
     struct arena arena;
 };
 
-/* Marks a stretch of this worker's rows, on one thread. */
+/* The state of one thread that finds the learnt rows in a stretch of this worker's rows. */
 struct marker {
     const struct search *search;
     struct range rows;
     size_t next_span;
-    struct filter **filters; /* by split; NULL until a span needs it */
-    /* A fingerprinter for each sample whose copies are found. */
+    struct filter **filters; /* each earlier training's row filter; NULL until it is needed */
+    /* Computes the rows' fingerprints, for each sample of learnt rows that the data set repeats. */
     struct fingerprinter *fingerprinters[LEARNT_MOST_SAMPLES];
     struct cursor *cursor;
     struct buffer marks;
@@ -93,8 +93,8 @@ static struct text_cfg expression(const struct search *s, const char *text)
     return (struct text_cfg){*text ? text : NULL, {WHAT, 1, 1}, &s->data->spec.schema->settings->data.values};
 }
 
-/* Lists the columns that a split's expression reads and the data set does not keep. An expression that does not fit
- * these files is noticed when its filter is opened. */
+/* Lists the raw columns that an earlier training's filter reads and the data set does not keep. An expression that
+ * does not fit these files is noticed when its filter is opened. */
 static enum status list_columns(struct search *s, const char *text, struct error *err)
 {
     const struct raw_columns known = schema_columns(s->data->spec.schema);
@@ -125,8 +125,8 @@ static enum status plan_filters(struct search *s, struct error *err)
     return arena_status(&s->arena, WHAT, err);
 }
 
-/* Opens the data set again with the columns that the splits need. A requested column is kept as text and makes no
- * row bad, so the rows keep their numbers. */
+/* Opens the data set again with the raw columns that earlier trainings' filters read. A requested column is kept as
+ * text and makes no row bad, so the rows keep their numbers. */
 static enum status open_wider(struct search *s, struct error *err)
 {
     struct dataset_spec spec = s->data->spec;
@@ -140,7 +140,7 @@ static enum status open_wider(struct search *s, struct error *err)
         s->wider->overrides = s->data->overrides; /* borrowed from s->data */
         return s->data->overrides.hash || s->data->overrides.tested ? dataset_select(s->wider, err) : ST_OK;
     }
-    /* The files have grown in the meantime. */
+    /* The files have grown since the data set was first opened, so the second opening is of no use. */
     dataset_close(s->wider);
     s->wider = NULL;
     return ST_OK;
@@ -151,7 +151,7 @@ static const struct dataset *searched_rows(const struct search *s)
     return s->wider ? s->wider : s->data;
 }
 
-/* Opens the filter that selects the training rows of split k. Close it also after a failure. */
+/* Opens the filter with which the k-th recorded training selected its rows. Close it also after a failure. */
 static enum status open_filter(const struct search *s, size_t k, struct filter *f, struct error *err)
 {
     const struct learnt_split *split = &s->splits->splits[k];
@@ -205,7 +205,7 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     struct filter *f = m->filters[span->split];
     bool lacks_numbers = span->is_guess && !f->by.expr;
     f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
-    /* A filter that selects all rows gives its list as it is. */
+    /* A filter that selects all rows returns f->rows unchanged, so that must list them all. */
     for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
     enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
     m->is_uncertain |= st != ST_OK;
@@ -219,8 +219,8 @@ static enum status apply_span(struct marker *m, const struct learnt_span *span, 
     return ST_OK;
 }
 
-/* Marks the rows that sample k shows to be learnt. Metrics can spare a row that is probably learnt, but training
- * must not lose a new one. */
+/* Marks the rows that the k-th sample of fingerprints shows to be learnt. Metrics can do without a row that is
+ * probably learnt, but training must not lose a new one. */
 static enum status apply_sample(struct marker *m, size_t k, const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
                                 struct error *err)
 {
@@ -254,7 +254,7 @@ static bool has_new_label(const struct search *s, const struct page *p, size_t r
     return false;
 }
 
-/* Marks the learnt rows of a slice. A page has rows of one file only, and the pages come in order. */
+/* Marks which of some rows of a page are learnt. A page has rows of one file only, and the pages come in order. */
 static enum status mark_slice(void *marker, const struct page_slice *rows, struct error *err)
 {
     struct marker *m = marker;
@@ -372,7 +372,7 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
 
 /* ---- the result ---- */
 
-/* Takes the marks off the files that have a new label. */
+/* Counts no row as learnt in the files that have a label of a new task. */
 static void keep_labelled_files(struct marks *v, size_t n)
 {
     for (size_t first = 0, end = 0; first < n; first = end) {
@@ -399,7 +399,7 @@ static enum status make_bits(const struct dataset *d, const struct marks *v, siz
     return ST_OK;
 }
 
-/* Whether the test is all of a log, of which data.train.where chooses a part. */
+/* Whether the test data is a whole log, of which data.train.where chooses a part for training. */
 static bool surrounds_training(const struct dataset *d)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;

@@ -1,5 +1,5 @@
-/* Finds the rows of a data set that a model has learnt: by its samples, and by applying the splits of
- * its trainings to the files that they have read. */
+/* Finds the rows of a data set that a model has learnt: by its samples of row fingerprints, and by applying the row
+ * filters of its trainings to the files that they have read. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
 #define MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
 
@@ -11,33 +11,35 @@ enum { OVERLAP_LEAST_ROWS = 100 };
 struct learnt_overlap {
     uint64_t rows;     /* the number of rows that the data set had selected */
     uint64_t learnt;   /* selected rows that the model has learnt */
-    uint64_t doubtful; /* further training rows, most of which are learnt */
+    uint64_t doubtful; /* further rows that lie among mostly learnt ones */
     bool is_left_out;  /* the data set no longer selects the learnt rows */
     bool is_uncertain; /* the model may have learnt other rows too */
 };
 
-/* Finds the learnt rows of a data set. Collective, and only the leader needs the record. With `leaves_out`, the data
- * set stops selecting the learnt rows, unless too few would remain, or the model's own run has learnt any and the
- * test is not simply the whole log: the user asks for that. The data set may then have no open scan. */
+/* Finds the rows of a data set that the model has learnt. Collective, and only the leader needs `l`. With
+ * `leaves_out`, the data set must have no open scan, and stops selecting the learnt rows. They stay if too few
+ * others would remain. They also stay if the model's own run has learnt any, which the user must have meant, unless
+ * the test is simply the whole log. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* Lists the learnt rows that overlap_find() finds, and leaves none out. *bits (mem_free) gets one for each accepted
+/* Lists the learnt rows that overlap_find() finds, and leaves none out. *bits (mem_free) gets a bit for each parsed
  * row, which is set if the row is learnt or was left out before. It is NULL if there is no such row. */
 enum status overlap_list(const struct learnt *l, struct dataset *d, uint64_t **bits, struct learnt_overlap *out,
                          struct error *err) MUST_USE;
 
-/* Lists learnt rows as overlap_list() does, but among all accepted rows, selected or not, and only by the files of
- * finished runs. */
+/* Lists learnt rows as overlap_list() does, but among all parsed rows, selected or not, and recognises them only by
+ * the files that finished runs have read. */
 enum status overlap_list_by_files(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                   struct error *err) MUST_USE;
 
-/* Lists the learnt rows among all accepted rows as overlap_list_by_files() does, but by the samples alone. */
+/* Lists learnt rows as overlap_list_by_files() does, but recognises them only by the model's samples of row
+ * fingerprints. */
 enum status overlap_list_by_samples(const struct learnt *l, struct dataset *d, uint64_t **bits,
                                     struct error *err) MUST_USE;
 
-/* Resumes a hot start that has stored no sums. That left out the learnt training rows, except in files with a
- * label of its new tasks. */
+/* Leaves out the rows that a hot start of an earlier release left out, so that it can resume without stored
+ * checksums of rows (slots.h). Those are the learnt training rows, except in files with a label of its new tasks. */
 enum status overlap_skip_as_released(const struct learnt *l, struct dataset *d, uint64_t new_tasks,
                                      struct error *err) MUST_USE;
 

@@ -16,13 +16,14 @@
  * RECENT_HASHES over those learnt since. The second adds 0.7 * RECENT_HASHES whenever the learnt
  * rows double, so a trillion rows need fewer than 400,000 hashes. */
 static const double LASTING_HASHES = 1 << 18, RECENT_HASHES = 1 << 13;
-/* A repeat counts from this share on, and if chance gives it less often than e^-14. */
+/* A pass counts as repeated from this share of learnt rows on, and only if chance gives that share less often than
+ * e^-14. */
 static const double LEAST_SHARE = 0.25, LEAST_EVIDENCE = 14;
-enum { LEAST_MATCHES = 20 }; /* for reporting a smaller share */
+enum { LEAST_MATCHES = 20 }; /* rows must match so often before a share below LEAST_SHARE is reported */
 
 struct own_row {
     uint32_t copies;
-    struct row_origin known; /* the match with the highest rate, or zeros */
+    struct row_origin known; /* the most densely sampled earlier pass that has this row, or zeros */
 };
 
 void pass_search_close(struct pass_search *p)
@@ -75,7 +76,7 @@ static enum status list_own_rows(struct pass_rows *s, const uint64_t *hashes, si
     return ST_OK;
 }
 
-/* Gives each distinct row of the pass its match among the remembered ones. */
+/* Looks up each distinct sampled row of the pass among the fingerprints of the learnt rows. */
 static void find_own_rows(struct pass_rows *s, float rate)
 {
     const struct learnt_sample *known = s->learnt;
@@ -94,9 +95,9 @@ double learnt_passes_add_chance(double chance, double copied)
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
 }
 
-/* Whether this share of known rows, among so many that were compared, is a repeat. A change in
- * the mix of traffic may triple the chance. The higher that is, the more nearly complete a repeat
- * must be. */
+/* Whether this share of rows that match learnt ones, among so many that were compared, shows a repeated delivery. A
+ * change in the mix of traffic may triple the rate of matches by chance. The higher that rate is, the more nearly
+ * complete a repeat must be. */
 static bool exceeds_chance(const struct pass_rows *s, double share, double compared)
 {
     double fresh = 1 - fmax(s->learnt->head.chance, learnt_passes_add_chance(0, s->copied));
@@ -106,16 +107,17 @@ static bool exceeds_chance(const struct pass_rows *s, double share, double compa
     return is_nearly_complete && compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
-/* The largest share of known rows that chance explains. With times, rows look alike only while the time stays the
- * same, as within a date. Their share then grows gradually, and what exceeds this has been delivered again. */
+/* The largest share of a pass's rows that can match learnt ones by chance. With times, rows look alike only while
+ * the time stays the same, as within a date. Their share then grows gradually, and what exceeds this has been
+ * delivered again. */
 static double most_by_chance(const struct pass_rows *s)
 {
     return 2 * learnt_passes_add_chance(s->learnt->head.chance, s->copied) + 0.02;
 }
 
-/* Estimates the share of the pass that is known. A match whose pass is sampled more thinly than
- * this one stands for several. With `is_unlikely`, chance is ruled out otherwise, so a pass of a
- * few rows counts if all are known. */
+/* Estimates the share of the pass's rows that were learnt before. A match in an earlier pass that is sampled more
+ * thinly than this one stands for several rows. With `is_unlikely`, chance is ruled out otherwise, so a pass of a
+ * few rows counts if all of them match. */
 static struct pass_overlap weigh_matches(struct pass_rows *s, float rate, bool is_unlikely)
 {
     struct pass_overlap o = {.first = UINT64_MAX};
@@ -148,14 +150,15 @@ static bool is_distinctive(const struct pass_search *p, const struct census *c)
     return n >= 32 || (n >= 4 && 2 * n > c->rows);
 }
 
-/* Whether an overlap beats the best so far. A minor overlap counts only while there is no large one. */
+/* Whether `o` shows more learnt rows in the pass than `best`. Their `minor` shares count only while neither has a
+ * large one. */
 static bool is_larger(struct pass_overlap o, struct pass_overlap best)
 {
     return o.share > best.share || (best.share == 0 && o.minor > best.minor);
 }
 
-/* Rows are looked up under each identity, and the largest overlap counts. An earlier pass with
- * the same checksum overrides that, because all of it has come again. */
+/* The pass's rows are looked up by both kinds of fingerprint (enum identity), and the larger share of learnt rows
+ * counts. An earlier pass with the same checksum overrides that, because all of it has come again. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p, struct error *err)
 {
     struct pass_overlap *out = &p->overlap;
@@ -205,7 +208,8 @@ bool learnt_has_files(const struct learnt *l, const struct settings *s, struct f
 
 /* ---- remembering ---- */
 
-/* Lowers the rates for so many more rows, and drops the hashes that are no longer sampled. */
+/* Lowers the sampling rates to make room for `more` learnt rows, and drops the fingerprints that are no longer
+ * sampled. */
 static void thin_hashes(struct learnt_sample *s, double more)
 {
     size_t kept = 0;
@@ -244,12 +248,13 @@ enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct censu
                              const struct pass_search *p, struct error *err)
 {
     learnt_passes_add_checksum(l->passes, pass, c->checksum);
-    /* A repeat that the user accepts shows what is usual, unless it is a proven copy. */
+    /* A seemingly repeated pass that the user accepts shows how many rows match by chance, unless it is a proven
+     * duplicate. */
     bool is_copy = p->overlap.same || (p->overlap.is_certain && has_times(l));
     for (const struct pass_rows *s = p->rows; s < p->rows + N_IDENTITIES; s++) {
         struct learnt_sample_head *h = &s->learnt->head;
         double found = has_times(l) ? fmin(s->found, most_by_chance(s)) : s->found;
-        /* The chance fades slowly, since the partitions of a log may differ in it. */
+        /* The estimated chance that rows look alike fades slowly, since the partitions of a log may differ in it. */
         h->chance = fmax(0.99 * h->chance, learnt_passes_add_chance(is_copy ? 0 : found, s->copied));
         h->first = fmin(h->first, times[0]);
         h->last = h->usual_last = fmax(h->last, times[1]);

@@ -12,50 +12,51 @@
 
 struct pass_overlap {
     bool same;    /* one earlier pass had exactly these rows and labels */
-    double share; /* the known share of the distinct rows; 0 unless chance cannot explain it */
-    /* The known rows are surely the same examples. Without times, a partial overlap may instead mean that the same
-     * users get the same items again. */
+    double share; /* the share of the pass's distinct rows that were learnt; 0 if chance explains it */
+    /* Whether the rows that match learnt ones are surely the same examples. Without times, a partial overlap may
+     * instead mean that the same users get the same items again. */
     bool is_certain;
-    double minor;         /* with times: a share that is too small for `share`, but no chance */
+    double minor;         /* with times: a share of learnt rows that is too small for `share`, but no chance */
     uint64_t first, last; /* the earlier passes that had these rows */
 };
 
-/* The state of the search for the pass that was looked for last. It begins zeroed. */
+/* The state of searching one pass's rows among the learnt ones (learnt_find_pass()). It begins zeroed. */
 struct pass_search {
-    bool continues; /* set by the owner: the pass belongs to the same delivery as the previous one */
+    bool continues; /* set by the caller: the pass belongs to the same delivery as the previous one */
     struct pass_rows {
         struct learnt_sample *learnt;
         struct key_set own; /* the pass's distinct sampled fingerprints */
         struct own_row *own_rows;
         size_t own_capacity;
-        double copied; /* the share of `own` that the pass has more than once */
-        double found;  /* the share of `own` that is known, less if few matches say so */
+        double copied; /* the share of the pass's sampled fingerprints that it has more than once */
+        double found;  /* the share of them that were learnt before; lowered if the matches are few */
     } rows[N_IDENTITIES];
     struct pass_overlap overlap;
 };
 void pass_search_close(struct pass_search *p);
 
-/* Makes the record that of a followed job, as the other functions need. A job keeps its samples if its
- * configuration changes, although some fingerprints may then match no row. */
+/* Prepares the record of learnt rows for a followed job, as the other functions need. A job keeps its samples of
+ * fingerprints if its configuration changes, although some may then match no row. */
 enum status learnt_begin_passes(struct learnt *l, const struct fingerprint_kind kinds[N_IDENTITIES],
                                 struct error *err) MUST_USE;
-/* Finds how much of the pass with this census has been learnt, and sets p->overlap. */
+/* Finds how much of a pass has been learnt before, from its sampled fingerprints in `c`, and sets p->overlap. */
 enum status learnt_find_pass(struct learnt *l, const struct census *c, struct pass_search *p,
                              struct error *err) MUST_USE;
 /* Whether earlier runs have learnt all rows of a pass from these very files, and those rows still count as learnt. */
 bool learnt_has_files(const struct learnt *l, const struct settings *s, struct file_entries files);
-/* Adds to the record the rows of the pass that learnt_find_pass() has looked for. Its first and last time may be
- * NaN. */
+/* Records the rows of the pass as learnt, after learnt_find_pass() has looked for them. Its first and last time may
+ * be NaN. */
 enum status learnt_add_found(struct learnt *l, uint64_t pass, const struct census *c, const double times[2],
                              const struct pass_search *p, struct error *err) MUST_USE;
 
 /* ---- for the reader of stored passes ---- */
 
-/* The sample of the passes' rows by this identity. */
+/* Returns the sample of the learnt passes' fingerprints of this kind. */
 struct learnt_sample *learnt_passes_sample(struct learnt *l, enum identity by);
-/* Updates a sample's `chance` with a pass's share of copied rows. */
+/* Returns the updated chance that a new row looks like a learnt one. `copied` is the share of a pass's rows that
+ * occur more than once in it. */
 double learnt_passes_add_chance(double chance, double copied);
-/* Adds a pass's hashes, which were sampled at this rate. */
+/* Adds a pass's row fingerprints, which were sampled at this rate, to the sample of learnt rows. */
 enum status learnt_passes_add_hashes(struct learnt_sample *s, uint64_t pass, const uint64_t *hashes, size_t n,
                                      float rate, struct error *err) MUST_USE;
 /* Remembers the checksum of a whole pass. */

@@ -1,4 +1,4 @@
-/* Builds the record, and converts it to and from bytes (docs/spec/checkpoint-format.md). */
+/* Builds the record of learnt rows, and converts it to and from bytes (docs/spec/checkpoint-format.md). */
 #include "data/prepared/learnt/record.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@
 
 enum { PERIODS_FIRST_FORMAT = 1, PERIODS_FORMAT = 2 };
 enum { FORMAT = 1, MOST_EARLIER_SAMPLES = LEARNT_MOST_SAMPLES - N_IDENTITIES };
-/* What a stored record lacks. */
+/* Flags for what a stored record of learnt rows lacks. */
 enum { LACKS_NOTHING, MAY_LACK_ROWS, LACKS_ONLY_FILES };
 static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
@@ -210,7 +210,7 @@ enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *er
         l->files[l->n_files++] = files[i];
     }
     l->n_earlier = n_earlier;
-    /* A record without samples ends here. */
+    /* A stored record without samples of row fingerprints ends here. */
     return u->left ? unpack_samples(l, u, err) : ST_OK;
 }
 
@@ -319,7 +319,7 @@ static uint32_t add_entry(struct key_set *entries, struct learnt_file *f)
     return key_set_add(entries, hash_bytes(f, sizeof *f, 0));
 }
 
-/* Forgets all that precedes the last `most` distinct entries. So a file that was read again stays. */
+/* Forgets all but the last `most` distinct entries in the list of learnt files. So a file that was read again stays. */
 static enum status keep_latest(struct learnt *l, size_t most, struct error *err)
 {
     struct key_set entries = {0};
@@ -382,8 +382,8 @@ struct sampling {
     size_t n;
 };
 
-/* Hashes the head and samples of file i. A large compressed file is not read through for the hash of its text, and
- * an object costs one request. */
+/* Hashes the first bytes of file i, and samples of the rest. A large compressed file is not read through for the
+ * hash of its text, and an object in a store costs one request. */
 static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i, struct error *err)
 {
     const struct sampling *s = sampling;
@@ -457,8 +457,8 @@ enum status learnt_add_sample(struct learnt *l, const struct dataset *train, str
 
 /* ---- a followed log ---- */
 
-/* Whether an earlier run has learnt some of these rows of the file. The pass's rows are not at hand, so an earlier
- * run with another `where` does not count. */
+/* Whether an earlier run has learnt some of the file's rows that `f` lists. The rows themselves are not at hand, so
+ * an earlier run with another `where` does not count. */
 static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = 0; i < l->n_earlier; i++) {
@@ -473,8 +473,8 @@ static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file
     return false;
 }
 
-/* Finds the run's entry for the rows just before these in the same file, or NULL. A file that is read in many passes
- * has one entry. */
+/* Finds this run's entry for the rows of the same file that come just before those of `f`, or NULL. A file that is
+ * read in many passes has one entry. */
 static struct learnt_file *find_rows_before(const struct learnt *l, const struct learnt_file *f)
 {
     for (size_t i = l->n_files; f->first_row && i-- > l->n_earlier;) {
@@ -484,8 +484,8 @@ static struct learnt_file *find_rows_before(const struct learnt *l, const struct
     return NULL;
 }
 
-/* The stamp of a large file that is still as the pass has read it, or else 0. The journal has all that an object's
- * stamp needs, which saves a request. */
+/* Returns learnt_stamp() of a large file that is unchanged since a pass has read it, or else 0. For an object in a
+ * store it is computed from the journal's entry, which saves a request. */
 static uint64_t stamp_of_entry(const struct file_entry *e)
 {
     struct source_guard now = {.bytes = e->bytes, .modified_ns = e->modified_ns};
@@ -515,7 +515,8 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
         l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
         struct learnt_file *entry = find_rows_before(l, &f);
         f.stamp = stamp_of_entry(e);
-        /* A write between two passes may also have repaired rows that were read. */
+        /* If the file was written to between two passes, rows that were read may have been repaired, so its stamp
+         * proves nothing. */
         if (entry && entry->stamp != f.stamp) f.stamp = 0;
         if (entry)
             f.first_row = entry->first_row;

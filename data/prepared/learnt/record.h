@@ -24,20 +24,22 @@ struct source_guard;
 #define LEARNT_ARRAY "learnt"
 /* The array of a checkpoint that has the bytes of learnt_pack_periods(). */
 #define LEARNT_PERIODS_ARRAY "learnt_periods"
-/* The array with the entries of learnt.positives. */
+/* The array of a checkpoint that has the sketch of the learnt positive rows (learnt.positives). */
 #define LEARNT_POSITIVES_ARRAY "learnt_positives"
-/* The array with the two numbers of learnt_times(), which bundles have too. */
+/* The array of a checkpoint or a bundle with the times of the first and the last learnt row (learnt_times()). */
 #define LEARNT_TIMES_ARRAY "learnt_times"
 /* The time of the last learnt row, from the state of a checkpoint or a version; or NaN. */
 double learnt_last_time(const struct named_array *state, size_t n);
 
-/* Beyond these numbers, the oldest files, samples and checksums are forgotten. A run whose data has an end
- * also lists all of its own files, and has room for those that its source still has. */
+/* The most files, samples of fingerprints and checksums of passes that the record of learnt rows keeps; the oldest
+ * are forgotten. A run that follows no log also lists all of its own files, and has room for those that its source
+ * still has. */
 enum { LEARNT_MOST_FILES = 20000, LEARNT_MOST_SAMPLES = 6, LEARNT_MOST_PASSES = 1 << 14 };
 /* The end_row of a file that data.one_pass has read, which does not count its rows. */
 #define LEARNT_UNCOUNTED UINT64_MAX
 
-/* The `where` of a file that has tested rows (tested_rows.h). Only the sample knows which of its rows are learnt. */
+/* The `where` that is recorded for a training file from which test rows were left out (tested_rows.h). Only the
+ * sample of fingerprints knows which of its rows are learnt. */
 #define LEARNT_IN_PART "0"
 
 /* How a training has selected its rows. A text is "" if it is not given. */
@@ -46,19 +48,19 @@ struct learnt_split {
     double valid_fraction;
     uint64_t seed;    /* of valid_fraction, or 0 */
     uint64_t command; /* a hash of the command that converts the files */
-    uint64_t sides;   /* from learnt_hash_sides(); 0 in a followed job */
+    uint64_t sides;   /* a hash of the side tables that the filters read; 0 in a followed job */
 };
 
 struct learnt_file {
-    /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object of which only the head was
-     * fetched. */
+    /* The size and hashes of the file, as in struct log_file. `hash` is 0 for an object in a store of which only the
+     * first bytes were fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t is_void; /* the file's run was cut short, or the periods were forgotten since */
-    uint64_t stamp;   /* learnt_stamp() when the file was read; 0 if unknown or not needed */
+    uint64_t is_void; /* the rows may be unlearnt: the run was cut short, or its periods (slots.h) were forgotten */
+    uint64_t stamp;   /* changes with every write to the file (learnt_stamp()); 0 if unknown or not needed */
     uint64_t unused;
-    uint64_t first_row, end_row; /* the learnt range, among the file's accepted rows */
-    /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
-     * such fraction, and stores the file's id here. */
+    uint64_t first_row, end_row; /* the learnt range of the file's rows, not counting bad ones */
+    /* The number that the training gave to the file's first row, on which data.valid.fraction depends. A followed
+     * job has no such fraction, and stores the file's id here. */
     uint64_t number;
     uint32_t split;
     uint32_t is_whole; /* the file had no rows outside first_row to end_row */
@@ -79,44 +81,44 @@ static inline uint64_t learnt_task_bit(size_t task)
 
 struct learnt_passes {
     uint64_t n;
-    uint64_t was_repeat; /* the pass that was looked for last was a repeat */
+    uint64_t was_repeat; /* the pass that learnt_find_pass() checked last had been learnt before */
     struct learnt_pass {
         uint64_t pass, checksum;
     } v[LEARNT_MOST_PASSES]; /* a ring of passes, in which the newest replaces the oldest */
 };
 
 struct learnt {
-    struct learnt_split *splits; /* [n_splits], distinct */
+    struct learnt_split *splits; /* [n_splits] the trainings' distinct row filters */
     struct learnt_file *files;   /* [n_files], the oldest first */
     size_t n_splits, max_splits, n_files, max_files;
     size_t n_earlier;   /* so many of the first files are those of earlier runs */
     bool is_incomplete; /* the model has also learnt files that are not listed */
     bool has_repeated;  /* a pass had rows of an earlier run; this is not stored */
-    /* The samples may lack learnt rows too, as after a run without a record. A stored record may
-     * not tell this from forgotten files. */
+    /* Whether the samples of fingerprints may lack learnt rows too, as after a run that recorded none. A stored
+     * record may not tell this case from forgotten files. */
     bool may_lack_rows;
     struct learnt_plan plan;
     struct learnt_passes *passes; /* NULL unless the run follows a log */
     /* The samples of learnt rows. Earlier runs have one for each kind of fingerprint. The run's own come last. */
     struct learnt_sample samples[LEARNT_MOST_SAMPLES];
     size_t n_samples, n_earlier_samples;
-    /* The slots that earlier runs have learnt, and those that hold once this run has had all its rows. A record of
-     * slots without tasks was not taken. */
+    /* The checksums of the rows (slots.h) that earlier runs have learnt, and of those that are learnt once this run
+     * has had all its rows. Either has no tasks if it was not computed. */
     struct learnt_slots before, after;
     uint64_t frozen_tasks;      /* the tasks that are frozen at the run's first step */
     struct buffer label_counts; /* the counts of labels in earlier runs (label_counts.h) */
     /* A sketch of the positive rows that a run without times has last trained on. It recognises a log that is sorted
      * anew. */
     struct min_hashes positives;
-    /* The tasks whose periods must be recovered from the files of the run before, and the tasks that were frozen in
-     * it. From here on, no member is stored. */
+    /* The tasks whose learnt periods are not recorded and must be recovered from the files of the previous run, and
+     * the tasks that were frozen in that run. From here on, no member is stored. */
     uint64_t tasks_of_files, frozen_in_files;
     bool was_cut_short; /* the run before has taken steps, but did not finish an epoch */
-    /* The change of the model through which the periods are kept. */
+    /* How the model has changed in a hot start that keeps the record of learnt periods all the same. */
     enum model_change change;
-    struct twin_files twins; /* from learnt_add_files() */
-    /* A file matches only if it is proven unchanged. learnt_read_own_files() sets this. A stored record may have no
-     * stamps. */
+    struct twin_files twins; /* training files that seem to be duplicates, from learnt_add_files() */
+    /* Whether a file matches a learnt one only if its `stamp` proves it unchanged. learnt_read_own_files() sets
+     * this. A stored record may have no stamps. */
     bool needs_stamps;
     struct arena texts;
 };
@@ -125,25 +127,28 @@ enum status learnt_create(struct learnt **out, struct error *err) MUST_USE;
 void learnt_destroy(struct learnt *l); /* accepts NULL */
 
 void learnt_pack(const struct learnt *l, struct buffer *out);
-/* Fills an empty record from the bytes of learnt_pack(), which it copies. ST_NOINPUT if they are damaged. */
+/* Fills an empty record of learnt rows from the bytes of learnt_pack(), which it copies. ST_NOINPUT if they are
+ * damaged. */
 enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
 
-/* Fills an empty record from the named array of a checkpoint. If there is none, the record is incomplete. */
+/* Fills an empty record of learnt rows from the named array of a checkpoint. If there is no such array, the record
+ * is marked incomplete. */
 enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array, struct error *err) MUST_USE;
 
-/* Fills an empty record with only the files of the checkpoint's own run. A file that is too large to be hashed whole
- * then matches only if nothing has touched it since. */
+/* Fills an empty record of learnt rows with only the files of the run that wrote the checkpoint. A file that is too
+ * large to be hashed whole then matches only if nothing has touched it since. */
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
 /* Reads the bytes of learnt_pack_periods() into the record. ST_NOINPUT if they are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
-/* Leaves in l->before the periods that a hot start can rely on. This must precede learnt_hand_on_files(). */
+/* Leaves in l->before the checksums of those learnt periods that a hot start can rely on. This must precede
+ * learnt_hand_on_files(). */
 void learnt_hand_on_periods(struct learnt *l, bool is_finished, bool keeps_periods);
 
 /* Gives the times of the first and the last learnt row. False if the run's own are unknown. */
 bool learnt_times(const struct learnt *l, double out[2]);
-/* Returns a view of the record without the run's own rows. It is empty for NULL. */
+/* Returns a view of the record of learnt rows with only those of earlier runs. It is empty for NULL. */
 struct learnt learnt_earlier(const struct learnt *l);
 
 /* Whether some of the run's own files may not be listed. Some records, such as a followed job's, list
@@ -152,14 +157,15 @@ bool learnt_lacks_own_files(const struct learnt *l);
 
 /* Counts the files of the data set's source, including those that the run leaves unread. */
 size_t learnt_count_present(const struct dataset *train);
-/* Marks all listed files as those of earlier runs, and drops repeated entries. It keeps the n_present +
- * LEARNT_MOST_FILES that were read last. */
+/* For a hot start, marks all learnt files as those of earlier runs, and drops repeated entries. It keeps the
+ * n_present + LEARNT_MOST_FILES that were read last. */
 enum status learnt_hand_on_files(struct learnt *l, size_t n_present, struct error *err) MUST_USE;
-/* Marks all samples as those of earlier runs. */
+/* For a hot start, marks all samples of row fingerprints as those of earlier runs. */
 enum status learnt_hand_on_samples(struct learnt *l, struct error *err) MUST_USE;
-/* Leader. Adds the files of the training data, and reads a sample of each. */
+/* Leader. Adds the files of the training data to the record of learnt rows, and hashes a sample of each one's bytes. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train, struct error *err) MUST_USE;
-/* Adds the run's own sample of the training rows. Collective, and only the leader needs the record. */
+/* Adds a sample of the training rows' fingerprints to the record of learnt rows. Collective, and only the leader
+ * needs `l`. */
 enum status learnt_add_sample(struct learnt *l, const struct dataset *train, struct error *err) MUST_USE;
 /* Adds the files of a pass of a followed log. */
 enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct file_entries files,
@@ -167,7 +173,7 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s, struct f
 
 /* ---- for this folder ---- */
 
-/* Files of this size with the same head have many rows in common. */
+/* Files of at least this size whose first bytes have the same hash have many rows in common. */
 enum { LEARNT_HEAD_BYTES = 64 << 10 };
 
 /* Returns a stamp that changes with every write to the file, also if its time of modification is set back. Never 0. */
@@ -180,10 +186,10 @@ bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_spl
 /* Where a file's rows are in a data set. */
 struct file_place {
     uint64_t number;       /* the number of the file's first row */
-    uint64_t split_number; /* the number that the validation split gives to its first row */
+    uint64_t split_number; /* the number by which data.valid.fraction knows the file's first row */
     uint64_t n_rows;       /* the file's rows, or LEARNT_UNCOUNTED */
 };
-/* Gives the place of each file of the data set's source (mem_free). */
+/* Gives, for each file of the data set's source, where its rows lie in the data set (mem_free). */
 enum status learnt_place_files(const struct dataset *d, struct file_place **out, struct error *err) MUST_USE;
 
 #endif

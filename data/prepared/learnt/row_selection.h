@@ -1,4 +1,4 @@
-/* The state in which a verdict (verdict.h) selects the rows that a hot start skips. */
+/* The working state of learnt_verdict_make(), which decides which rows a hot start skips. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_ROW_SELECTION_H
 #define MTPS_DATA_PREPARED_LEARNT_ROW_SELECTION_H
 
@@ -7,36 +7,36 @@
 
 enum row_set { OFFERED, TRAINING, LISTED, LISTED_OR_TRAINING, N_SETS };
 
-/* Today's rows of one slot. */
+/* Today's rows of one *slot*: a short time span, a file without times, or a chunk of such a file (slots.h). */
 struct group {
     size_t place;
-    double first, last;                     /* as in struct learnt_slot */
-    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* by row_set; `sums` are the lists of slots.h */
-    uint64_t n_offered;                     /* the rows, including the negative ones that training drops */
-    const struct learnt_slot *slot;         /* the group's slot in the record of learnt rows, or NULL */
-    double period;                          /* the group's period in the record of learnt rows, or NaN */
-    struct group *file;                     /* of a chunk: the group of its file */
-    bool is_fresh;                          /* the group's rows begin a new period */
-    bool is_spared;                         /* the slot is not repeated for the few rows in which it differs */
-    bool is_remnant;                        /* the slot has only lost rows, and the rest would be a biased sample */
-    uint64_t corrected_tasks;               /* tasks whose few changed labels are no reason to repeat the slot */
-    uint64_t n_corrected;                   /* changed labels of corrected_tasks */
-    uint8_t skipped;                        /* the kind of rows that are learnt, or 0 */
+    double first, last;                     /* the rows' first and last time; a chunk has the hash at which it begins */
+    uint64_t *sums[N_SETS], n_rows[N_SETS]; /* the rows' checksums and counts (enum slot_list), for each row_set */
+    uint64_t n_offered;             /* the rows that pass `where`, including the negative ones that training drops */
+    const struct learnt_slot *slot; /* what earlier runs have learnt of this time span, file or chunk; or NULL */
+    double period;                  /* the learnt period that these rows belong to, or NaN */
+    struct group *file;             /* for a chunk of a file: the rows of that whole file */
+    bool is_fresh;                  /* these rows are in no learnt period, and begin a new one */
+    bool is_spared;                 /* these rows differ from the learnt ones in too few to be learnt again */
+    bool is_remnant;                /* these are only a rest of the learnt rows, and would be a biased sample */
+    uint64_t corrected_tasks;       /* tasks whose few changed labels are no reason to learn these rows again */
+    uint64_t n_corrected;           /* changed labels of corrected_tasks */
+    uint8_t skipped;                /* the TALLY_ flag of the rows that are skipped as learnt, or 0 */
 };
 
 struct row_selection {
     const struct tally *tally;
     const struct learnt_slots *record;
-    size_t width, n_slots; /* slots_width(), and the number of recorded slots of time */
-    uint8_t training;      /* the kind (tally.h) of the training rows */
+    size_t width, n_slots; /* 1 + the number of tasks, and the number of recorded time spans */
+    uint8_t training;      /* the TALLY_ flag that marks the training rows */
     double fraction;       /* held out by data.valid.fraction */
     uint64_t tasks, frozen_tasks;
-    size_t seam; /* the first place of the new period (find_seam()) */
+    size_t seam; /* the first time span of the new period, numbered as in tally.h (find_seam()) */
     struct group *groups;
-    size_t n_groups, n_timed; /* the groups of files follow the timed ones */
+    size_t n_groups, n_timed; /* `groups` has n_timed time spans first, and then the files without times */
     struct group *chunks;
     size_t n_chunks;
-    bool *is_replaced; /* for each slot of a file, whether it is replaced */
+    bool *is_replaced; /* for each recorded file: one of today's files takes its place */
     struct learnt_verdict *out;
     struct arena arena;
 };
@@ -46,7 +46,8 @@ static inline bool selection_is_of_tasks(size_t k, uint64_t tasks)
     return k && tasks & learnt_task_bit(k - 1);
 }
 
-/* Whether index k of the lists takes part in this verdict. */
+/* Whether index k of the checksums is compared. Index 0 is for the rows, and always is; 1 + t is for the labels of
+ * task t. */
 static inline bool selection_counts(const struct row_selection *j, size_t k)
 {
     return !k || selection_is_of_tasks(k, j->tasks);
@@ -65,19 +66,23 @@ static inline bool selection_is_shortened(const struct group *g)
 /* ---- what the sums prove (verdict.c) ---- */
 
 bool selection_offers_the_same(const struct row_selection *j, const struct group *g);
-/* The kind of the group's rows that sum k of its slot proves to be learnt, or 0. */
+/* Returns the TALLY_ flag of those rows of `g` that the recorded checksum k proves to be learnt, or 0. Index 0 is
+ * for the rows, and 1 + t for the labels of task t. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k);
 
 /* ---- late_rows.c ---- */
 
-/* Sets `skipped` for the slots of time, or for chunks. Those of one period are neighbours. */
+/* Decides which rows to skip as learnt, and sets `skipped`, for n time spans or chunks of files. Those of one period
+ * must be neighbours. */
 void selection_decide_periods(const struct row_selection *j, struct group *groups, size_t n);
-/* Sets `skipped` for a file that has a recorded slot. `has_new_rows` is said of the whole run. */
+/* Decides which rows to skip of a file without times that was learnt before, and sets g->skipped. `has_new_rows` is
+ * said of the whole run. */
 void selection_decide_known_file(const struct row_selection *j, struct group *g, bool has_new_rows);
 
 /* ---- chunks.c ---- */
 
-/* Gives the chunks their slots and periods. Their files have been judged. */
+/* Matches today's chunks of files without times with those that earlier runs have learnt, and gives them their
+ * periods. The whole files must have been matched before. */
 enum status selection_align_chunks(struct row_selection *j, struct error *err) MUST_USE;
 
 #endif

@@ -121,7 +121,7 @@ enum status learnt_sample_unpack(struct unpacker *u, struct learnt_sample *out, 
 
 struct sampled_row {
     uint64_t fingerprint, copies;
-    double time; /* the time of the row's latest copy */
+    double time; /* the time of the latest row with this fingerprint */
 };
 
 struct sampling {
@@ -236,7 +236,8 @@ static enum status take_from_rows(const struct dataset *d, struct fingerprint_ki
 
 /* ---- the cache, which saves later runs a pass over all rows ---- */
 
-/* Gives the path of the cached sample. The file lies beside the last segment, and is deleted with it. */
+/* Gives the path at which the data set's sample of fingerprints is cached. The file lies beside the last segment,
+ * and is deleted with it. */
 static enum status find_path(const struct dataset *d, struct fingerprint_kind kind, char out[PATH_MAX],
                              struct error *err)
 {
@@ -256,7 +257,7 @@ static enum status take_cached(const struct dataset *d, struct fingerprint_kind 
                                struct learnt_sample *out, struct error *err)
 {
     const struct team *team = d->spec.team;
-    /* The last worker reads and writes the file, because the leader has more else to read. */
+    /* The last worker reads and writes the cached sample, because the leader has more else to read. */
     const bool keeps_file = team_self(team) + 1 == team_size(team) && !d->segments[d->n_segments - 1].memory.s;
     char path[PATH_MAX];
     TRY(team_agree(team, find_path(d, kind, path, err), err));

@@ -11,17 +11,17 @@ struct learnt_sample {
     struct learnt_sample_head {
         struct fingerprint_kind kind;
         float rate;            /* the lowest rate at which any rows are sampled */
-        uint32_t is_partial;   /* only some learnt rows were sampled from, as with data.one_pass */
+        uint32_t is_partial;   /* the sample was drawn from only some of the learnt rows, as with data.one_pass */
         double first, last;    /* the earliest and the latest time of all rows, or NaN */
         double usual_last;     /* the last time, without a few rows that lie far ahead */
         double chance;         /* the share of the rows that look like another one */
-        double rows_of_passes; /* the sum of the passes' distinct rows; 0 without `origins` */
+        double rows_of_passes; /* a followed job's learnt rows, distinct within each pass; 0 without `origins` */
     } head;
-    uint64_t *v; /* [n] fingerprints; distinct, unless they have origins */
+    uint64_t *v; /* [n] row fingerprints; distinct, unless `origins` gives each its pass */
     struct row_origin {
         float rate; /* at which the rows of `pass` are sampled by now */
         uint32_t pass;
-    } * origins; /* [n] while a followed job adds to the sample (passes.h) */
+    } * origins; /* [n] each fingerprint's pass, while a followed job adds to the sample (passes.h) */
     size_t n, capacity, origins_capacity;
 };
 /* If a larger share of the rows look alike, the fingerprints do not tell rows apart. */
@@ -29,15 +29,15 @@ struct learnt_sample {
 
 struct learnt_sample learnt_sample_empty(struct fingerprint_kind kind);
 void learnt_sample_close(struct learnt_sample *s);
-/* Appends n fingerprints to a sample. `origins` is NULL if the sample has none. */
+/* Appends n row fingerprints to a sample. `origins` has the pass of each, and is NULL if the sample keeps no passes. */
 enum status learnt_sample_append(struct learnt_sample *s, const uint64_t *v, const struct row_origin *origins, size_t n,
                                  struct error *err) MUST_USE;
-/* Reduces a followed job's sample to what later runs need. */
+/* Reduces a followed job's sample of row fingerprints to what later runs need. */
 enum status learnt_sample_end_passes(struct learnt_sample *s, struct error *err) MUST_USE;
 
-/* Collective. Gives every worker the sample of the selected rows, which must be closed also after a failure. */
+/* Collective. Gives every worker a sample of the selected rows' fingerprints. Close it also after a failure. */
 enum status learnt_sample_take(const struct dataset *d, struct learnt_sample *out, struct error *err) MUST_USE;
-/* Adds a sample of the same kind. Neither has origins. */
+/* Adds a sample of the same kind of fingerprints to `to`. Neither may have `origins`. */
 enum status learnt_sample_merge(struct learnt_sample *to, const struct learnt_sample *from, struct error *err) MUST_USE;
 
 void learnt_sample_pack(const struct learnt_sample *s, struct buffer *out);

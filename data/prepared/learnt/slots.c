@@ -1,4 +1,4 @@
-/* Keeps the record small, and converts it to and from bytes. */
+/* Keeps the checksums of the learnt rows few, and converts them to and from bytes. */
 #include "data/prepared/learnt/slots.h"
 
 #include <math.h>
@@ -21,7 +21,7 @@ enum status slots_status(const struct learnt_slots *p, struct error *err)
     return mem_error(err, "the record of learnt periods", p->timed.n + p->files.n);
 }
 
-/* The borders of the cells are round times, at which exports are usually cut. */
+/* The borders of the grid's intervals are round times, at which exports are usually cut. */
 double slots_cell(double time, unsigned level)
 {
     static const double SECONDS[SLOTS_LEVEL_OF_DAYS] = {1, 10, 60, 300, 900, 3600, 14400};
@@ -80,8 +80,8 @@ uint64_t slots_hash_feature(const char *name)
     return hash_of(name) | 1;
 }
 
-/* Renames the features of retrieval tasks' biases in the record. The sums may cover such a feature, whose name
- * changes with that of its task. */
+/* Renames the features of retrieval tasks' biases in p->features. The rows' checksums may cover such a feature,
+ * whose name changes with that of its task. */
 static void rename_biases(struct learnt_slots *p, const struct settings *now, const struct settings *then)
 {
     for (uint64_t *f = p->features; f < p->features + SLOTS_FEATURES; f++)
@@ -128,8 +128,9 @@ static void add_slot(const struct learnt_slots *p, const struct learnt_slot *s, 
     for (size_t k = 0; k < (1 + SLOT_LISTS) * slots_width(p); k++) to->sums[k] += s->sums[k];
 }
 
-/* Joins neighbouring slots within a cell of this level while there are too many. The oldest are joined first, and
- * the newest, which still get late rows, never. Two periods become one only if whole days are too many. */
+/* Joins neighbouring time spans that lie in one interval of this level (slots_cell()), while there are too many. The
+ * oldest are joined first, and the newest, which still get late rows, never. Two periods become one only if whole
+ * days are too many. */
 static void join_slots(struct learnt_slots *p, unsigned level)
 {
     const size_t n = slots_count(p, &p->timed);

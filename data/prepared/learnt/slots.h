@@ -14,23 +14,24 @@
 #include "common/config/settings.h"
 #include "data/prepared/rows/packed.h"
 
-/* Beyond this number, neighbouring slots are joined. */
+/* The most time spans that the record of learnt rows keeps. Beyond that, neighbouring ones are joined. */
 enum { SLOTS_MOST = 1 << 13 };
 
 /* Consecutive files may overlap by so many seconds. The days of KuaiRand overlap by up to two hours. */
 enum { SLOTS_OVERLAP_S = 3 * 3600 };
 
-/* A set of rows is described by these lists of slots_width() numbers, which all add up. Index 0 is for
- * the rows, and 1 + k for the labelled rows of task k. */
+/* The checksums and counts that describe a set of rows. Each kind is a list of slots_width() numbers, and those of
+ * two sets add up. Index 0 is for the rows, and 1 + k for the labelled rows of task k. */
 enum slot_list {
     SLOT_SUMS,
     SLOT_LABELLED, /* the number of rows, or of a task's labelled rows */
     SLOT_POSITIVE, /* the number of rows with a label above 0 */
-    SLOT_SKETCH,   /* see sketch_of() */
+    SLOT_SKETCH,   /* a sketch that estimates in how many rows two sets differ (sketch_of()) */
     SLOT_LISTS
 };
 
-/* Four 16-bit counters, each of which a hash raises or lowers by one (Alon, Matias and Szegedy, 1996). */
+/* Returns what a row's hash adds to the sketch of a set of rows: four 16-bit counters, each of which the hash raises
+ * or lowers by one (Alon, Matias and Szegedy, 1996). */
 static inline uint64_t sketch_of(uint64_t hash)
 {
     const uint64_t ones = UINT64_C(0x0001000100010001);
@@ -40,30 +41,34 @@ static inline uint64_t sketch_of(uint64_t hash)
 double sketch_distance(uint64_t a, uint64_t b);
 
 struct learnt_slot {
-    /* The first and last time of the slot's rows. A file has 0, and a chunk the hash at which it begins, or 0. */
+    /* The first and last time of the rows. Without times, a whole file has 0, and a chunk of a file has the hash at
+     * which it begins, or 0. */
     double first, last;
-    double period;   /* the first time of the slot's period; for a chunk, a serial number */
+    double period;   /* names the period of these rows: its first time or, without times, a serial number */
     double fraction; /* the share of its rows that data.valid.fraction has held out */
     uint64_t n_offered;
-    /* The sums of the learnt rows, and then the lists of the *offered* rows: all that `where` has
-     * selected, with the validation rows. A record of the first rules has only the first list. */
+    /* The checksums of the learnt rows, and then the lists (enum slot_list) of the *offered* rows: all that `where`
+     * has selected, with the validation rows. A record of SLOT_RULES_FIRST has only the first of these lists. */
     uint64_t sums[];
 };
 
-/* The rules that have chosen a run's rows, and which its resume must follow. Checkpoints store the numbers. */
+/* The versions of the rules by which a hot start chooses the rows to skip. Its resume must follow the same version.
+ * Checkpoints store the numbers. */
 enum slot_rules { SLOT_RULES_SECOND, SLOT_RULES_FIRST, SLOT_RULES_CURRENT };
 
 enum { SLOTS_FEATURES = 16 };
 
-/* The recorded slots, with the tasks and features that their sums cover. A zeroed struct is an empty record. */
+/* The checksums of the learnt rows, in a *slot* for each short time span, file or chunk of a file, with the tasks
+ * and features that they cover. A zeroed struct is empty. */
 struct learnt_slots {
     struct buffer tasks;  /* the hashes of the tasks' names and label expressions */
-    struct buffer timed;  /* the slots of time spans, ascending and disjoint */
-    struct buffer files;  /* the slots of files, the oldest first */
-    struct buffer chunks; /* the slots of the last run's chunks, in that run's order */
+    struct buffer timed;  /* a struct learnt_slot for each time span, ascending and disjoint */
+    struct buffer files;  /* a struct learnt_slot for each file without times, the oldest first */
+    struct buffer chunks; /* a struct learnt_slot for each chunk of the last run's files, in order */
     uint64_t chunk_level;
     uint64_t rules; /* enum slot_rules */
-    /* The hashes of the names of the features that the sums cover, and then zeros (tally_choose_features()). */
+    /* The hashes of the names of the features that the rows' checksums cover, and then zeros
+     * (tally_choose_features()). */
     uint64_t features[SLOTS_FEATURES];
 };
 void slots_close(struct learnt_slots *p);
@@ -78,7 +83,7 @@ static inline size_t slots_stride(const struct learnt_slots *p)
     return sizeof(struct learnt_slot) + (1 + SLOT_LISTS) * slots_width(p) * sizeof(uint64_t);
 }
 
-/* The number of slots in `list`, which is p->timed, p->files or p->chunks. */
+/* The number of struct learnt_slot in `list`, which is p->timed, p->files or p->chunks. */
 static inline size_t slots_count(const struct learnt_slots *p, const struct buffer *list)
 {
     return list->n / slots_stride(p);
@@ -89,34 +94,38 @@ static inline struct learnt_slot *slots_at(const struct learnt_slots *p, const s
     return (void *)(list->text + i * slots_stride(p));
 }
 
-/* Numbers the cells of a grid of time. Level 0 has seconds, and each cell lies within one of the next level. */
+/* Returns the number of the interval that has this time, in a grid of nested intervals. Level 0 has seconds, and
+ * each interval lies within one of the next level. */
 double slots_cell(double time, unsigned level);
 enum { SLOTS_LEVEL_OF_DAYS = 7 };
 
-/* The entry of `features` for a feature with this name. */
+/* Hashes a feature's name for learnt_slots.features. */
 uint64_t slots_hash_feature(const char *name);
 
-/* Gives the record the tasks of the settings. A task that it lacks has learnt nothing. */
+/* Gives the record of learnt rows the tasks of the settings. A task that it lacked has learnt nothing. */
 enum status slots_set_tasks(struct learnt_slots *p, const struct settings *s, struct error *err) MUST_USE;
-/* Gives the tasks of the settings to a record of the checkpoint whose settings are `then`, as slots_set_tasks()
- * does. A renamed task gets the sums of its old name. With a NULL `then`, no task counts as renamed. */
+/* Gives the tasks of `s` to a checkpoint's record of learnt rows, as slots_set_tasks() does. `then` are the
+ * checkpoint's settings. A renamed task gets the checksums of its old name. With a NULL `then`, no task counts as
+ * renamed. */
 enum status slots_hand_on_tasks(struct learnt_slots *p, const struct settings *s, const struct settings *then,
                                 struct error *err) MUST_USE;
-/* Joins slots of time until they are few enough. The sums stay exact. */
+/* Joins neighbouring time spans of the record of learnt rows until they are few enough. Their checksums stay exact. */
 void slots_compact(struct learnt_slots *p);
 
 static inline bool slots_begins_chunk(uint64_t hash, uint64_t level)
 {
     return !(hash & ((UINT64_C(1) << level) - 1));
 }
-/* Joins the chunks that are one at this level, which is no lower than the record's. */
+/* Joins the recorded chunks of files without times into longer ones, of 2^level rows on average. `level` is at least
+ * p->chunk_level. */
 void slots_raise_chunk_level(struct learnt_slots *p, uint64_t level);
 
 enum status slots_status(const struct learnt_slots *p, struct error *err) MUST_USE;
 void slots_pack(const struct learnt_slots *p, struct buffer *out);
-/* Fills an empty record from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
+/* Fills an empty record of learnt rows from the bytes of slots_pack(), which it copies. Damaged bytes set u->bad. */
 enum status slots_unpack(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
-/* Unpacks the slots of the first rules, which have one list each. */
+/* Unpacks a record of learnt rows in the oldest format (SLOT_RULES_FIRST), which has only one list of enum
+ * slot_list. */
 enum status slots_unpack_released(struct unpacker *u, struct learnt_slots *out, struct error *err) MUST_USE;
 
 #endif

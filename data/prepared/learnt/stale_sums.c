@@ -11,16 +11,18 @@ struct search {
     const struct learnt_slots *record;
     size_t width;
     bool replaces;
-    /* Today's lists (slots.h) of the place at hand. */
+    /* Today's checksums and counts (enum slot_list) of the current time span or file: of the rows that pass `where`,
+     * and of those in files that were learnt. */
     uint64_t *offered, *listed;
     uint64_t n_listed_rows;
-    /* The sums of the files without times, in the record and today. */
+    /* The checksums of the files without times: those that were learnt, and today's. */
     struct key_set recorded_files, present_files;
     size_t next_file;
     uint64_t n_stale_rows;
 };
 
-/* Adds up the entries that have the place of entry `i`, and returns the index after them. */
+/* Adds up today's checksums and counts of the time span or file that has entry i of s->tally, and returns the index
+ * of the next one's first entry. */
 static size_t sum_place(struct search *s, size_t i)
 {
     const size_t length = SLOT_LISTS * s->width;
@@ -47,7 +49,7 @@ static bool has_same_counts(const struct search *s, const struct learnt_slot *sl
     return now[labelled] && now[labelled] == then[labelled] && now[positive] == then[positive];
 }
 
-/* Today's lists of as many rows as the slot has recorded, or NULL. */
+/* Returns s->offered or s->listed, whichever counts as many rows as were recorded in `slot`, or NULL. */
 static const uint64_t *find_old_rows(const struct search *s, const struct learnt_slot *slot)
 {
     if (has_same_counts(s, slot, s->offered, 0)) return s->offered;
@@ -62,7 +64,8 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     if (s->listed[0] && (s->listed[0] == recorded[0] || s->listed[0] == slot->sums[0])) return;
     if (old) s->n_stale_rows += s->n_listed_rows;
     for (size_t k = 0; s->replaces && k < s->width; k++) {
-        /* With today's sketch, the counts alone estimate how much has changed. */
+        /* The recorded sketch covers the old features, so today's replaces it. The counts alone then estimate how
+         * many rows have changed. */
         const size_t sketch = SLOT_SKETCH * s->width + k;
         recorded[sketch] = (old ? old : s->offered)[sketch];
         if (!old || !has_same_counts(s, slot, old, k)) continue;
@@ -74,8 +77,9 @@ static void visit_slot(struct search *s, struct learnt_slot *slot)
     }
 }
 
-/* The stale slot that agrees with the file at hand in its number of rows and in the most tasks, or NULL. Files
- * mostly keep their order, so the search begins after its last result. */
+/* Finds a recorded file with stale checksums that agrees with the current file in its number of rows, and in the
+ * label counts of the most tasks; or NULL. Files mostly keep their order, so the search begins after its last
+ * result. */
 static struct learnt_slot *find_slot_of_file(struct search *s)
 {
     const size_t n = slots_count(s->record, &s->record->files), first = s->next_file;
@@ -100,7 +104,7 @@ static bool add_both(struct key_set *sums, uint64_t a, uint64_t b)
     return key_set_add(sums, a) != SET_NONE && key_set_add(sums, b) != SET_NONE;
 }
 
-/* Collects the sums of the recorded files, and of today's, in two sets. False if memory is short. */
+/* Collects the checksums of the learnt files without times, and of today's, in two sets. False if memory is short. */
 static bool index_files(struct search *s)
 {
     for (size_t i = 0; i < slots_count(s->record, &s->record->files); i++) {

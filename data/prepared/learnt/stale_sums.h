@@ -8,10 +8,11 @@
 
 #include "data/prepared/learnt/tally.h"
 
-/* Replaces the stale sums in the tally's record. A task whose numbers have changed keeps its stale sum, so its
- * labels count as changed. */
+/* Replaces the recorded checksums of learnt rows that a changed feature has made stale by today's, from `t`. If a
+ * task's numbers of labels have changed, it keeps its stale checksum, so its labels count as changed. */
 enum status stale_sums_replace(const struct tally *t, struct learnt_slots *record, struct error *err) MUST_USE;
-/* Counts the rows of learnt files whose sums are stale, as when the run that made the change lacked those files. */
+/* Counts the rows of learnt files whose recorded checksums are stale because a feature has changed, as when the run
+ * that changed it lacked those files. */
 enum status stale_sums_count(const struct tally *t, uint64_t *out, struct error *err) MUST_USE;
 
 #endif

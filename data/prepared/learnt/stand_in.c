@@ -42,12 +42,13 @@ enum status stand_in_attach(struct settings *s, struct ckpt *ckpt, struct error 
     if (!c->after.snapshots.n || data->eval_counters == EVAL_COUNTERS_SEPARATE) return ST_OK;
     TRY(names_own_files(data, ckpt, &is_own, err));
     if (!is_own) return ST_OK;
-    /* Ranks may see different files. The leader's view decides, so all ranks need the snapshots. */
+    /* All ranks get the counters' saved states. Ranks may see different files, and the leader's view decides whether
+     * the states are used. */
     c->past.stand_in.snapshots = c->after.snapshots;
-    /* A stream would not give the same rows again. */
+    /* Training rows from standard input cannot be read again, so the counters' saved states replace them. */
     if (data->train.files.n && !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return carried_stand_in(c, (struct list_cfg){0}, true, err);
-    /* Whoever counts the files reports those that cannot be read. */
+    /* Files that cannot be read are reported later, when the counters read them. */
     enum status st = learnt_find_own_files(ckpt, &data->train, s->arena, &own, err);
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     if (own.is_list_cut)

@@ -1,5 +1,5 @@
-/* Each segment, or each range of one pass, is added up in a table of its own. Checkpoints store the
- * sums, so the way of computing them must not change. */
+/* The checksums of each segment, or of each range with data.one_pass, are added up in a table of their own.
+ * Checkpoints store them, so the way of computing them must not change. */
 #include "data/prepared/learnt/tally.h"
 
 #include <math.h>
@@ -17,10 +17,11 @@
 
 #define WHAT "the checksums of the training rows"
 
-/* The most cells into which a tally divides new times. One day then has slots of a minute, and a week of five
+/* The most time spans into which the new rows are divided. One day then has spans of a minute, and a week of five
  * minutes. */
 enum { MOST_NEW_CELLS = 2048 };
-/* A chunk has at least 32 rows on average, and the hash at which it begins covers four. */
+/* A chunk of a file without times has at least 32 rows on average. The hash that decides where it begins covers four
+ * rows. */
 enum { MOST_CHUNKS = 2048, LEAST_CHUNK_LEVEL = 5, ANCHOR_ROWS = 4 };
 
 void tally_release(struct tally *t)
@@ -60,8 +61,8 @@ void tally_choose_features(const struct schema *s, struct learnt_slots *record)
         record->features[i] = name_of_feature(s, chosen.features[i]);
 }
 
-/* Data with times has no chunks, nor has data.one_pass, which can skip only whole ranges. The level never falls,
- * since recorded chunks cannot be divided. */
+/* Only data without times is cut into chunks, and not with data.one_pass, which can skip only whole ranges. The
+ * level never falls, since the chunks that earlier runs have recorded cannot be divided. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record)
 {
     if (d->spec.one_pass || seen_clock(&d->spec.schema->settings->data)) return 0;
@@ -127,7 +128,8 @@ static size_t place_of(const struct tally *t, double time, size_t file)
     return 2 * low;
 }
 
-/* Returns the place of a row. It mostly lies in the slot of the row before it, whose place is *last. */
+/* Returns the number of the recorded time span, gap or file that a row lies in (its place; see tally.h). That is
+ * mostly the one of the row before it, *last. */
 static size_t next_place(const struct tally *t, double time, size_t file, size_t *last)
 {
     const struct learnt_slots *p = t->record;
@@ -164,7 +166,8 @@ static void table_close(struct table *t)
     key_set_close(&t->new_cells);
 }
 
-/* Adds all but the sums, and gives the index of the entry. SET_NONE if memory is short. */
+/* Adds the times and row counts of `e`, but not its checksums, to the table's matching entry, and gives that entry's
+ * index. SET_NONE if memory is short. */
 static uint32_t table_add(struct table *t, const struct tally_entry *e)
 {
     const uint64_t cell = (uint64_t)llrint(t->t.chunk_level ? e->first : tally_cell(&t->t, e));
@@ -230,8 +233,9 @@ struct reader {
     size_t features[SLOTS_FEATURES], n_features;
     struct filter filter, dropper;
     struct row_expr time;
-    uint64_t context;             /* the hash of the last rows */
-    uint64_t chunk_start, anchor; /* chunk_start counts from the segment's first row */
+    uint64_t context; /* the hash of the last rows */
+    uint64_t chunk_start,
+        anchor; /* the current chunk's first row, counted within the segment, and the hash at which it begins */
     uint64_t n_anchors_left;
     /* These arrays are indexed by the rows of a page. */
     uint8_t kinds[PAGE_ROWS];
@@ -239,7 +243,8 @@ struct reader {
     uint64_t hashes[PAGE_ROWS];
 };
 
-/* Opens a reader that tallies one range. Dropped negative rows count as learnt, since the kept ones stand for them. */
+/* Opens a reader that adds up the checksums of one range's rows. Dropped negative rows count as learnt, since the
+ * kept ones stand for them. */
 static enum status reader_open(struct reader *r, const struct dataset *d, const struct tally *t, size_t range,
                                struct error *err)
 {
@@ -287,8 +292,8 @@ static uint64_t bits_at(const struct column *c, size_t row)
     return c->words[column_code(c, row)];
 }
 
-/* Adds a page's labels of one task to the sums. A label is hashed together with its row, so the sum changes if two
- * rows swap their labels. */
+/* Adds a page's labels of one task to that task's checksums. A label is hashed together with its row, so the
+ * checksum changes if two rows swap their labels. */
 static void add_labels(struct reader *r, const struct page *p, size_t task)
 {
     const struct layout *l = p->layout;
@@ -309,8 +314,8 @@ static void add_labels(struct reader *r, const struct page *p, size_t task)
     }
 }
 
-/* Rolls a row into the context, and begins a chunk there if the hash says so. Rows that repeat in a short cycle
- * might all begin chunks, so a segment has a limit. */
+/* Adds a row to the rolling hash of the last rows, and begins a new chunk there if that hash says so. Rows that
+ * repeat in a short cycle might all begin chunks, so a segment has a limit. */
 static void cut_chunk(struct reader *r, uint64_t hash, uint64_t row_in_segment)
 {
     r->context = (r->context << 64 / ANCHOR_ROWS) + hash_mix(hash);
@@ -368,7 +373,7 @@ struct reading {
     const struct dataset *data;
     const struct tally *spec;
     struct table total;
-    struct source_hash key;  /* names the cached results that depend on no record */
+    struct source_hash key;  /* names the cached checksums, which do not depend on what was learnt */
     struct parsers *parsers; /* only with data.one_pass */
     pthread_mutex_t lock;    /* guards `total` and `n_pages` */
     uint64_t n_pages;
@@ -392,11 +397,12 @@ static bool depends_on_record(const struct tally *t)
     return t->record->timed.n || t->listed || t->whole_files;
 }
 
-/* Moves the entries of a tally without a record into the record's slots. False if one does not fit. */
+/* Assigns a learnt segment's cached checksums, `plain`, to the time spans that the model has recorded. False if some
+ * rows lie outside a single span. */
 static bool place_listed(const struct tally *t, const struct buffer *plain, struct buffer *out)
 {
     struct unpacker u = unpacker_of(plain);
-    unpack_u64(&u); /* the grid only divides gaps */
+    unpack_u64(&u); /* skips the level of the time grid, which matters only for new times */
     const struct text entries = unpack_text(&u);
     struct tally moved = {.record = t->record};
     pack(&moved.entries, entries.s, entries.n);
@@ -414,8 +420,8 @@ static bool place_listed(const struct tally *t, const struct buffer *plain, stru
     return fits;
 }
 
-/* Tallies a learnt segment without the record's times. A learnt file comes again every night, so these sums are kept
- * in the cache. */
+/* Computes the checksums of a learnt segment, independently of the recorded time spans. A learnt file comes again in
+ * every retraining, so these are kept in the cache. */
 static enum status read_learnt(const struct reading *r, struct cursor *c, size_t segment, struct buffer *plain,
                                struct error *err)
 {
@@ -433,8 +439,8 @@ static enum status read_learnt(const struct reading *r, struct cursor *c, size_t
     return ST_OK;
 }
 
-/* Tallies one segment, through the cache if all its rows are learnt and none is filtered. A filter may change from
- * night to night, and its sums would then only fill the cache. */
+/* Computes the checksums of one segment, through the cache if all its rows are learnt and none is filtered. A filter
+ * may change with every retraining, and its checksums would then only fill the cache. */
 static enum status read_segment(void *reading, struct cursor *c, size_t segment, struct buffer *out, struct error *err)
 {
     const struct reading *r = reading;
@@ -462,8 +468,8 @@ static void note_places(const struct tally *own, uint64_t n_rows, struct buffer 
     if (n_offered < n_rows || out->failed) buffer_close(out);
 }
 
-/* Adds a segment's entries to the tally, and places them anew: a cached result may be from a time when its file had
- * another index, and its rows other numbers. */
+/* Adds a segment's checksums to the total, and renumbers their files and rows: a cached result may be from a time
+ * when its file had another index, and its rows other numbers. */
 static enum status take_segment(void *reading, size_t segment, struct unpacker *u, struct error *err)
 {
     struct reading *r = reading;
@@ -485,12 +491,13 @@ static enum status take_segment(void *reading, size_t segment, struct unpacker *
     return st;
 }
 
-/* Tallies all segments. Results that depend on an earlier run would never be used again, so they are not cached. */
+/* Adds up the checksums of all segments. Results that depend on an earlier run would never be used again, so they
+ * are not cached. */
 static enum status read_prepared(struct reading *r, struct error *err)
 {
     const struct tally *t = r->spec;
     const struct text_cfg *time = seen_clock(&r->data->spec.schema->settings->data);
-    struct source_hash key = {3, t->ignored_tasks}; /* 3 is the version of the results */
+    struct source_hash key = {3, t->ignored_tasks}; /* 3 is the version of the cached checksums */
     source_hash_add(&key, t->record->features, sizeof t->record->features);
     source_hash_add(&key, &t->chunk_level, sizeof t->chunk_level);
     source_hash_text(&key, time ? time->text : "");
@@ -565,7 +572,8 @@ static int compare_entries(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* Lists the first row of each chunk. A chunk goes on in the next segment of its file. */
+/* Lists the first row of each chunk of the files without times, in t->chunks. A chunk goes on in the next segment of
+ * its file. */
 static void list_chunks(struct tally *t)
 {
     for (size_t i = 0; t->chunk_level && i < tally_count(t); i++) {
@@ -612,8 +620,8 @@ enum status tally_take(const struct dataset *d, struct tally *t, struct error *e
 struct marking {
     const struct tally *tally;
     const uint8_t *skipped;
-    struct buffer *words; /* of each segment: the index of its first word, and its words */
-    /* Reads the rows' times. It is open only in a segment's own copy of this struct. */
+    struct buffer *words; /* each segment's bitmap of rows: the index of its first word, and its words */
+    /* Reads the rows' times. It is open only in the copy of this struct that is made for one segment. */
     struct row_expr time;
     size_t file, n_files, last_place;
     uint64_t *bits, first_word;
@@ -703,8 +711,8 @@ enum status tally_mark(const struct dataset *d, const struct tally *t, const uin
     return st;
 }
 
-/* Makes data.one_pass leave out the skipped places. It has no numbers for its rows yet, so its filter gets the times
- * and the ranges. */
+/* Makes data.one_pass leave out the time spans and files that `skipped` marks. Its rows have no numbers yet, so its
+ * filter gets times, and ranges of files. */
 static enum status exclude_places(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err)
 {
     const struct learnt_slots *p = t->record;

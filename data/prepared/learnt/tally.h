@@ -13,59 +13,62 @@
 /* The kind of a row, as flags. */
 enum {
     TALLY_OFFERED = 1,  /* `where` selects the row */
-    TALLY_SELECTED = 2, /* the row is offered, and is no validation row */
+    TALLY_SELECTED = 2, /* `where` selects the row, and it is no validation row */
     TALLY_LISTED = 4,   /* by the list of learnt files, a run has trained on the row */
-    TALLY_BY_CHUNK = 8  /* only in `skipped`: the place of the row's chunk has the answer */
+    TALLY_BY_CHUNK = 8  /* only in `skipped`: the file's rows are skipped or not chunk by chunk */
 };
 
 struct tally_entry {
     uint64_t place, kind;
-    double first, last; /* times; in a chunk, the number of the row at which the entry begins */
-    uint64_t anchor;    /* the content hash that starts a chunk at this entry's first row, or 0 */
+    double first, last; /* the rows' first and last time; in a chunk of a file, the first row's number */
+    uint64_t anchor;    /* the hash of the preceding rows, if a chunk (slots.h) begins at the first row; or 0 */
     uint64_t n_all;
     uint64_t n_rows; /* the entry's rows, without the negative ones that training drops */
-    uint64_t sums[]; /* the lists of sums that slots.h describes */
+    uint64_t sums[]; /* the rows' checksums and counts (enum slot_list) */
 };
 
-/* The sums of the training data's rows, by place. The caller sets the first members, which are borrowed, and zeroes
- * the others. */
+/* The checksums and counts of today's training data, by time span or file, for comparing it with the learnt rows.
+ * The caller sets the first members, which are borrowed, and zeroes the others. */
 struct tally {
     const struct learnt_slots *record; /* what the model has learnt, with the data set's tasks */
-    const uint64_t *listed;            /* NULL, or a bit for each accepted row: whether it is TALLY_LISTED */
-    /* NULL, or a flag for each file. The rows of files without the flag are selected exactly if they are listed. */
+    const uint64_t *listed;            /* NULL, or a bit for each parsed row: the list of learnt files has it */
+    /* NULL, or a flag for each file. In a file without the flag, a row counts as selected exactly if `listed` has
+     * it. */
     const bool *whole_files;
     uint64_t ignored_tasks; /* a learnt_task_bit() for each task that counts as unlabelled */
-    /* For the verdict: the tasks that are frozen at the first step, and for the whole first epoch. */
+    /* For learnt_verdict_make(): the tasks that are frozen at the first step, and for the whole first epoch. */
     uint64_t frozen_at_first, frozen_throughout;
     bool lacks_learnt_files; /* some learnt files are unchanged, and stay unread */
 
-    uint64_t chunk_level; /* from tally_chunk_level() */
+    uint64_t chunk_level; /* files without times are cut into chunks of about 2^chunk_level rows; 0: not cut */
 
-    struct buffer entries; /* tally_entry records, sorted by place and then by time */
-    unsigned level;        /* of the grid of time (slots_cell()) */
-    /* NULL, or by segment: the places of its rows, if this worker has read it and all are offered. */
+    struct buffer entries; /* struct tally_entry, sorted by `place` and then by time */
+    unsigned level;        /* of the grid that divides new times into spans (slots_cell()) */
+    /* NULL, or for each segment: the time spans or files (places) that its rows belong to, if this worker has read
+     * it and all rows pass `where`. */
     struct buffer *places;
     size_t n_segments;
-    struct buffer chunks; /* the numbers of the chunks' first rows, ascending */
+    struct buffer chunks; /* the first row's number of each chunk of the files without times, ascending */
 };
 void tally_release(struct tally *t);
 
-/* Gives a record that has none the features that identify a row. Later runs keep them, because the choice depends on
- * the columns of the first file, which may be deleted or stay unread. */
+/* Chooses the features that identify a row, unless the record of learnt rows has some already. Later runs keep them,
+ * because the choice depends on the columns of the first file, which may be deleted or stay unread. */
 void tally_choose_features(const struct schema *s, struct learnt_slots *record);
-/* Whether the record's sums cover a feature that the schema does not have. */
+/* Whether the checksums of the learnt rows cover a feature that the schema does not have. */
 bool tally_lacks_feature(const struct schema *s, const struct learnt_slots *record);
 
-/* The level at which the data set's rows are cut into chunks, or 0 if they are not. */
+/* Returns the level at which files without times are cut into chunks, which have 2^level rows on average, or 0 if
+ * they are not cut. */
 uint64_t tally_chunk_level(const struct dataset *d, const struct learnt_slots *record);
 
-/* Collective. Reads all rows, and fills in the tally. The data set leaves out no learnt rows yet. Close the tally
- * also after a failure. */
+/* Collective. Reads all rows, and adds up their checksums and counts in `t`. The data set leaves out no learnt rows
+ * yet. Close `t` also after a failure. */
 enum status tally_take(const struct dataset *d, struct tally *t, struct error *err) MUST_USE;
 size_t tally_count(const struct tally *t);
 struct tally_entry *tally_at(const struct tally *t, size_t i);
-/* Returns the cell of the grid of time that has an entry. The entries of one slot have the same place and the same
- * cell. */
+/* Returns the interval of the grid of time (slots_cell()) that has the entry's rows. Entries with the same `place`
+ * and interval are recorded as one time span. */
 double tally_cell(const struct tally *t, const struct tally_entry *e);
 
 static inline size_t tally_place_of_file(const struct tally *t, size_t file)
@@ -73,13 +76,14 @@ static inline size_t tally_place_of_file(const struct tally *t, size_t file)
     return 2 * slots_count(t->record, &t->record->timed) + 1 + file;
 }
 
-/* The index of the chunk that has an accepted row. */
+/* Returns the index of the chunk (slots.h) that has this row of a file without times. */
 size_t tally_chunk_of(const struct tally *t, uint64_t row);
 
-/* Collective. Makes the data set leave out the rows that have a flag of skipped[their place]. */
+/* Collective. Makes the data set leave out its learnt rows. `skipped` has an element for each time span, file and
+ * chunk (the places of tally.h), with the TALLY_ flags of the rows to leave out there. */
 enum status tally_skip(struct dataset *d, const struct tally *t, const uint8_t *skipped, struct error *err) MUST_USE;
-/* Gives a bit for each accepted row (mem_free, also after a failure), which is set for the selected rows that have a
- * flag of skipped[their place]. Collective, and not with one_pass. */
+/* Gives a bit for each parsed row (mem_free, also after a failure), which is set for the selected rows that
+ * tally_skip() would leave out with `skipped`. Collective, and not with one_pass. */
 enum status tally_mark(const struct dataset *d, const struct tally *t, const uint8_t *skipped, uint64_t **bits,
                        struct error *err) MUST_USE;
 

@@ -32,8 +32,8 @@ void tested_rows_pack(const struct dataset *train, struct buffer *out)
 
 /* ---- leaving rows out ---- */
 
-/* Adds the marks to the data set's tested rows. Marks beyond its rows are from other files, which a resume refuses
- * later. */
+/* Marks rows of the data set as test rows. `marks` has the nonzero words of a bitmap of them. Bits beyond its rows
+ * are from other files, which a resume refuses later. */
 static enum status set_bits(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     struct row_overrides *o = &d->overrides;
@@ -49,14 +49,15 @@ static enum status set_bits(struct dataset *d, const struct buffer *marks, struc
     return ST_OK;
 }
 
-/* Collective. Makes one data set leave out the marked rows. */
+/* Collective. Makes one data set leave out the test rows in `marks`, the nonzero words of a bitmap. */
 static enum status leave_out_of(struct dataset *d, const struct buffer *marks, struct error *err)
 {
     TRY(team_agree(d->spec.team, set_bits(d, marks, err), err));
     return dataset_select(d, err);
 }
 
-/* The validation rows if they are a fraction of the training files, or NULL. A `where` may choose test rows on purpose. */
+/* Returns the validation data if it is a random fraction of the training files, or NULL. Validation rows that a
+ * `where` chooses may be test rows on purpose. */
 static struct dataset *fraction_of(struct training_sets sets)
 {
     const struct data_cfg *data = &sets.train->spec.schema->settings->data;
@@ -86,7 +87,8 @@ enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, st
 
 /* ---- finding them ---- */
 
-/* Collective. Gives the record of a model that has learnt just these rows. Destroy it also after a failure. */
+/* Collective. Gives the record of learnt rows that a model would have after training on just `d`. Destroy it also
+ * after a failure. */
 static enum status record_rows(const struct dataset *d, struct learnt **out, struct error *err)
 {
     const struct team *team = d->spec.team;
@@ -95,7 +97,7 @@ static enum status record_rows(const struct dataset *d, struct learnt **out, str
     return team_agree(team, team_self(team) ? ST_OK : learnt_add_files(*out, d, err), err);
 }
 
-/* Collective. Adds the marks of those rows of `d` that the record has, and counts them. */
+/* Collective. Adds to the bitmap `marks` those rows of `d` that `record` lists as learnt, and counts them. */
 static enum status mark_rows(const struct learnt *record, struct dataset *d, struct buffer *marks, uint64_t *n,
                              struct error *err)
 {
@@ -127,8 +129,8 @@ static enum status spare_rows_of(struct training_sets sets, const struct dataset
     return st;
 }
 
-/* Collective. Leaves the rows of data.eval and of validation files out of training. They are usually few and new, so
- * they are searched first. */
+/* Collective. Leaves the rows of data.eval and of validation files out of training. Those rows are usually few and
+ * new, so they are first checked for any training row, before the training data is searched for them. */
 static enum status spare_rows(struct training_sets sets, struct error *err)
 {
     const bool has_valid_files = sets.valid && sets.valid->spec.source != sets.train->spec.source;
@@ -144,8 +146,8 @@ static enum status spare_rows(struct training_sets sets, struct error *err)
     return st;
 }
 
-/* Returns ST_USAGE if data.one_pass would train on tested files. Conditions may keep the rows of shared files apart.
- * Sources that are the same in all respects are meant so. */
+/* Returns ST_USAGE if data.one_pass would train on files that `tested` names too. It is allowed if `where` may keep
+ * their rows apart, or if the two sources are the same in all respects, which must be on purpose. */
 static enum status check_one_pass(const struct data_cfg *data, const struct source_cfg *tested, const char *key,
                                   struct error *err)
 {

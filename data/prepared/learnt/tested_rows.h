@@ -16,13 +16,15 @@ struct training_sets {
     struct dataset *train, *valid, *eval;
 };
 
-/* Collective. Makes the training rows, and validation rows that are a fraction of them, leave out the tested ones.
- * data.one_pass cannot do that, and gives ST_USAGE if its files include tested ones. */
+/* Collective. Leaves out of the training rows those that are also test rows, and likewise out of validation rows
+ * that are a fraction of the training files. data.one_pass cannot do that, and gives ST_USAGE if its files include
+ * test files. */
 enum status tested_rows_leave_out(struct training_sets sets, struct error *err) MUST_USE;
-/* Collective, and only the leader needs the checkpoint. Leaves out the rows that its run has left out, whatever is
- * tested now. */
+/* Collective, and only the leader needs the checkpoint. Leaves out of training the test rows that the checkpoint's
+ * run has left out, whatever the test data is now. */
 enum status tested_rows_restore(struct training_sets sets, struct ckpt *ckpt, struct error *err) MUST_USE;
-/* Packs which training rows are left out as tested, for a checkpoint. Appends nothing if there are none. */
+/* Packs, for a checkpoint, which rows of the training files are left out because they are test rows too. Appends
+ * nothing if there are none. */
 void tested_rows_pack(const struct dataset *train, struct buffer *out);
 
 #endif

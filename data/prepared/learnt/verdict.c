@@ -1,5 +1,5 @@
-/* Compares the sums with recorded ones, and writes the next record. The list of learnt files merely
- * proposes which rows to compare. */
+/* Compares the checksums of today's rows with those of the learnt rows, and writes the next record of learnt rows.
+ * The list of learnt files merely proposes which rows to compare. */
 #include "data/prepared/learnt/verdict.h"
 
 #include <math.h>
@@ -10,8 +10,8 @@
 
 #define WHAT "the comparison of learnt periods"
 
-/* The sums of a frozen task are stored times this odd number, so they still add up. They hold only for
- * runs that freeze the task too, which would otherwise repeat all its rows every night. */
+/* The label checksums of a frozen task are stored times this odd number, so they still add up. They then match only
+ * in runs that freeze the task too, which would otherwise learn all its rows again in every retraining. */
 static const uint64_t FROZEN_FACTOR = UINT64_C(0x9e3779b97f4a7c15);
 
 static void add_entry(const struct row_selection *j, const struct tally_entry *e, struct group *g)
@@ -37,7 +37,8 @@ static enum status open_group(struct row_selection *j, struct group *g, struct e
     return ST_OK;
 }
 
-/* Makes a group of each chunk in the entries [i, end), which are those of one file. */
+/* Adds up the checksums of one file without times by chunk (slots.h), into j->chunks. The file has the entries [i,
+ * end) of j->tally. */
 static enum status make_chunks(struct row_selection *j, size_t i, size_t end, size_t n_files, struct group *file,
                                struct error *err)
 {
@@ -54,7 +55,8 @@ static enum status make_chunks(struct row_selection *j, size_t i, size_t end, si
     return ST_OK;
 }
 
-/* Adds up the tally's entries into groups. Only slots with offered rows get one. */
+/* Adds up today's checksums by time span or file, into j->groups. Those without a row that passes `where` are left
+ * out. */
 static enum status make_groups(struct row_selection *j, size_t n_files, struct error *err)
 {
     const struct tally *t = j->tally;
@@ -80,7 +82,9 @@ static enum status make_groups(struct row_selection *j, size_t n_files, struct e
 
 /* ---- one slot ---- */
 
-/* Whether the recorded sum k covers today's. A task without labels in these rows has nothing to learn from them. */
+/* Whether the recorded checksum `then` shows that today's rows, with the checksum `now`, are learnt. Index k is 0
+ * for the rows, and 1 + t for the labels of task t. A task without labels in these rows has nothing to learn from
+ * them. */
 static bool covers(const struct row_selection *j, size_t k, uint64_t then, uint64_t now)
 {
     if (!now || now == then) return true;
@@ -96,7 +100,8 @@ bool selection_offers_the_same(const struct row_selection *j, const struct group
     return g->slot != NULL;
 }
 
-/* Tasks may have learnt different rows of a slot, as when one was added on a night with validation. */
+/* Each task is checked by its own checksum. Tasks may have learnt different rows of a time span or file, as when one
+ * was added in a run that held out validation rows. */
 uint8_t selection_proven_by(const struct row_selection *j, const struct group *g, size_t k)
 {
     const struct learnt_slot *s = g->slot;
@@ -105,12 +110,13 @@ uint8_t selection_proven_by(const struct row_selection *j, const struct group *g
         return TALLY_OFFERED;
     if (g->sums[LISTED][0] && covers(j, k, s->sums[k], g->sums[LISTED][k]))
         return g->sums[LISTED][k] == g->sums[LISTED_OR_TRAINING][k] ? TALLY_OFFERED : TALLY_LISTED;
-    /* A rewritten file draws other validation rows. The share that was held out stays unlearnt. */
+    /* In a rewritten file, data.valid.fraction chooses other validation rows. It counts as learnt all the same, and
+     * the share that was held out stays unlearnt. */
     const bool splits_alike = j->fraction > 0 && j->fraction == s->fraction;
     return splits_alike && covers(j, k, s->sums[j->width + k], g->sums[OFFERED][k]) ? TALLY_OFFERED : 0;
 }
 
-/* Returns entry i of the lists (slots.h), for the group's training rows that are not skipped. */
+/* Returns number i of the checksums and counts (enum slot_list), over the training rows of `g` that are not skipped. */
 static uint64_t unskipped(const struct group *g, size_t i)
 {
     if (g->skipped == TALLY_LISTED) return g->sums[LISTED_OR_TRAINING][i] - g->sums[LISTED][i];
@@ -150,7 +156,7 @@ static const struct learnt_slot *timed_slot(const struct row_selection *j, size_
     return slots_at(j->record, &j->record->timed, i);
 }
 
-/* The recorded period that has the place, or NaN. */
+/* Returns the learnt period that has this time span or gap (a place of tally.h), or NaN. */
 static double period_of(const struct row_selection *j, size_t place)
 {
     if (!place || place == 2 * j->n_slots) return NAN;
@@ -158,15 +164,15 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Finds the first place of the new period among the recorded slots. Deliveries often overlap a little in time. If
- * later rows follow, those that join the record's last hours are the start of the new period, and no late rows of
- * the old one. */
+/* Finds where the new period begins among the recorded time spans, as a place of tally.h. Deliveries often overlap a
+ * little in time. So if later rows follow, new rows within the last learnt hours begin the new period, and are no
+ * late rows of the old one. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;
     if (j->n_slots < 2 || !j->n_timed || j->groups[j->n_timed - 1].place != end) return end;
     const double last = timed_slot(j, j->n_slots - 1)->last;
-    /* A record of less than a day gets a shorter overlap. */
+    /* If less than a day was learnt, the allowed overlap of deliveries is shorter in proportion. */
     const double from = last - fmin(last - timed_slot(j, 0)->first, 86400) * (SLOTS_OVERLAP_S / 86400.0);
     if (timed_slot(j, j->n_slots - 2)->first < from) return end; /* the times are dates */
     const struct group *g = j->groups;
@@ -174,9 +180,9 @@ static size_t find_seam(const struct row_selection *j)
     return g->place;
 }
 
-/* Adds a slot's recorded rows to its group, in place of the unread files, which have just those. Without them, the
- * rows that join the slot would seem to replace it. The sums of a frozen task are not stored as they are, so it
- * learns the slot again when it catches up. */
+/* Adds the recorded checksums of a time span to today's in `g`. They stand for the learnt files that this run leaves
+ * unread, which have just those rows. Without them, the span's new rows would seem to replace the old ones. A frozen
+ * task's checksums are stored times FROZEN_FACTOR, so it learns the span again when it catches up. */
 static void add_unread_rows(const struct row_selection *j, struct group *g)
 {
     g->n_offered += g->slot->n_offered;
@@ -201,8 +207,8 @@ static void judge_times(struct row_selection *j)
 
 /* ---- files ---- */
 
-/* An index of the recorded files by the sums of their rows. Slot i has the links 2i + 1 and 2i + 2, for its learnt
- * and its offered rows, and 0 ends the list of a sum. */
+/* An index of the learnt files without times, by the checksums of their rows. File i has the links 2i + 1 and 2i +
+ * 2, for its learnt rows and for all that passed `where`. 0 ends the list of a checksum. */
 struct slots_by_sum {
     struct key_set sums;
     uint32_t *first, *next;
@@ -249,7 +255,8 @@ static enum status judge_files(struct row_selection *j, struct error *err)
     return key == SET_NONE ? mem_error(err, WHAT, p->files.n) : ST_OK;
 }
 
-/* Decides chunk by chunk about the files that have no slot. The chunks of other files must not count as late or new. */
+/* Decides chunk by chunk which rows to skip, in the files without times that match no learnt file as a whole. The
+ * chunks of the other files must not count as late or new. */
 static enum status judge_chunks(struct row_selection *j, struct error *err)
 {
     struct group *unknown;
@@ -271,7 +278,8 @@ static enum status judge_chunks(struct row_selection *j, struct error *err)
 
 /* ---- the next record ---- */
 
-/* FROZEN_FACTOR if the task has had some of the group's rows only while it was frozen, and else 1. */
+/* The factor with which the label checksum of task k - 1 is stored: FROZEN_FACTOR if the task has had some rows of
+ * `g` only while it was frozen, and else 1. */
 static uint64_t factor_of(const struct row_selection *j, const struct group *g, size_t k)
 {
     if (!selection_is_of_tasks(k, j->frozen_tasks | j->tally->frozen_throughout)) return 1;
@@ -283,7 +291,8 @@ static uint64_t factor_of(const struct row_selection *j, const struct group *g, 
     return was_frozen || selection_is_of_tasks(k, j->tally->frozen_throughout) ? FROZEN_FACTOR : 1;
 }
 
-/* Appends a group's slot to the next record. A sum that covers today's training rows stays, since it may cover more. */
+/* Appends the checksums of one time span, file or chunk to the next record of learnt rows. An old checksum that
+ * proves today's training rows to be learnt stays, since it may cover more rows. */
 static void write_slot(const struct row_selection *j, const struct group *g, double period, struct buffer *out)
 {
     const struct learnt_slot *old = g->slot;
@@ -322,7 +331,8 @@ static void write_times(const struct row_selection *j, struct learnt_slots *afte
     }
 }
 
-/* Writes the slots of files into the next record. The oldest files are forgotten, but none of today's. */
+/* Writes the checksums of the files without times into the next record of learnt rows. The oldest files are
+ * forgotten, but none of today's. */
 static void write_files(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;
@@ -334,7 +344,8 @@ static void write_files(const struct row_selection *j, struct learnt_slots *afte
     for (size_t i = j->n_timed; i < j->n_groups; i++) write_slot(j, &j->groups[i], 0, &after->files);
 }
 
-/* Writes today's chunks into the next record. Each file's new chunks are a period. */
+/* Writes the checksums of today's chunks of files into the next record of learnt rows. Each file's new chunks are
+ * one period. */
 static void write_chunks(const struct row_selection *j, struct learnt_slots *after)
 {
     const struct learnt_slots *p = j->record;

@@ -18,24 +18,26 @@
 #include "data/prepared/rows/overrides.h"
 
 struct learnt_verdict {
-    uint8_t *skipped; /* by place: the kinds of rows to skip, for tally_skip() */
-    /* The record of slots once the rows that are not skipped are learnt. Only a verdict for all tasks has it. */
+    uint8_t *skipped; /* for each time span, file and chunk: the kinds of rows to skip (tally_skip()) */
+    /* The record of learnt rows as it will be once the rows that are not skipped are learnt. It is made only if all
+     * tasks were compared. */
     struct learnt_slots after;
     uint64_t n_rows;      /* training rows */
     uint64_t n_skipped;   /* training rows that are skipped */
-    uint64_t n_again;     /* rows that are not skipped, in slots that the record has */
-    uint64_t n_cut;       /* of n_again, those in a first or last slot that has lost rows */
+    uint64_t n_again;     /* rows that are not skipped, although their time span or file was learnt before */
+    uint64_t n_cut;       /* of n_again, those in a first or last time span that has lost rows */
     uint64_t n_spared;    /* about so many late rows are among the skipped ones */
     uint64_t n_corrected; /* about so many changed labels are among the skipped rows */
-    uint64_t n_unlisted;  /* skipped rows that only their sums show to be learnt */
-    bool has_news;        /* some offered row or label is new, if only for validation */
+    uint64_t n_unlisted;  /* skipped rows that are in no learnt file, but whose checksums show them to be learnt */
+    bool has_news;        /* some row or label that passes `where` is new, if only for validation */
     uint64_t hash;        /* a hash of `skipped` */
     /* By task: the labels of the training rows that are not skipped, and those above 0. */
     uint64_t n_labelled[MOST_MASKED_TASKS], n_positive[MOST_MASKED_TASKS];
 };
 
-/* Decides which rows of the tally a hot start skips. With is_unsplit, the validation rows are training rows too.
- * Only the labels of `tasks` count (learnt_task_bit()). Close the result also after a failure. */
+/* Decides which of today's rows a hot start skips as learnt, from their checksums in `t`. With is_unsplit, the
+ * validation rows are training rows too. Only the labels of `tasks` count (learnt_task_bit()). Close the result also
+ * after a failure. */
 enum status learnt_verdict_make(const struct dataset *d, const struct tally *t, bool is_unsplit, uint64_t tasks,
                                 struct learnt_verdict *out, struct error *err) MUST_USE;
 void learnt_verdict_close(struct learnt_verdict *v);

@@ -13,8 +13,7 @@ struct counting {
     struct arena arena;
 };
 
-/* With counters, a range stays with the worker that counted it. Otherwise the workers
- * take turns. */
+/* With counters, a range is parsed by the worker that computed its counters. Otherwise the workers take turns. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn)
 {
     if (d->inputs.ranges[range].one_process) return 0;

@@ -1,4 +1,4 @@
-/* Packed slices, and the feed of prepared rows in the order of the files. */
+/* Packs rows for sending to other workers, and reads prepared rows in the order of the files. */
 #include "data/prepared/pass/feed.h"
 
 #include "common/base/partition.h"
@@ -98,7 +98,7 @@ enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct fe
     f->spec = *spec;
     const struct step_shape *cut = &spec->shapes.now;
     uint64_t steps = window / cut->batch_size;
-    /* A pass is dealt during the one before it, which therefore needs some steps. */
+    /* The rows of a pass are sent to their workers during the pass before it, which therefore needs some steps. */
     if (steps < LEAST_STEPS && cut->lanes * cut->window_rows / cut->batch_size >= LEAST_STEPS) steps = LEAST_STEPS;
     f->pass_rows = (steps ? steps : 1) * cut->batch_size;
     f->next = (struct pass){.start.first_step = step, .parts = &f->part, .n_parts = 1};

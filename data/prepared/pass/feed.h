@@ -14,13 +14,13 @@
 struct pass_part {
     uint64_t position;     /* the position of the part's first row in the pass */
     struct buffer slices;  /* the rows, as slice_pack() appends them */
-    struct buffer records; /* with feed.store, the addresses of the rows' records instead */
+    struct buffer records; /* with feed.store, the addresses of the transformed rows, in place of `slices` */
 };
 
-/* Appends a slice with a copy of its page. With a writer, which must be empty, a slice of at
- * most half of the page's rows gets a page of its own instead. */
+/* Appends some rows of a page to `out`, with a copy of that page. With a writer, which must be empty, at most half
+ * of a page's rows get a smaller page of their own instead. */
 void slice_pack(const struct page_slice *s, struct page_writer *writer, struct buffer *out);
-/* Gives the next slice without its page, and that page's bytes. */
+/* Reads what slice_pack() has appended. *out gets the rows without their page, and that page's bytes are returned. */
 struct text slice_unpack(struct unpacker *u, struct page_slice *out);
 
 struct pass {
@@ -36,31 +36,33 @@ struct feed {
     /* Reads this worker's parts of the next pass. It runs on a thread of its own, and may
      * return early once `cancelled` is set. */
     enum status (*read)(struct feed *f, struct error *err);
-    /* Collective, after every worker has read. The parts are valid until the next read. */
+    /* Collective. Describes the pass, after every worker has read its rows. out->parts are valid until the next
+     * read(). */
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;
-    /* If this store is set, the feed of data.one_pass makes the records of its next read there
-     * (store_make_records()), with one_pass_threads() writers. Rows that need not travel need no pages. */
+    /* If this is set, the next read() of data.one_pass transforms its rows straight into this store
+     * (store_make_records()), with one_pass_threads() writers. Rows that go to no other worker need not be packed as
+     * pages. */
     struct store *store;
 };
 
 struct feed_spec {
     const struct dataset *d;
     uint64_t seed;
-    struct step_shapes shapes; /* a pass is planned in the shape of its first step */
-    bool is_quiet;             /* bad rows are not reported, since another feed of the same rows does that */
+    struct step_shapes shapes; /* a pass is planned with the batch settings of its first step */
+    bool is_quiet;             /* bad rows are not reported, since another reader of the same rows does that */
     bool has_all;              /* with data.one_pass: also give the rows that are not selected */
 };
 
 /* Returns the batch settings of a run that has only ever had this batch size and these lanes. */
 struct step_shapes feed_shapes(const struct dataset *d, size_t batch_size, size_t n_lanes);
 
-/* Opens a feed of the prepared rows in the order of the files, epoch after epoch. A pass is data.shuffle_window
- * rows, in whole batches. The first begins with this step. */
+/* Opens a reader that gives the prepared rows in the order of the files, epoch after epoch. Each pass has
+ * data.shuffle_window rows, in whole batches. The first begins with this step. */
 enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct feed **out, struct error *err) MUST_USE;
 
-/* Opens a feed that parses the source of a data set with one_pass once, from a position on. */
+/* Opens a reader for data.one_pass, which parses the data set's files once, from a position on. */
 enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from, struct feed **out,
                           struct error *err) MUST_USE;
 
@@ -72,8 +74,8 @@ enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
 /* The worker that parses a range: the one that has its counters, or else each in its turn. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
 
-/* The number that data.one_pass gives to a range's accepted row. Random choices for a row, such as the validation
- * split and dropout, depend on it. */
+/* The number that data.one_pass gives to a row of a file's range, not counting bad rows. Random choices for a row,
+ * such as the validation split and dropout, depend on it. */
 static inline uint64_t one_pass_row_number(uint64_t range, uint64_t row)
 {
     return (range << ROW_BITS_IN_RANGE) + row;

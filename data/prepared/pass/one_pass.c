@@ -20,19 +20,19 @@
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* the size of the first pass; later ones double, so training starts soon */
-    TURNS_AHEAD = 32,          /* ranges of one worker that an object store prefetches */
+    TURNS_AHEAD = 32,          /* so many of a worker's next ranges are prefetched from an object store */
     EXPECTED_BYTES = 2 << 20,  /* bytes that are prefetched of each range */
     WAITING_THREADS = 8,       /* threads for Parquet objects, whose columns cannot be prefetched */
-    MOST_PER_SELECTED = 8,     /* accepted rows that are read for each row that a pass wants */
+    MOST_PER_SELECTED = 8,     /* the most rows that are parsed for each selected row that a pass wants */
     LEAST_OPEN = 16            /* large ranges that a shuffled pass mixes, if there are so many */
 };
 
-/* What a pass takes from one range. */
+/* The rows that one pass takes from one range of a file. */
 struct share {
-    uint64_t turn, skip, quota; /* accepted rows */
+    uint64_t turn, skip, quota; /* the range's index in the reading order, and its rows to skip and to take */
     struct parser *parser;      /* set only at the worker that reads the range */
     struct buffer report;
-    /* The outcome, which all workers learn. */
+    /* The outcome of reading the range, which all workers are told. */
     struct share_outcome {
         uint64_t index, n_accepted, n_selected, complete, cut;
     } outcome;
@@ -45,10 +45,10 @@ struct one_pass {
     const struct inputs *in;
     const struct team *team;
     bool shuffle;
-    uint32_t *order;           /* [n_ranges] the range of each turn */
+    uint32_t *order;           /* [n_ranges] the ranges in the order of reading */
     struct pass_position next; /* the position of the pass that is read next */
-    struct share *shares;      /* [n_shares] of the next pass, the open ranges first */
-    struct pass_part *parts;   /* [n_shares]; empty where another worker reads */
+    struct share *shares;      /* [n_shares] what the next pass takes from each range, the unfinished ranges first */
+    struct pass_part *parts;   /* [n_shares] the rows read from each range; empty where another worker reads */
     size_t n_shares, max_shares, max_parts;
     struct parsers *parsers;
     struct parse_report total;
@@ -56,7 +56,7 @@ struct one_pass {
     struct buffer message;
     pthread_mutex_t lock; /* guards the next two members */
     uint64_t n_parsed;
-    uint64_t expected; /* the first turn whose range has not been prefetched */
+    uint64_t expected; /* the first range in the reading order that has not been prefetched */
 };
 
 static const struct raw_range *range_of(const struct one_pass *f, const struct share *s)
@@ -71,9 +71,9 @@ static const struct step_shape *shape_of_next(const struct one_pass *f)
     return step_shapes_at(&f->spec.shapes, f->next.first_step);
 }
 
-/* Whether passes must be sized to whole batches. With the shortened windows of many lanes, a pass has only a few
- * batches. If it ended just after one, its last step would be nearly empty, and the run would take many more steps
- * than its schedule expects. */
+/* Whether passes must be sized to whole batches. With many lanes, the shuffle windows are shortened, and a pass has
+ * only a few batches. If it ended just after one, its last step would be nearly empty, and the run would take many
+ * more steps than its schedule expects. */
 static bool ends_with_batch(const struct one_pass *f)
 {
     return shape_of_next(f)->window_rows < f->spec.d->spec.schema->settings->data.shuffle_window;
@@ -113,8 +113,8 @@ static bool add_share(struct one_pass *f, struct share s)
     return true;
 }
 
-/* Adds new ranges to the open ones. In the order of the files, a large range is the last of
- * its pass. */
+/* Chooses the ranges of the next pass: the unfinished ones, and then new ones. Without shuffling, a large range is
+ * the last of its pass. */
 static enum status plan_pass(struct one_pass *f, struct error *err)
 {
     size_t lanes = shape_of_next(f)->lanes, n_large = f->n_shares;
@@ -136,7 +136,7 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
         }
         if (!add_share(f, s)) return mem_error(err, "ranges of a pass", turn);
     }
-    /* With shuffling, the large ranges share what the small ones leave of the pass. None
+    /* With shuffling, the large ranges equally supply the rows that the pass still wants after the small ones. None
      * gives fewer than `large` rows. */
     uint64_t quota = n_large && wanted > small_rows ? (wanted - small_rows) / n_large : 0;
     for (struct share *s = f->shares; s < f->shares + f->n_shares; s++)
@@ -161,7 +161,7 @@ static bool is_own(const struct one_pass *f, const struct share *s)
     return one_pass_worker(f->spec.d, f->order[s->turn], s->turn) == team_self(f->team);
 }
 
-/* Prefetches this worker's ranges from that turn on, also those of later passes. */
+/* Prefetches this worker's ranges from this index in the reading order on, also those of later passes. */
 static void expect_turns(struct one_pass *f, uint64_t turn)
 {
     uint64_t end = turn + TURNS_AHEAD * team_size(f->team);
@@ -178,8 +178,8 @@ static void expect_turns(struct one_pass *f, uint64_t turn)
 struct selecting {
     struct filter filter;
     struct pass_part *part;
-    struct store_writer *store; /* NULL: the rows are packed as slices */
-    struct page_writer writer;  /* for packing slices, without a store */
+    struct store_writer *store; /* transforms the rows into memory; NULL: they are packed with slice_pack() */
+    struct page_writer writer;  /* for slice_pack(), if `store` is NULL */
 };
 
 static enum status add_rows(struct selecting *to, const struct page_slice *s, struct error *err)
@@ -398,7 +398,7 @@ static enum status fill(struct one_pass *f, struct error *err)
     struct rng r = rng_make(f->spec.seed, RNG_BLOCK_ORDER, 0);
     for (size_t i = 0; i < n; i++) f->order[i] = (uint32_t)i;
     if (f->shuffle) rng_permutation(&r, (uint32_t)n, f->order);
-    /* Passes are planned from the sample's sizes. A resumed run keeps those of its
+    /* Passes are planned from the bytes and rows of the data set's sample. A resumed run takes these from its
      * checkpoint, so that it plans the same passes. */
     bool has_sizes = from->sample_bytes && from->sample_selected && from->sample_selected <= from->sample_rows;
     if (!has_sizes) {
@@ -410,7 +410,7 @@ static enum status fill(struct one_pass *f, struct error *err)
     f->total.bad = d->limit;
     f->total.bad.n_good = from->n_good;
     f->total.bad.n_bad = from->n_bad;
-    f->total.has_side_rows = true; /* the side tables' bad rows were counted with the sample */
+    f->total.has_side_rows = true; /* the side tables' bad rows were counted when the data was sampled */
     return ST_OK;
 }
 

@@ -11,8 +11,8 @@ enum { PASS_MOST_OPEN = 64 };
  * they are read. */
 struct pass_position {
     uint64_t rows; /* the rows trained on so far */
-    /* The sample by which passes are planned. It is stored so that a later release, whose
-     * sample may differ, continues with the same passes. */
+    /* The bytes, rows and selected rows of the data's sample, by which passes are planned. They are stored so that a
+     * later release, whose sample may differ, continues with the same passes. */
     uint64_t sample_bytes, sample_rows, sample_selected;
     /* The members from here on describe the start of the pass that is being trained on. */
     uint64_t pass, first_step, rows_before;
@@ -20,7 +20,7 @@ struct pass_position {
     uint64_t next;          /* the first range that has not been begun */
     uint64_t n_open;
     struct open_range {
-        uint64_t turn, rows; /* accepted rows that earlier passes have taken */
+        uint64_t turn, rows; /* an unfinished range's index in the reading order, and the rows read from it */
     } open[PASS_MOST_OPEN];
 };
 

@@ -24,7 +24,8 @@ enum {
     PARSED_PER_ROW = 8        /* the most rows parsed for each row that is wanted */
 };
 
-/* The head of a sampled segment. The blocks of d->sampled are sequences of these, each followed by its segment. */
+/* The header of a segment of sampled rows. The blocks of d->sampled are sequences of these, each followed by its
+ * segment. */
 struct sampled {
     uint64_t range, rows;
     double raw_bytes; /* that were parsed for this segment */
@@ -38,7 +39,7 @@ struct sampled_segment {
 struct sample_job {
     struct dataset *d;
     struct parsers *parsers;
-    uint64_t quota;                /* the selected rows that are wanted from each range */
+    uint64_t quota;                /* the selected rows that the sample wants from each range of a file */
     bool exhaustive;               /* nothing was found so far, so ranges are read to their end */
     size_t ranges[N_STRETCHES], n; /* this worker's ranges in this round */
     struct buffer results[N_STRETCHES];
@@ -47,7 +48,7 @@ struct sample_job {
     uint64_t rows; /* in all of `segments` */
 };
 
-/* One range on its way into a segment. */
+/* The state of parsing the first rows of one range into a sampled segment. */
 struct range_sample {
     struct parser *parser;
     struct filter filter;
@@ -120,8 +121,9 @@ static enum status sample_range(void *arg, UNUSED size_t thread, size_t i, struc
     return st;
 }
 
-/* Chooses this worker's ranges for a round. It goes backwards in each stretch, so that the first round sees the
- * newest rows. Returns whether any worker has a range in this round. */
+/* Chooses this worker's ranges for a round of sampling, which takes one from each stretch of the source. It goes
+ * backwards in each stretch, so that the first round sees the newest rows. Returns whether any worker has a range in
+ * this round. */
 static bool choose_ranges(struct sample_job *j, size_t round)
 {
     const struct inputs *in = &j->d->inputs;
@@ -162,8 +164,8 @@ static enum status keep_segments(struct sample_job *j, struct buffer *found, str
     return ST_OK;
 }
 
-/* Collective. Gives every worker the round's segments. A single worker keeps its results where they are, because a
- * copy of them all would take a third as long as parsing them. */
+/* Collective. Gives every worker the segments that were sampled in this round. A single worker keeps its results
+ * where they are, because a copy of them all would take a third as long as parsing them. */
 static enum status share_results(struct sample_job *j, struct error *err)
 {
     const struct team *team = j->d->spec.team;
@@ -193,7 +195,7 @@ static bool has_enough(uint64_t rows, size_t rounds_done)
     return rows >= SAMPLE_ROWS / 2 || (rounds_done >= MOST_ROUNDS && rows > 0);
 }
 
-/* Runs rounds until the sample has enough rows, or no range is left. */
+/* Samples further ranges, round by round, until the sample has enough rows or no range is left. */
 static enum status run_until_enough(struct sample_job *j, struct error *err)
 {
     for (size_t round = 0; !has_enough(j->rows, round) && choose_ranges(j, round); round++) TRY(run_round(j, err));
@@ -238,7 +240,8 @@ static enum status add_segments(struct dataset *d, struct sampled_segment *v, si
         d->sample_bytes += v[i].head->raw_bytes;
     }
     if (team_self(d->spec.team)) return ST_OK;
-    if (d->overrides.ranges || d->overrides.erased) return ST_OK; /* the first sample has done the rest */
+    if (d->overrides.ranges || d->overrides.erased)
+        return ST_OK; /* this is a second sample, and the first has done what follows */
     if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
     return digest_set(d, err);
 }

@@ -26,7 +26,8 @@ enum status block_order_begin(struct block_order *o, size_t n, uint64_t salt, st
     return ST_OK;
 }
 
-/* The rows after the last full set of neighbours go to the first parts. */
+/* Appends a block of rows, or one of its interleaved parts, to the order. If the block's rows do not divide evenly,
+ * the first parts get the rest. */
 void block_order_add(const struct dataset *d, struct block_order *o, struct block_piece piece)
 {
     const uint64_t n = block_rows(d, piece.block), parts = 1U << piece.log2_parts;
@@ -65,7 +66,7 @@ size_t block_order_find(const struct dataset *d, const struct block_order *o, ui
     return o ? last_at_most(o->before, o->n, position) : last_at_most(d->before, d->n_blocks, position);
 }
 
-/* The index, among the piece's rows, of the i-th that is left. */
+/* The index, among all rows of a block or a part of one, of the i-th row that has not been removed. */
 static uint64_t index_in_piece(const uint16_t *left, uint64_t i)
 {
     return left ? left[i] : i;

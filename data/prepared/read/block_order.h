@@ -12,42 +12,44 @@ struct block_piece {
     uint16_t part, log2_parts;
 };
 
-/* A sequence of pieces of blocks. A zeroed one is empty. */
+/* An order of the selected rows, as a sequence of *pieces*: blocks of BLOCK_ROWS rows, or interleaved parts of
+ * blocks. A zeroed one is empty. */
 struct block_order {
     size_t n;
     struct block_piece *pieces; /* [n] */
     uint64_t *before;           /* [n + 1] rows in the pieces that come earlier */
-    uint64_t salt;              /* decides which rows each part has */
-    /* The rows that remain in each piece; NULL until rows are removed. Then [n]: their indexes among the piece's own
-     * rows, or NULL if all or none remain. */
+    uint64_t salt;              /* seeds which rows of a block go to which of its parts */
+    /* The rows that remain in each piece after block_order_remove(); NULL until that is called. Then [n]: their
+     * indexes among the piece's own rows, or NULL if all or none remain. */
     uint16_t **left;
     uint32_t *blocks; /* scratch */
     size_t max_pieces, max_before, max_blocks;
 };
 void block_order_close(struct block_order *o);
 
-/* Empties the sequence, and makes room for n pieces. */
+/* Empties the order of rows, and makes room for n pieces (blocks, or parts of blocks). */
 enum status block_order_begin(struct block_order *o, size_t n, uint64_t salt, struct error *err) MUST_USE;
 void block_order_add(const struct dataset *d, struct block_order *o, struct block_piece piece);
-/* Makes the sequence a random permutation of the whole blocks. */
+/* Makes `o` a random permutation of the data set's whole blocks of rows. */
 enum status block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch, struct block_order *o,
                                 struct error *err) MUST_USE;
-/* Removes these positions from the sequence, or only those of them that `which` marks. Later rows move up. */
+/* Removes the rows at these positions from the order, or only those of them that `which` marks. Later rows move up. */
 enum status block_order_remove(struct block_order *o, struct range positions, const bool *which, struct arena *arena,
                                struct error *err) MUST_USE;
 
-/* The index of the piece that has this position; with o NULL, of the block in the files. */
+/* The index in o->pieces of the block, or part of one, that has the row at this position. With o NULL, the rows are
+ * in the order of the files, and the result is a block's index. */
 size_t block_order_find(const struct dataset *d, const struct block_order *o, uint64_t position);
-/* Whether piece p has all selected rows of its block. */
+/* Whether o->pieces[p] has all selected rows of its block, and not just a part. */
 static inline bool block_order_is_whole(const struct block_order *o, size_t p)
 {
     return !o->pieces[p].log2_parts && !(o->left && o->left[p]);
 }
-/* For positions within piece p, gives the ascending indexes of their rows among the selected ones
- * of the block. */
+/* For positions in the order that lie within o->pieces[p], gives the ascending indexes of their rows among the
+ * selected rows of that piece's block. */
 void block_order_indexes(const struct dataset *d, const struct block_order *o, size_t p, struct range positions,
                          uint32_t *out);
-/* Sets out[i] to the position in file order of the sequence's row first + i. */
+/* Sets out[i] to the position in file order of the row that `o` has at position first + i. */
 void block_order_positions(const struct dataset *d, const struct block_order *o, uint64_t first, uint64_t end,
                            uint32_t *out);
 
