@@ -10,7 +10,7 @@ static const uint64_t START = 1767225600; /* 2026-01-01 00:00 UTC */
 static const double OLD_SHARE = 0.2, MEAN_AGE_HOURS = 16;
 static const double biases[SYNTH_STREAM_TASKS] = {-1.4, -3.3, -2};
 
-/* Each kind of effect has a stream of random numbers. */
+/* Each kind of effect on the labels has its own stream of random numbers. */
 enum effect { OF_USER, OF_ITEM, OF_CATEGORY, OF_TASTE, OF_DEVICE, OF_TRAIT };
 
 /* cos(2 pi turns) */
@@ -51,7 +51,8 @@ static struct rng stream_of(const struct synth_stream_spec *s, enum effect kind)
     return synth_stream(s->seed, SYNTH_STREAM_IDS + kind);
 }
 
-/* A standard normal effect, of which the tasks share half. Each `set` is independent. */
+/* The standard normal effect of an id on a task's logit, of which the tasks share half. Each `set` is an independent
+ * draw. */
 static double effect(const struct synth_stream_spec *s, enum effect kind, uint64_t id, uint32_t task, uint32_t set)
 {
     struct rng r = stream_of(s, kind);

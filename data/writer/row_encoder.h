@@ -19,15 +19,16 @@
 /* An encoder of rows. To begin, set `table`, and zero the rest. */
 struct row_encoder {
     const struct row_table *table;
-    struct buffer bytes; /* the ended blocks, which the caller takes and clears; records a lack of memory */
-    bool not_utf8;       /* a byte that is not valid UTF-8 was replaced */
+    struct buffer
+        bytes;     /* finished blocks of encoded rows, for the caller to take and clear; records a lack of memory */
+    bool not_utf8; /* a byte that is not valid UTF-8 was replaced */
 
     size_t column;                 /* of the next value */
     size_t line_start;             /* where the current line begins in `lines` */
-    struct buffer lines;           /* the open block of a text format */
-    struct column_buffers *arrays; /* [n_columns] the open block of Parquet */
-    uint64_t n_rows;               /* the rows of the open Parquet block */
-    bool has_missing;              /* the open block has a missing value */
+    struct buffer lines;           /* the rows of the unfinished block, in a text format */
+    struct column_buffers *arrays; /* [n_columns] the values of the unfinished block, for Parquet */
+    uint64_t n_rows;               /* the rows of the unfinished Parquet block */
+    bool has_missing;              /* the unfinished block of rows has a missing value */
 };
 
 void row_encoder_close(struct row_encoder *e);
@@ -40,7 +41,8 @@ void row_encoder_floats(struct row_encoder *e, const float *values);
 
 /* Adds the header line of CSV or TSV. Other formats have none. */
 void row_encoder_header(struct row_encoder *e);
-/* Ends the block, between two rows, and appends it to e->bytes. With gzip it becomes one member. */
+/* Ends the current block of rows, between two rows, and appends it to e->bytes. With gzip it becomes one gzip
+ * member. */
 void row_encoder_end_block(struct row_encoder *e);
 
 #endif

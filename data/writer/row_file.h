@@ -11,9 +11,9 @@ struct row_file;
 /* Opens the output file of a table, which is borrowed. ST_CANTCREATE, or ST_NOINPUT if Parquet is asked for and
  * pyarrow is missing. */
 enum status row_file_open(const struct row_table *table, struct row_file **out, struct error *err) MUST_USE;
-/* Writes whole blocks, which may come from another process. */
+/* Writes whole blocks of encoded rows (row_encoder.h), which may come from another process. */
 enum status row_file_write(struct row_file *f, struct text blocks, struct error *err) MUST_USE;
-/* Writes the encoder's ended blocks, and clears them. */
+/* Writes the encoder's finished blocks of rows, and clears them. */
 enum status row_file_take(struct row_file *f, struct row_encoder *e, struct error *err) MUST_USE;
 /* Completes the file if st is ST_OK, and otherwise leaves an earlier file of this name as it was. Frees f, and
  * returns the first failure. */

@@ -17,8 +17,9 @@ struct row_form {
     enum row_format format;
     enum row_compression compression;
     enum csv_quote_mode quoting; /* of CSV and TSV */
-    /* The blocks of Parquet (row_encoder.h) go into the file as they are. The Python package asks for that with the
-     * ending .mtps-blocks, since it needs no pyarrow to read them. */
+    /* Whether the encoder's blocks for Parquet (row_encoder.h) go into the file as they are, without being
+     * converted. The Python package asks for that with the ending .mtps-blocks, since it needs no pyarrow to read
+     * them. */
     bool is_bare;
 };
 

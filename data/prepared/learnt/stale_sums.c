@@ -12,7 +12,7 @@ struct search {
     size_t width;
     bool replaces;
     /* Today's checksums and counts (enum slot_list) of the current time span or file: of the rows that pass `where`,
-     * and of those in files that were learnt. */
+     * and of those that the list of learnt files has. */
     uint64_t *offered, *listed;
     uint64_t n_listed_rows;
     /* The checksums of the files without times: those that were learnt, and today's. */

@@ -28,7 +28,7 @@ struct learnt_verdict {
     uint64_t n_cut;       /* of n_again, those in a first or last time span that has lost rows */
     uint64_t n_spared;    /* about so many late rows are among the skipped ones */
     uint64_t n_corrected; /* about so many changed labels are among the skipped rows */
-    uint64_t n_unlisted;  /* skipped rows that are in no learnt file, but whose checksums show them to be learnt */
+    uint64_t n_unlisted;  /* skipped rows that only their checksums, not the list of learnt files, show to be learnt */
     bool has_news;        /* some row or label that passes `where` is new, if only for validation */
     uint64_t hash;        /* a hash of `skipped` */
     /* By task: the labels of the training rows that are not skipped, and those above 0. */

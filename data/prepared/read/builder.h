@@ -19,7 +19,8 @@ static inline size_t builder_n_parts(const struct record *r)
 {
     return r->schema->n_tables + 1;
 }
-/* Estimates the time of each part from the fit, in a unit of its own. All are above 0. */
+/* Estimates from the data's statistics how long each part of a batch takes to build: one part for each embedding
+ * table, and a last one for all else. The unit is arbitrary, and all costs are above 0. */
 void builder_costs(const struct record *r, double *costs);
 
 /* The memory of one batch. It grows with the lists that it gets. */
@@ -27,24 +28,24 @@ struct batch_buffer;
 enum status batch_buffer_create(const struct record *r, size_t max_rows, struct batch_buffer **out,
                                 struct error *err) MUST_USE;
 void batch_buffer_destroy(struct batch_buffer *b);
-/* Makes room in the buffer for a pool of n negatives. */
+/* Makes room in the buffer for the n negative items that the rows of a retrieval task share. */
 enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error *err) MUST_USE;
-/* Returns the buffer's batch, which is complete once all parts are built. It stays valid until the buffer is used
- * again, also when the store changes. */
+/* Returns the buffer's batch, which is complete once builder_build() has built all its parts. It stays valid until
+ * the buffer is used again, also when the store of its rows changes. */
 const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 
 /* The items that negatives are drawn from (data/prepared/items/item_rows.h). */
 struct pool_source {
-    const struct store *store; /* a row for each place in the catalogue */
+    const struct store *store; /* a row of features for each item of the catalogue */
     const bool *features;      /* [n_features] whether `store` has values of the feature */
     size_t id;                 /* the id feature that names an item */
     struct key_set keys;       /* the items' keys in feature `id` */
-    uint32_t *places;          /* the place of each key's item */
-    float *log_q, *trend;      /* for each catalogue place: log(M q), and the trend of struct batch_pool */
-    float *log_count;          /* for each catalogue place; NULL without retrieve.popularity */
+    uint32_t *places;          /* the catalogue index of each key's item */
+    float *log_q, *trend; /* by catalogue index: log(expected draws per step), and the trend of struct batch_pool */
+    float *log_count;     /* by catalogue index; NULL without retrieve.popularity */
 };
 
-/* The place of the item with this key, or SET_NONE. */
+/* The catalogue index of the item with this key, or SET_NONE. */
 static inline uint32_t pool_source_place(const struct pool_source *s, uint64_t key)
 {
     uint32_t i = key_set_find(&s->keys, key);
@@ -61,12 +62,12 @@ struct batch_rows {
     size_t n_exchanged;
     const uint32_t *donor;
     const bool *only; /* [n_features] the only id features that get keys; NULL: all */
-    /* The batch is for training, so its rows get samples of the lists without times. These follow from the seed, the
-     * step and the row's number. */
+    /* The batch is for training, so a row gets only a sample of each history without times. The sample follows from
+     * the seed, the step and the row's number. */
     bool trains;
     uint64_t seed;
-    /* With batch_buffer_add_pool(), the items and the places of the step's negatives. They are borrowed for as long
-     * as the batch is in use. */
+    /* With batch_buffer_add_pool(): all items, and the catalogue indices of the step's negatives. They are borrowed
+     * for as long as the batch is in use. */
     const struct pool_source *pool;
     const uint32_t *drawn;
 };

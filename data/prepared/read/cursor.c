@@ -17,7 +17,7 @@ enum status cursor_open(const struct dataset *d, struct cursor **out, struct err
     c->segment = c->index = SIZE_MAX;
     c->walked_from = NO_WALK;
     enum status st = page_open(&d->inputs.layout, &c->page, err);
-    /* A sample holds only selected rows. */
+    /* With data.one_pass, the data set is a sample that holds only selected rows, so it needs no filter. */
     const struct source_cfg *source = d->spec.one_pass ? NULL : d->spec.source;
     if (st == ST_OK) st = filter_open(&d->inputs.layout, source, d->spec.use, &c->filter, err);
     if (!d->spec.one_pass) filter_override(&c->filter, d->overrides);
@@ -156,7 +156,8 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
     }
     const uint64_t from = row;
     uint64_t n_walked = 0;
-    /* A block may consist of hundreds of small files, so a walk continues from the loaded page if it can. */
+    /* A block of rows may consist of hundreds of small files, so the search for a row continues from the loaded page
+     * if it can. */
     if (c->walked_from == from && c->first_row > from && c->n_walked <= skip) {
         row = c->first_row;
         n_walked = c->n_walked;
@@ -183,10 +184,10 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
     return ST_OK;
 }
 
-/* Passes on some rows of a block. */
+/* The state of passing on only some of a block's rows to a take_slice function. */
 struct sieve {
     const uint32_t *next, *end;
-    uint64_t index; /* of the next row that comes */
+    uint64_t index; /* of the next row that comes, among the block's selected rows */
     take_slice *take;
     void *arg;
 };

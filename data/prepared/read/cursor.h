@@ -16,30 +16,31 @@ struct cursor {
     uint64_t first_row, first_skipped; /* the page's first accepted and first bad row, in the data set */
     struct filter filter;
     struct page_slice selected; /* the page's selected rows; its page is NULL until the filter has run */
-    /* The row at which the last walk began, and how many selected rows lie between that row and
-     * the loaded page. walked_from is UINT64_MAX if the cursor has left that page since. */
+    /* The row at which the last cursor_walk() began, and how many selected rows lie between that row and the loaded
+     * page. walked_from is UINT64_MAX if the cursor has left that page since. */
     uint64_t walked_from, n_walked;
 };
 
 enum status cursor_open(const struct dataset *d, struct cursor **out, struct error *err) MUST_USE;
 void cursor_close(struct cursor *c);
 
-/* Loads the page with this accepted row, or with this bad row. */
+/* Load the page that has this parsed row of the data set, or its i-th bad row. */
 enum status cursor_seek(struct cursor *c, uint64_t row, struct error *err) MUST_USE;
 enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err) MUST_USE;
 
-/* Receives rows from a walk. The slice is not empty, and is valid during the call. */
+/* Receives some rows of one page from a cursor_walk function. There is at least one, and `s` is valid during the
+ * call. */
 typedef enum status take_slice(void *arg, const struct page_slice *s, struct error *err);
 
 /* Visits the selected rows of a segment. */
 enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take, void *arg,
                                 struct error *err) MUST_USE;
 
-/* Visits the accepted rows [first, end), whether they are selected or not. */
+/* Visits the parsed rows [first, end), whether the data set's filter selects them or not. */
 enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end, take_slice *take, void *arg,
                             struct error *err) MUST_USE;
 
-/* Visits positions [first, end) of the sequence; with o NULL, of the files' order. */
+/* Visits the selected rows at positions [first, end) of the order `o`; with o NULL, of the files' order. */
 enum status cursor_walk(struct cursor *c, const struct block_order *o, uint64_t first, uint64_t end, take_slice *take,
                         void *arg, struct error *err) MUST_USE;
 

@@ -1,4 +1,4 @@
-/* A hash table finds the first cell of each key, and a counting sort orders those cells. */
+/* A hash table finds the first occurrence of each key, and a counting sort orders those occurrences. */
 #include "data/prepared/read/distinct.h"
 
 #include <string.h>
@@ -7,14 +7,15 @@
 
 enum {
     BUCKET_BITS = 10,
-    CROWDED = 32,       /* keys in one bin that are too many for an insertion sort */
-    DIGIT_BITS = 8,     /* of the radix sort that a crowded bin gets instead */
-    SMALL_TABLE = 16384 /* slots that stay in the nearest caches */
+    CROWDED = 32,       /* keys in one bin of the counting sort that are too many for an insertion sort */
+    DIGIT_BITS = 8,     /* per pass of the radix sort, which sorts a bin with too many keys */
+    SMALL_TABLE = 16384 /* slots of a hash table that stays in the processor's nearest caches */
 };
 _Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a rank begins with the bucket");
 
-/* Returns the first cell of a key from its rank. A rank has the key's bucket on top, then the first bits in which
- * the keys differ, and its first cell in the lower half. Ranks order keys unless their upper halves are equal. */
+/* Returns where a key first occurs in the sequence, from its *rank*, the word by which it is sorted. A rank has the
+ * key's bucket on top, then the first bits in which the keys differ, and that position in the lower half. Ranks
+ * order keys unless their upper halves are equal. */
 static uint32_t cell_of(uint64_t rank)
 {
     return (uint32_t)rank;
@@ -26,7 +27,7 @@ static unsigned bits_for(size_t n)
     return n <= 2 ? 1 : 64 - (unsigned)__builtin_clzll(n - 1);
 }
 
-/* The log2 of the hash table's size for n cells. A collision costs a mispredicted branch, so a small table is kept
+/* The log2 of the hash table's size for n keys. A collision costs a mispredicted branch, so a small table is kept
  * emptier. */
 static unsigned slot_bits(size_t n)
 {
@@ -60,7 +61,8 @@ void distinct_close(struct distinct *d)
 
 /* ---- finding ---- */
 
-/* The slot at which the search for each key begins. Products of 32 bits are vectorised well. */
+/* Computes the slot of the hash table at which the search for each key begins. Products of 32 bits are vectorised
+ * well. */
 VECTOR_CLONES static void find_homes(const uint64_t *restrict cells, size_t n, unsigned bits, uint32_t *restrict homes)
 {
     for (size_t i = 0; i < n; i++) {
@@ -69,9 +71,9 @@ VECTOR_CLONES static void find_homes(const uint64_t *restrict cells, size_t n, u
     }
 }
 
-/* Sets index[i] to the first cell with the key of cell i, and lists those cells in firsts[]. An
- * empty slot leads to cell i itself. So whether a key is new, which no processor can predict,
- * decides no branch. */
+/* Sets index[i] to the position at which key i first occurs, and lists those positions in firsts[]. An empty slot of
+ * the hash table leads to position i itself. So whether a key is new, which no processor can predict, decides no
+ * branch. */
 static size_t find_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = slot_bits(n);
@@ -135,8 +137,8 @@ ALWAYS_INLINE void order_pair(uint64_t *low, uint64_t *high)
     *high = a < b ? b : a;
 }
 
-/* Does three rounds of a bubble sort at once, without a branch. That sorts every bin of up to four
- * keys. */
+/* Does three rounds of a bubble sort at once, without a branch. After the counting sort, that sorts every bin of up
+ * to four keys. */
 static void bubble_up(uint64_t *r, size_t n)
 {
     if (n < 3) return;
@@ -175,7 +177,7 @@ static void insertion_sort(const uint64_t *cells, uint64_t *r, size_t n)
     }
 }
 
-/* Replaces keys by their ranks. */
+/* Replaces each key by the word by which it is sorted, which also has its first position (see cell_of()). */
 VECTOR_CLONES static void rank_keys(const uint32_t *restrict firsts, size_t n, uint64_t *restrict keys)
 {
     uint64_t differ = 1;
@@ -187,8 +189,8 @@ VECTOR_CLONES static void rank_keys(const uint32_t *restrict firsts, size_t n, u
     }
 }
 
-/* Fills sorted[] with the ranks of the n first cells. With a bin for each key, few hashes share
- * one, and the insertion sort has hardly anything left to move. */
+/* Sorts the n distinct keys into sorted[], as the words of rank_keys(). The counting sort has a bin for each key, so
+ * few hashes share one, and the insertion sort has hardly anything left to move. */
 static void sort_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = bits_for(n), shift = 64 - bits;

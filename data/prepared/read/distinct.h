@@ -14,8 +14,8 @@
 
 struct distinct {
     uint64_t *cells; /* [n] the sequence of keys, with repeats */
-    uint32_t *index; /* [n] the index of each cell's key among the sorted distinct keys */
-    uint32_t *nth;   /* [n] how many earlier cells have the same key */
+    uint32_t *index; /* [n] for each key in `cells`, its index among the sorted distinct keys */
+    uint32_t *nth;   /* [n] for each key in `cells`, how often it has occurred before */
     /* The members from here on are scratch memory. */
     uint32_t *slots, *firsts, *of_first;
     uint64_t *unsorted, *sorted;
@@ -23,7 +23,7 @@ struct distinct {
     struct arena arena;
 };
 
-/* Makes capacity for n cells, without keeping the contents. False when memory is short. */
+/* Makes room for a sequence of n keys, without keeping the contents. False when memory is short. */
 bool distinct_reserve(struct distinct *d, size_t n) MUST_USE;
 void distinct_close(struct distinct *d);
 

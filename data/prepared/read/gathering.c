@@ -1,5 +1,5 @@
-/* Gathers keys and values from records. Those of a batch lie anywhere in the store, so they are prefetched AHEAD
- * rows early. */
+/* Gathers keys and values from the stored rows of a batch. These lie anywhere in memory, so they are prefetched
+ * AHEAD rows early. */
 #include "data/prepared/read/gathering.h"
 
 #include "common/base/compiler.h"
@@ -11,11 +11,11 @@
 #include "data/prepared/retrieval/others.h"
 
 enum { AHEAD = 24, LINE_WORDS = 16 };
-/* Going to a record costs more than copying a key, so each visit copies this many neighbouring keys. */
+/* Fetching a stored row costs more than copying a key, so each visit copies this many neighbouring keys. */
 enum { STRIP_KEYS = 8 };
 
-/* The distance in keys between the columns of the strip. They have a gap of one line, so that they fall into
- * different cache sets. */
+/* The distance in keys between the columns of gathering.strip. They have a gap of one cache line, so that they fall
+ * into different cache sets. */
 static size_t column_keys(size_t n_rows)
 {
     return n_rows + LINE_WORDS / KEY_WORDS;
@@ -79,7 +79,7 @@ static const struct schema_feature *id_feature(const struct gathering *g, size_t
     return &s->features[s->plan->ids[id]];
 }
 
-/* The records from which an id feature takes its values. */
+/* The stored rows from which an id feature takes its values: the batch's own, or others if the feature is exchanged. */
 static const uint32_t *const *records_of(const struct gathering *g, size_t id)
 {
     for (size_t i = 0; i < g->rows->n_exchanged; i++)
@@ -156,8 +156,8 @@ static void find_histories(const struct gathering *g, size_t id, size_t first, s
     }
 }
 
-/* Prefetches the rows' histories, up to most_lines of each. A sample reads a short history in nearly all of its
- * cache lines. */
+/* Prefetches the rows' histories, up to most_lines cache lines of each. Sampling from a short history reads nearly
+ * all of its lines. */
 ALWAYS_INLINE void prefetch_histories(const struct history_rows *h, size_t most_lines)
 {
     for (size_t r = 0; r < h->n; r++) {

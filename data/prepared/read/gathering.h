@@ -4,13 +4,15 @@
 
 #include "data/prepared/read/builder.h"
 
-/* The records of the batch that is being built, and scratch for their keys. A zeroed struct has room for no row. */
+/* The in-memory rows (*records*, store.h) of the batch that is being built, and scratch for their keys. A zeroed
+ * struct has room for no row. */
 struct gathering {
     const struct batch_rows *rows;
     const struct record *record;
-    const uint32_t **own, **donors; /* [rows->n] records */
+    const uint32_t **own, **donors; /* [rows->n] the batch's rows, and those that supply its exchanged features */
     size_t capacity;
-    /* The keys at these words of the own records, one column after another. */
+    /* The words of a stored row whose keys are copied in `strip`, one column after another for all rows of the
+     * batch. */
     struct range strip_words;
     uint64_t *strip;
 };
@@ -20,14 +22,15 @@ void gathering_close(struct gathering *g);
 /* Begins to gather from the rows of a batch, which are borrowed until the next call. */
 void gathering_begin(struct gathering *g, const struct batch_rows *rows);
 
-/* Returns the occurrences of an id feature, and fills off[rows + 1] of a list. */
+/* Returns how many ids a feature has in the batch. For a list, it also fills off[rows + 1] with each row's offset. */
 size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off);
-/* Writes the keys of an id feature's occurrences (gathering_count()), and their factors if the items have weights. */
+/* Writes the keys of a feature's ids in the batch (gathering_count()), and their factors if the list's items have
+ * weights. */
 void gathering_write(struct gathering *g, size_t id, const uint32_t *off, uint64_t *keys, float *factors);
 
-/* Copies the key at word `at` of each record. */
+/* Copies the key at word `at` of each of n stored rows. */
 void gather_keys(const uint32_t *const *records, size_t n, size_t at, uint64_t *keys);
-/* Copies `width` words of each record to rows that are `stride` words apart. */
+/* Copies `width` words from word `at` of each stored row to rows of `to` that are `stride` words apart. */
 void gather_words(const uint32_t *const *records, size_t n, size_t at, size_t width, void *to, size_t stride);
 
 #endif

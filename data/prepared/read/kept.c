@@ -5,7 +5,8 @@
 #include "common/base/text/nearest.h"
 #include "data/prepared/read/cursor.h"
 
-/* Returns the index of a kept column, or SIZE_MAX. It may have been requested in other capitals (known_spelling()). */
+/* Returns the index of a raw column among those that are kept as text, or SIZE_MAX. It may have been requested in
+ * other capitals (known_spelling()). */
 static size_t find_kept(const struct layout *l, const char *column)
 {
     size_t kept = layout_kept(l, column);
@@ -25,7 +26,8 @@ static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
     return t.s ? t : (struct text){missing, 0};
 }
 
-/* Gives the cell in the spelling of its file, if the layout has that. */
+/* Gives a cell's text as its file has it, before any translation of decimal signs or dates, if the layout keeps
+ * that. */
 static struct text written_at(const struct cursor *c, size_t kept, size_t cell)
 {
     const struct layout *l = c->page.layout;

@@ -6,7 +6,7 @@
 
 #include "data/prepared/dataset.h"
 
-/* A reader of kept columns. Set only `data`, which is borrowed. */
+/* A reader of the raw columns whose texts a data set keeps beside its features. Set only `data`, which is borrowed. */
 struct kept_reader {
     const struct dataset *data;
     struct cursor *cursor;

@@ -11,7 +11,7 @@
 /* So few blocks are read sooner than a thread is started. */
 enum { FEW_BLOCKS = 2 };
 
-/* The rows that a load takes from one piece of the sequence. */
+/* The rows that one load takes from one block, or from one part of a block (block_order.h). */
 struct piece {
     struct range positions;
     size_t first_row; /* where the piece's rows begin in the store */

@@ -15,7 +15,8 @@
 #include "data/prepared/read/survey.h"
 
 enum { SAMPLED_ROWS = 1 << 18 };
-/* Each list that a limit would tear is named in the resolved text, up to MOST_NAMED_LISTS of them. */
+/* If the time limit of newest() would divide a list of rows, the resolved condition names that list, to keep it
+ * whole. It names at most so many. */
 enum { MOST_NAMED_LISTS = 200 };
 #define LIST_KEY "abs(hash(%.*s) %% 1000000000000)"
 #define TEXT(t) (int)(t).n, (t).s
@@ -30,8 +31,8 @@ struct resolver {
     struct dataset_spec spec;
     struct dataset *rows; /* the rows among which newest() takes its share */
     const struct text_cfg *where;
-    /* The expression whose times were collected, or NULL until they are. Both sides of a split ask for the same
-     * times. */
+    /* The time expression whose values were collected, or NULL until they are. The training and the test condition
+     * ask for the same times. */
     const char *time;
     struct sorted times;
     struct arena arena;
@@ -141,8 +142,8 @@ static enum status need_times(struct resolver *r, struct text time, struct error
 
 /* ---- one call ---- */
 
-/* Finds the change of time that comes nearest to leaving this share of newer rows, since rows with equal times stay
- * together. It is NaN if none is near, as in one day's rows that have only a date. */
+/* Finds the time limit that comes nearest to leaving this share of newer rows. Rows with equal times stay together.
+ * It is NaN if no limit is near, as in one day's rows that have only a date. */
 static double find_limit(struct sorted times, double share)
 {
     double limit = NAN, nearest = INFINITY;
@@ -156,8 +157,8 @@ static double find_limit(struct sorted times, double share)
     return limit;
 }
 
-/* Moves the limit to the middle of a task's labels if too many of them are newer, as for an added task. The task is
- * then both learnt and tested. */
+/* Moves the time limit to the middle of a task's labels if too many of them are newer than it, as for an added task.
+ * The task is then both learnt and tested. */
 static enum status leave_labels_to_learn(struct resolver *r, struct sorted times, double share, double *limit,
                                          struct error *err)
 {
@@ -182,8 +183,8 @@ static enum status leave_labels_to_learn(struct resolver *r, struct sorted times
     return ST_OK;
 }
 
-/* Leaves the lists that have rows on both sides of the limit to the older side. A row's value is
- * twice its list's key, plus 1 if it is newer, so such a list has two neighbouring values. */
+/* Assigns the lists of rows that have rows on both sides of the time limit to the older side. To find them, each row
+ * gets twice its list's key, plus 1 if it is newer, so such a list has two neighbouring values. */
 static enum status keep_lists_whole(struct resolver *r, struct text list, const char *is_newer, struct buffer *out,
                                     struct error *err)
 {
@@ -195,7 +196,7 @@ static enum status keep_lists_whole(struct resolver *r, struct text list, const 
     for (size_t i = 1; i < sides.n; i++)
         if (sides.v[i].value == sides.v[i - 1].value + 1 && fmod(sides.v[i].value, 2) == 1)
             sides.v[n++].value = sides.v[i - 1].value / 2;
-    /* If no list lies wholly after the limit, whole lists would leave no newer row. */
+    /* If no list lies wholly after the time limit, keeping lists whole would leave no newer row. */
     const bool are_torn = n > MOST_NAMED_LISTS || (n && n == n_newer);
     if (are_torn && !team_self(r->spec.team) && r->where == &r->settings->data.eval.where)
         log_line(LOG_WARN, "data",
@@ -219,8 +220,8 @@ static enum status read_share(const struct resolver *r, struct text t, double *o
     return error_hint(err, ST_USAGE, "newest(time, 0.1) chooses the newest tenth");
 }
 
-/* Appends a condition that chooses this share of the rows by a hash of the list, or else of the row's first columns.
- * Validation has a hash of its own. */
+/* Appends a condition that chooses this share of the rows by a hash of the LIST argument of newest(), or else of the
+ * row's first columns. Validation uses another hash than testing. */
 static void put_by_chance(const struct resolver *r, const struct expr_call *call, double share, struct buffer *out)
 {
     enum { MOST_COLUMNS = 8 };
@@ -298,7 +299,7 @@ static enum status resolve(struct resolver *r, struct text_cfg *where, struct er
     return st;
 }
 
-/* Lets data.train.where pass the rows on both sides of its limit. The calls stay in the text
+/* Makes data.train.where pass the rows on both sides of its time limit. The calls of newest() stay in the text
  * without being evaluated, so that the prepared rows keep their columns. */
 static enum status widen_training_rows(struct resolver *r, struct error *err)
 {
@@ -333,7 +334,7 @@ static enum status resolve_all(struct resolver *r, struct error *err)
     struct data_cfg *data = &r->settings->data;
     TRY(widen_training_rows(r, err));
     TRY(open_rows(r, err));
-    /* The order matters, because r->rows follows data.train.where. */
+    /* The order of resolving matters, because the rows in r->rows are those that data.train.where selects. */
     TRY(resolve(r, &data->eval.where, err));
     TRY(resolve(r, &data->valid.source.where, err));
     TRY(resolve(r, &data->train.where, err));
@@ -344,13 +345,13 @@ static enum status resolve_all(struct resolver *r, struct error *err)
 
 enum status newest_resolve(const struct dataset_spec *spec, bool again, struct error *err)
 {
-    /* The limits are a part of the settings, which all readers of the data share. */
+    /* The resolved time limits are written into the settings, which all readers of the data share. */
     struct settings *s = (struct settings *)spec->schema->settings;
     const struct data_cfg *data = &s->data;
     if (!has_call(s, &data->train.where, again) && !has_call(s, &data->eval.where, again) &&
         !has_call(s, &data->valid.where, again) && !has_call(s, &data->valid.source.where, again))
         return ST_OK;
-    /* Other rows can be scored when the training files are gone. */
+    /* A source without newest() needs no training files, so it can be scored when they are gone. */
     if (!again && spec->source != &data->train && !has_call(s, &spec->source->where, false)) return ST_OK;
     struct resolver r = {.settings = s, .spec = *spec};
     r.spec.source = &data->train;

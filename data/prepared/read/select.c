@@ -7,12 +7,13 @@
 #include "data/prepared/read/survey.h"
 #include "data/raw/value_warnings.h"
 
-/* The state of counting selected rows. A segment's result has a bit for each row, since its blocks depend on the
- * files before it. Such bits follow for each counted task. Only their counts are kept in memory. */
+/* The state of counting the selected rows of each block. A segment's result has a bit for each row, since where its
+ * blocks begin depends on the files before it. A bitmap of the positive rows follows for each counted task. Only the
+ * counts of the bits are kept in memory. */
 struct selection {
     struct dataset *d;
     uint64_t *bits, first_row; /* of the segment that one thread computes */
-    size_t n_words;            /* of the segment's bits of one kind */
+    size_t n_words;            /* words in each of the segment's bitmaps */
     char warning[FILTER_WARNING];
 };
 
@@ -54,8 +55,8 @@ static void take_warning(struct selection *s, struct unpacker *u)
     if (!s->warning[0]) snprintf(s->warning, sizeof s->warning, "%s", warning);
 }
 
-/* Counts the bits a word at a time, but never across the end of a block. For now, each entry
- * of `before` has the count of one block; count_selected() adds these up. */
+/* Adds one of a segment's bitmaps of rows to the blocks' counts, a word at a time but never across the end of a
+ * block. Each entry of d->before has the count of one block until count_selected() adds these up. */
 static void count_bits(struct dataset *d, size_t segment, size_t kind, struct unpacker *u)
 {
     uint64_t first = d->segments[segment].first_row, n = d->segments[segment].n_rows;
@@ -111,7 +112,7 @@ static enum status add_counts(void *arg, size_t from, struct text bytes, UNUSED 
 
 static enum status count_selected(struct dataset *d, struct buffer *message, struct error *err)
 {
-    const struct source_hash key = {2, d->n_counted_tasks}; /* 2 is the results' version */
+    const struct source_hash key = {2, d->n_counted_tasks}; /* 2 is the version of the cached bitmaps */
     const struct team *team = d->spec.team;
     struct selection s = {.d = d};
     TRY(survey_run(d, &(struct survey){&key, select_segment, count_segment, &s}, err));

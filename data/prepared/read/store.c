@@ -1,6 +1,6 @@
-/* Turns the columns of a page into records. Each distinct value of a column is transformed
- * once, and the results are then copied to the rows. A page in a writer does not list its distinct
- * values, so a cache of the recent results stands in for that. */
+/* Turns the columns of a page into *records*, the transformed rows in memory. Each distinct value of a column is
+ * transformed once, and the results are then copied to the rows. A page that is still in a page_writer does not list
+ * its distinct values, so a cache of the recent results stands in for that. */
 #include "data/prepared/read/store.h"
 
 #include <assert.h>
@@ -16,7 +16,7 @@
 #include "data/prepared/rows/page_vectors.h"
 #include "data/prepared/rows/row_labels.h"
 
-/* Rows are copied in tiles, whose records stay in the first-level cache while all columns are copied. */
+/* Rows are copied in tiles of this many, which stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
 enum { CACHE_BITS = 13 };
 
@@ -25,15 +25,16 @@ struct store_block {
     size_t n;
 };
 
-/* A column with transformed values, and its words in a record. */
+/* A page's column with transformed values, and the words of a stored row to which they go. */
 struct field {
     struct column column;
-    size_t at, words; /* more than KEY_WORDS: a vector, or without codes several columns of keys */
+    size_t at,
+        words; /* more than KEY_WORDS words: a vector or, in a page without dictionaries, several columns of keys */
 };
 
 /* A cached result of transforming one number of a column. */
 struct cached {
-    uint32_t column, number, result; /* a column counts from 1; the others are bits */
+    uint32_t column, number, result; /* the column counts from 1; `number` and `result` are raw bits */
 };
 
 struct store_writer {
@@ -42,10 +43,10 @@ struct store_writer {
     struct field *fields;
     size_t n_fields, max_fields;
     uint64_t *keys;      /* the keys of bucketized numbers */
-    uint32_t *words;     /* the record words of levels and dense columns */
-    uint32_t *by_column; /* the numbers of one vector, before they become its `words` */
+    uint32_t *words;     /* the values of one-hot and dense columns, as a stored row has them */
+    uint32_t *by_column; /* a vector feature's transformed numbers, before they are transposed into `words` */
     size_t max_keys, max_words, max_by_column;
-    struct cached *cache; /* [1 << CACHE_BITS], once there was a page in a writer */
+    struct cached *cache; /* [1 << CACHE_BITS] recent results, for pages that list no distinct values */
 };
 
 /* ---- records ---- */
@@ -97,8 +98,8 @@ enum status record_open(const struct schema *s, const struct fit *fit, float neg
     TRY(arena_status(&r->arena, "rows in memory", err));
     TRY(find_histories(r, err));
     TRY(place_ids(r, err));
-    /* Each offset is the end of the part before it. An absent part has no words, so a
-     * record has a part if the next offset is larger than that part's own. */
+    /* Each offset is the end of the values before it. Absent values have no words, so a stored row has a kind of
+     * values if the next offset is larger than that kind's own. */
     r->dense = r->levels + s->n_one_hot;
     r->labels = r->dense + s->n_dense;
     r->weights = r->labels + n_tasks;
@@ -249,7 +250,7 @@ static uint32_t *take_words(struct store *s, size_t n)
     return words;
 }
 
-/* Gives each row of the slice the memory of its record. */
+/* Allocates the memory for each row of the slice in the store, and gives its address in `records`. */
 static bool place_rows(struct store *s, const struct page_slice *slice, uint32_t **records)
 {
     const struct schema *schema = s->record->schema;
@@ -302,8 +303,8 @@ static void add_field(struct store_writer *w, const struct column *c, size_t at,
     w->fields[w->n_fields++] = (struct field){*c, at, words};
 }
 
-/* Adds a column of keys as a field, or widens the last field by it. In a writer, the keys of a row lie side by side,
- * and often in the order of its record. */
+/* Lists a column of keys for copying to word `at` of the stored rows, or widens the last listed column by it. In a
+ * page_writer, the keys of a row lie side by side, and often in the order in which they are stored. */
 static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
 {
     if (w->n_fields > 0) {
@@ -357,7 +358,7 @@ ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *
     }
 }
 
-/* Adds a field that has the column's codes, and values of its own. */
+/* Lists a column for copying to the stored rows, with its own dictionary codes but with `values` as the dictionary. */
 static void add_mapped_field(struct store_writer *w, const struct column *c, const void *values, size_t at,
                              size_t words)
 {
@@ -423,7 +424,7 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
         add_mapped_field(w, c, words, r->dense + k, width);
         words += width * c->n_values;
     }
-    /* Labels, weights and durations are in the same order in a page and in a record. */
+    /* Labels, weights and durations are in the same order in a page and in a stored row. */
     for (size_t k = 0; k < r->group - r->labels; k++)
         add_field(w, &p->columns[p->layout->labels + k], r->labels + k, 1);
 }
@@ -439,7 +440,7 @@ struct tile {
 
 ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, size_t words, size_t code_bytes)
 {
-    /* The locals are copies, which the records cannot alias. */
+    /* The tile is copied into a local, so that the compiler knows that writes to the rows cannot change it. */
     const struct tile t = *tile;
     const struct column c = {
         .words = f->column.words, .codes = f->column.codes, .code_bytes = code_bytes, .stride = f->column.stride};
@@ -449,7 +450,8 @@ ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, si
         memcpy(t.records[i] + at, c.words + words * column_code(&c, t.rows[i]), words * sizeof(uint32_t));
 }
 
-/* Copies a field into the records of a tile. Each width of values and of codes gets a loop of its own. */
+/* Copies one column's values into the stored rows of a tile. Each width of values and of dictionary codes gets a
+ * loop of its own. */
 ALWAYS_INLINE void copy_field(const struct tile *t, const struct field *f, size_t words)
 {
     switch (f->column.code_bytes) {
@@ -481,7 +483,7 @@ ALWAYS_INLINE void copy_items(const struct column *column, size_t words, size_t 
         memcpy(to + words * i, c.words + words * column_code(&c, first + i), words * sizeof *to);
 }
 
-/* Replaces the n numbers of list feature f in a record by the keys of their buckets. */
+/* Replaces the n numbers of list feature f in a stored row by the keys of their buckets. */
 static void bucketize_items(const struct record *r, size_t f, size_t n, uint32_t *items)
 {
     const uint64_t *keys = r->bucket_keys[r->schema->features[f].place];
@@ -519,7 +521,7 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s, 
 {
     const struct record *r = w->store->record;
     const struct tile t = {s->page, s->rows + first, records + first, s->n - first < TILE ? s->n - first : TILE};
-    /* The next tile's memory is prefetched a little with each field. */
+    /* The memory of the next tile of rows is prefetched a little with each column. */
     size_t line = 0, n_lines = first + TILE < s->n ? TILE * r->lists / LINE_WORDS : 0;
     for (size_t k = 0; k < w->n_fields; k++) {
         for (size_t end = line + w->fields[k].words * TILE / LINE_WORDS; line < end && line < n_lines; line++)

@@ -18,24 +18,25 @@
 
 enum { KEY_WORDS = 2 };
 
-/* The layout of the records for a schema with a fit. Stores and threads share one. */
+/* The layout of a *record*, the 32-bit words in which memory holds one transformed row, for a schema and its
+ * statistics. Stores and threads share one. */
 struct record {
     const struct schema *schema;
     const struct fit *fit;
-    /* The word at which each part of a record begins. A part without words begins where the next does. */
+    /* The word at which each kind of value begins in a stored row. A kind without words begins where the next does. */
     size_t levels, dense, labels, weights, durations, group, row, factor, bounds, lists;
-    float negative_weight;      /* the weight factor of negative rows; if it is 1, no record stores a factor */
+    float negative_weight;      /* the weight factor of negative rows; if it is 1, no row stores a factor */
     size_t *id_word;            /* [n_ids] the word that has the feature's key, or its list's bound */
     uint64_t **bucket_keys;     /* [n_ids] the key of each bucket, and last that of a missing number */
     struct key_set *level_keys; /* [O] */
-    /* [n_ids] The histories of a list without times, whose record has only a struct list_reference; NULL for other
-     * features. */
+    /* [n_ids] The histories of a list feature without times, for which a row stores only a struct list_reference;
+     * NULL for other features. */
     const struct counter_histories **histories;
-    const struct label_mask *masks; /* the training data's label masks, or NULL */
+    const struct label_mask *masks; /* labels that a hot start's tasks have learnt already, and skip; or NULL */
     struct arena arena;
 };
 
-/* Computes the layout of the records. Close it also after a failure. */
+/* Computes the layout of the transformed rows in memory. Close it also after a failure. */
 enum status record_open(const struct schema *s, const struct fit *fit, float negative_weight, struct record *out,
                         struct error *err) MUST_USE;
 void record_close(struct record *r);
@@ -45,8 +46,8 @@ static inline size_t record_item_words(const struct schema_feature *list)
     return KEY_WORDS + (list->weighted ? 1 : 0);
 }
 
-/* The blocks of destroyed stores, for later ones: the kernel would have to clear new memory. A
- * zeroed one is empty. The stores that share it are filled and destroyed one at a time. */
+/* The memory blocks of destroyed stores of rows, kept for later stores because the kernel would have to clear new
+ * memory. A zeroed one is empty. The stores that share it are filled and destroyed one at a time. */
 struct store_spares {
     struct store_block *v;
     size_t n, capacity;
@@ -57,30 +58,30 @@ void store_spares_close(struct store_spares *s);
 struct store {
     const struct record *record;
     size_t n;        /* rows */
-    uint32_t **rows; /* [n] the record of each row */
+    uint32_t **rows; /* [n] the words of each row, laid out as `record` says */
     size_t max_rows;
     struct store_writer *writers;
     size_t n_writers;
-    /* Guards the blocks from which records are cut. The blocks are kept for the next rows. */
+    /* Guards the memory blocks from which rows are allocated. The blocks are kept for the next rows. */
     pthread_mutex_t lock;
     struct store_block *blocks;
-    size_t n_blocks, max_blocks, block, used_words; /* the block that is being cut */
+    size_t n_blocks, max_blocks, block, used_words; /* `block` is the one from which rows are being allocated */
     size_t max_words;                               /* of all blocks */
-    struct store_spares *spares;                    /* borrowed, or NULL; the owner may set it */
+    struct store_spares *spares;                    /* reusable memory; borrowed, or NULL; the caller may set it */
 };
 
-/* Creates a store that up to n_writers threads fill at the same time. */
+/* Creates an empty store of transformed rows in memory, which up to n_writers threads fill at the same time. */
 enum status store_create(const struct record *r, size_t n_writers, struct store **out, struct error *err) MUST_USE;
 void store_destroy(struct store *s);
 /* Empties the store, and makes room for n rows. Each of them must be added before a batch is built. */
 enum status store_begin(struct store *s, size_t n, struct error *err) MUST_USE;
 /* Gives a thread its writer, which adds the rows from index `first` on. */
 struct store_writer *store_writer_at(struct store *s, size_t thread, size_t first);
-/* Adds the writer's next rows. The arguments are those of take_slice. */
+/* Transforms some rows of a page, and adds them to the writer's store. The arguments are those of take_slice. */
 enum status store_add(void *writer, const struct page_slice *rows, struct error *err) MUST_USE;
 
-/* Makes the records of rows whose indexes are not known yet, and gives their addresses in records[rows->n]. It
- * follows store_begin() with an estimate of their number, and precedes store_resize(). */
+/* Transforms and stores rows whose indexes in the store are not known yet, and gives their addresses in
+ * records[rows->n]. It follows store_begin() with an estimate of their number, and precedes store_resize(). */
 enum status store_make_records(struct store_writer *w, const struct page_slice *rows, uint32_t **records,
                                struct error *err) MUST_USE;
 /* Sets the true number of rows after store_make_records(). The caller then fills s->rows with the addresses. */

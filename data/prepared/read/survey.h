@@ -6,8 +6,8 @@
 #include "data/prepared/read/cursor.h"
 
 struct survey {
-    /* The hash of all that a result depends on besides the selected rows. NULL if results
-     * are not worth caching. */
+    /* The hash of all that a segment's result depends on besides its selected rows. NULL if results are not worth
+     * caching. */
     const struct source_hash *key;
     enum status (*compute)(void *arg, struct cursor *c, size_t segment, struct buffer *out, struct error *err);
     /* Receives a segment's result. It is called for one segment at a time, in any order. */
@@ -18,12 +18,13 @@ struct survey {
 /* Computes or loads the result of each of this worker's segments, and passes it to `take`. Collective only in that
  * the workers agree on the outcome. */
 enum status survey_run(const struct dataset *d, const struct survey *s, struct error *err) MUST_USE;
-/* Runs a survey like survey_run(), for results that are no statistics. Their files in the cache have this kind
- * instead of "summary". */
+/* Computes a result for each segment like survey_run(), for results that are no statistics. Their files in the cache
+ * end in `kind` instead of "summary". */
 enum status survey_run_as(const struct dataset *d, const struct survey *s, const char *kind,
                           struct error *err) MUST_USE;
 
-/* The cache's file SEGMENT-KEY.KIND, for a result that depends on the key and the cursor's filter. */
+/* Gives the path of the cache's file SEGMENT-KEY.KIND, for a segment's result that depends on the key and the
+ * cursor's filter. */
 void survey_result_path(const struct cursor *c, size_t segment, struct source_hash key, const char *kind,
                         char out[PATH_MAX]);
 

@@ -1,4 +1,4 @@
-/* Items often share a cell, such as their category, so each distinct text is kept once. */
+/* Items often share a column's value, such as their category, so each distinct text is kept once. */
 #include "data/prepared/retrieval/catalogue.h"
 
 #include <assert.h>
@@ -17,7 +17,7 @@ static const uint32_t TEXT_MISSING = UINT32_MAX;
 struct item {
     uint64_t count, step;
 };
-static const uint64_t NO_ROW_YET = UINT64_MAX; /* the step of an item without rows */
+static const uint64_t NO_ROW_YET = UINT64_MAX; /* the catalogue_step() of an item without rows */
 
 struct catalogue {
     struct arena arena; /* owns the names */
@@ -25,15 +25,15 @@ struct catalogue {
     size_t n_columns;
     struct text_set ids, texts;
     struct item *items;
-    double *times; /* [ids.n] the time of the row that each item's cells come from */
-    /* [ids.n, n_columns] Each cell's index in `texts`, or TEXT_MISSING. An item's first cell is missing unless the
-     * files spell the id in another way. */
+    double *times; /* [ids.n] the time of the row that each item's column values come from */
+    /* [ids.n, n_columns] The index in `texts` of each item's value in each column, or TEXT_MISSING. The first
+     * column, the id, is missing unless the files spell the id in another way. */
     uint32_t *cells;
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
     struct key_set erased;
     struct catalogue *unlisted;       /* removed items, with ids as the only column, the oldest first; or NULL */
-    struct catalogue *rests[N_RESTS]; /* either both are set, or both are NULL */
+    struct catalogue *rests[N_RESTS]; /* catalogues of the unlearnt rows; both are set, or both are NULL */
     double eval_time;                 /* the time of data.eval's first row; INFINITY without data.eval */
 };
 
@@ -258,7 +258,7 @@ struct merging {
     catalogue_leaves *leaves; /* the items that are ignored, or NULL */
     void *arg;
     size_t *columns;  /* [to->n_columns] each one's column in `from`, or SIZE_MAX */
-    uint32_t *places; /* [size of from] each item's place in `to`, or SET_NONE */
+    uint32_t *places; /* [size of from] each item's index in `to`, or SET_NONE */
     struct arena arena;
 };
 
@@ -335,8 +335,8 @@ enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, 
     return merge_except(to, from, how, NULL, NULL, err);
 }
 
-/* Merges a rest into a catalogue, and unites their latest rows: a rest may have rows that have been learnt, or that
- * the other rest has too. */
+/* Merges a catalogue of unlearnt rows, `rest`, into `to`. Latest rows that both have count once, since `rest` may
+ * have rows that were learnt, or that the other such catalogue has too. */
 static enum status take_rest(struct catalogue *to, const struct catalogue *rest, struct error *err)
 {
     struct latest_rows learnt = to->latest;
@@ -542,7 +542,7 @@ static enum status unpack_columns(struct unpacker *u, struct catalogue **out, st
     return st;
 }
 
-/* Appends an item, and takes its cells off the texts. */
+/* Appends an unpacked item to the catalogue, and takes its column values from the front of *texts. */
 static enum status unpack_item(struct catalogue *c, const uint32_t *lengths, struct text *texts, struct error *err)
 {
     size_t expected = catalogue_size(c);
@@ -630,7 +630,7 @@ static enum status unpack_erased(struct unpacker *u, struct catalogue *c, struct
     return ST_OK;
 }
 
-/* Unpacks one catalogue, without its rests. The caller destroys *c also after a failure. */
+/* Unpacks one catalogue, without its catalogues of unlearnt rows. The caller destroys *c also after a failure. */
 static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests, struct error *err)
 {
     uint64_t format = unpack_u64(u);

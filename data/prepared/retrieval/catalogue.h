@@ -44,20 +44,20 @@ const char *const *catalogue_columns(const struct catalogue *c, size_t *n);
 /* The index of the column with this name, or SIZE_MAX. */
 size_t catalogue_column(const struct catalogue *c, const char *name);
 
-/* The place of the item with this id, or SET_NONE. */
+/* The index in the catalogue (the *place*) of the item with this id, or SET_NONE. */
 uint32_t catalogue_find(const struct catalogue *c, struct text id);
 /* Returns an item's id as a feature hashes it, which is never empty. Texts are valid until the catalogue changes. */
 struct text catalogue_id(const struct catalogue *c, size_t place);
-/* Returns an item's cell in a column; its s is NULL if it is missing. The first cell is the id as the files spell
- * it. */
+/* Returns the text that the item at index `place` has in a column; its s is NULL if it is missing. The first column
+ * has the id as the files spell it. */
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column);
 uint64_t catalogue_count(const struct catalogue *c, size_t place);
-/* The time of the row that the item's cells come from, or -INFINITY. */
+/* The time of the row that the item's column values come from, or -INFINITY. */
 double catalogue_time(const struct catalogue *c, size_t place);
 /* Whether the item has had rows. False for an item of catalogue_list() until rows of it, positive or not, are
  * merged. */
 bool catalogue_has_rows(const struct catalogue *c, size_t place);
-/* The step of catalogue_merge() in which the item last had a row. */
+/* The training step at which the item last had a row, as given to catalogue_merge(). */
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
 /* The latest catalogue_time() of any item. It is -INFINITY if there is none, or if `c` is NULL. */
 double catalogue_last_time(const struct catalogue *c);
@@ -65,68 +65,72 @@ double catalogue_last_time(const struct catalogue *c);
 double catalogue_split_time(const struct catalogue *c);
 const struct latest_rows *catalogue_view_latest(const struct catalogue *c);
 
-/* The side_table_erased_mark() of each item that `mtps forget` has erased, in the order of erasing.
- * A side table does not bring these back. A merge hands them on. */
+/* Returns the hashes (side_table_erased_mark()) of the items that `mtps forget` has erased, in the order of erasing.
+ * A side table does not bring these items back, and catalogue_merge() passes the hashes on. */
 const struct key_set *catalogue_erased(const struct catalogue *c);
 
 /* ---- changing ---- */
 
 enum status catalogue_add_erased(struct catalogue *c, uint64_t mark, struct error *err) MUST_USE;
 
-/* Returns the catalogue's latest rows. They are sorted, and whoever changes them leaves them so. */
+/* Returns the catalogue's latest positive rows. They are sorted, and whoever changes them leaves them so. */
 struct latest_rows *catalogue_latest(struct catalogue *c);
 /* Returns one of the catalogues of rows that were not learnt, or NULL if `c` has none. */
 struct catalogue *catalogue_rest(const struct catalogue *c, enum rest_kind kind);
-/* Gives the catalogue both rests, unless it has them. */
+/* Gives the catalogue its two catalogues of unlearnt rows (enum rest_kind), unless it has them. */
 enum status catalogue_make_rests(struct catalogue *c, struct error *err) MUST_USE;
 void catalogue_drop_rests(struct catalogue *c);
 /* Notes the time of the first row of data.eval. */
 void catalogue_set_eval_time(struct catalogue *c, double time);
 
-/* Finds or adds an item, and gives its place. A new one has no cell but its id. */
+/* Finds or adds an item, and gives its index in the catalogue. A new one has no column value but its id. */
 enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place, struct error *err) MUST_USE;
-/* Finds or adds an item that a side table lists and no row has, and gives its place. */
+/* Finds or adds an item that a side table lists and no row has, and gives its index in the catalogue. */
 enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place, struct error *err) MUST_USE;
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
-/* Lowers an item's count by n. The count must be at least n. */
+/* Lowers an item's count of positive rows by n. The count must be at least n. */
 void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n);
-/* Whether a row of this time replaces the item's cells, which then have its time. A row without a
- * time has -INFINITY. */
+/* Whether a row of this time is the item's latest, and so replaces its column values. If so, the item gets this
+ * time. A row without a time has -INFINITY. */
 bool catalogue_take_time(struct catalogue *c, size_t place, double time);
-/* Lowers all later times to this one, so that a wrong time does not freeze an item for ever. With -INFINITY, the
- * catalogue forgets all times. */
+/* Lowers all later times of items to this one, so that a wrong time does not keep an item's values from changing for
+ * ever. With -INFINITY, the catalogue forgets all times. */
 void catalogue_limit_time(struct catalogue *c, double time);
-/* Sets an item's cell to a copy of the text, which must not lie in this catalogue. */
+/* Sets an item's value in a column to a copy of the text, which must not lie in this catalogue. */
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column, struct text cell,
                                struct error *err) MUST_USE;
 
 struct catalogue_merging {
     bool adds_items; /* else the items that `to` lacks are ignored */
     bool keeps_steps;
-    uint64_t step; /* without keeps_steps, the step that all items of `from` get */
+    uint64_t step; /* unless keeps_steps, all items of `from` get this as their catalogue_step() */
 };
-/* Merges a catalogue of later rows into `to`: adds its counts and its latest rows, and takes its cells unless `to`
- * has later ones. Columns are matched by name, and the rests of `from` are ignored. */
+/* Merges a catalogue of later rows into `to`: adds its items' counts and its latest positive rows, and takes the
+ * items' column values unless `to` has later ones. Columns are matched by name. The catalogues of unlearnt rows in
+ * `from` are ignored. */
 enum status catalogue_merge(struct catalogue *to, const struct catalogue *from, struct catalogue_merging how,
                             struct error *err) MUST_USE;
 
-/* Makes a copy that has also taken in the rests up to this one, as far as they have the same items. */
+/* Copies a catalogue, and merges its catalogues of unlearnt rows up to `last` into the copy, as far as they have the
+ * same items. */
 enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last, struct catalogue **out,
                                  struct error *err) MUST_USE;
 
-/* Removes the items for which `leaves` is true, but not from the rests. The others keep their order. */
+/* Removes the items for which `leaves` is true, but not from the catalogues of unlearnt rows. The others keep their
+ * order. */
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
 
-/* Forgets which rows were those of some users, also in the rests. Their surplus rows (latest_users.h)
- * leave the counts, since nothing would mark them any more. `user` is hash_id() of an id. */
+/* Forgets which of the latest rows were those of some users, also in the catalogues of unlearnt rows. Their rows
+ * that did not count for popularity (latest_users.h) are subtracted from the items' counts, since nothing would mark
+ * them any more. `user` is hash_id() of an id. */
 typedef bool catalogue_user_leaves(void *arg, uint64_t user);
 enum status catalogue_forget_users(struct catalogue *c, catalogue_user_leaves *leaves, void *arg,
                                    struct error *err) MUST_USE;
 
-/* Removes the items that a side table no longer lists, but remembers the counts and latest rows of
- * the last CATALOGUE_UNLISTED of them, since an item may only be sold out for a while. A merge hands
- * these on, and catalogue_remove() applies to them too. */
+/* Removes the items that a side table no longer lists, but remembers the counts and latest rows of the last
+ * CATALOGUE_UNLISTED of them, since an item may only be sold out for a while. catalogue_merge() passes these on, and
+ * catalogue_remove() applies to them too. */
 enum { CATALOGUE_UNLISTED = 1 << 18 };
 enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg, struct error *err) MUST_USE;
 /* Gives the counts and latest rows that catalogue_unlist() has remembered back to the items that the catalogue has
@@ -136,7 +140,7 @@ enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) M
 /* ---- as bytes ---- */
 
 /* Appends the catalogue's bytes. Equal catalogues give equal bytes, which have nothing of removed items or replaced
- * cells. */
+ * values. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
 /* Whether a packed catalogue has the first format, which has no latest rows. */
 bool catalogue_is_released(struct text bytes);

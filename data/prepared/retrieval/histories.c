@@ -126,7 +126,7 @@ static enum status push(struct group_history *g, uint32_t code, struct error *er
     return ST_OK;
 }
 
-/* The place of an id in the list, or its length. */
+/* The position of an id in the group's history, or the history's length if it is not there. */
 static size_t search(const struct group_history *g, uint32_t code)
 {
     size_t j = 0;
@@ -158,8 +158,8 @@ static size_t find_seen(const struct counter_histories *c, const struct group_hi
     return pair == SET_NONE ? g->n : c->pair_places[pair];
 }
 
-/* Enters the newest seen item into the index, after each push. A list that has just become long enters the index
- * whole. */
+/* Enters a group's newest seen item into the hash index of long lists. It is called after each added item. A list
+ * that has just become long enters the index whole. */
 static enum status index_seen(struct counter_histories *c, const struct group_history *g, struct error *err)
 {
     if (g->n < INDEXED_LENGTH) return ST_OK;
@@ -197,15 +197,16 @@ static enum status set_moment(struct group_history *g, size_t j, double moment, 
     return ST_OK;
 }
 
-/* The earlier of two moments. A row that no source selects counts as earlier than data.eval, so that
- * pair gives the moment of a validation row. */
+/* The earlier of two moments at which an item was seen (histories.h). MOMENT_LEFT_OUT counts as earlier than
+ * MOMENT_EVAL, so that pair gives MOMENT_VALID. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
     return is_seen_before_eval ? MOMENT_VALID : fmin(a, b);
 }
 
-/* Adds an id to a group's history. A seen item stays in its place, and keeps its earliest moment. */
+/* Adds an id to a group's history. A seen item that is there already keeps its position, and the earliest time at
+ * which it was seen. */
 static enum status add_code(struct counter_histories *c, struct group_history *g, uint32_t code, double moment,
                             struct error *err)
 {
@@ -329,8 +330,8 @@ enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct 
     return st;
 }
 
-/* Sets a step that is 0 or in the future to `now`, and lowers *oldest to it. A hot start that counts its steps anew
- * inherits steps of the future. */
+/* Sets the training step of a group's or id's last row to `now` if it is 0 or in the future, and lowers *oldest to
+ * it. A hot start that counts its steps anew inherits steps of the future. */
 static void stamp(uint64_t *step, uint64_t now, uint64_t *oldest)
 {
     if (*step == 0 || *step > now) *step = now;
@@ -357,12 +358,13 @@ enum status histories_expire(struct counter_histories *c, struct histories_expir
         has_new_rows |= c->v[i].step == 0;
         stamp(&c->v[i].step, steps.now, &oldest);
     }
-    /* Only seen items expire here. Any other list loses its old ids through `last`. */
+    /* Only the ids of seen items expire here. Any other list loses its old ids through the counter's limit `last`. */
     if (counter_is_seen_items(c->cfg)) {
         idle.id_leaves = id_is_idle;
         for (size_t i = 0; i < c->ids.n; i++) stamp(&c->id_steps[i], steps.now, &oldest);
     }
-    /* The newest group must stay, or histories_next_turn() would go back. */
+    /* Nothing is removed without new rows: the group that changed last must stay, or histories_next_turn() would go
+     * back. */
     if (!has_new_rows || oldest >= steps.overdue) return ST_OK;
     return histories_remove(c, &idle, err);
 }
@@ -397,7 +399,8 @@ struct packed_group {
     uint64_t key, turn, n;
 };
 
-/* Packs the ids that some group holds. numbers[c->ids.n] are 0, and become the packed code + 1 of each such id. */
+/* Packs the ids that some group holds. numbers[c->ids.n] are 0, and become 1 + the index among the packed ids for
+ * each such id. */
 static void pack_ids(const struct counter_histories *c, bool has_steps, uint32_t *numbers, struct buffer *out)
 {
     size_t count_at = out->n;
@@ -471,16 +474,17 @@ static enum status damaged(struct error *err)
     return error_set(err, ST_DATA, "the array '" HISTORIES_ARRAY "' is damaged");
 }
 
-/* The packed histories of one counter, on their way into it. */
+/* The state of merging packed histories into those of one counter. */
 struct merging {
     struct counter_histories *to;
     struct unpacker bytes;
     uint64_t turn, n_ids;
     bool is_released, has_steps;
-    uint32_t *codes; /* [n_ids] the code that each id has in `to` */
+    uint32_t *codes; /* [n_ids] the index that each packed id has in to->ids */
 };
 
-/* Gives `tested` and then the group's n moments, or NULL if it has none. */
+/* Unpacks a group's `tested` and then the n times since which its items are seen. Returns them as one array, or NULL
+ * if the group has none. */
 static const double *unpack_moments(struct merging *m, uint64_t n)
 {
     uint64_t n_moments = m->is_released ? 0 : unpack_u64(&m->bytes);

@@ -22,47 +22,48 @@
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of histories_pack(). */
 #define HISTORIES_ARRAY "histories"
 
-/* The moment of a row that has been learnt is before all times, since a bundle of the model knows
- * that row. The moment of any other row is its time, or else one of the last four. */
+/* A *moment* tells since when a user has seen an item. That of a learnt row is before all times, since a bundle of
+ * the model knows that row. The moment of any other row is its time, or else one of the last four constants. */
 #define MOMENT_LEARNT (-(double)INFINITY)
 #define MOMENT_VALID 1e300
 #define MOMENT_EVAL 2e300
-/* Items with MOMENT_LEFT_OUT or MOMENT_UNUSED are seen at all moments, except by the row itself if it is evaluated
- * later. */
-#define MOMENT_LEFT_OUT 3e300            /* no source selects the row */
+/* An item from a row with MOMENT_LEFT_OUT or MOMENT_UNUSED counts as seen at all times, except by that row itself if
+ * it is evaluated later. */
+#define MOMENT_LEFT_OUT 3e300            /* neither training, validation nor testing selects the row */
 #define MOMENT_UNUSED ((double)INFINITY) /* training has not selected the row, but data.eval may */
 
 struct group_history {
-    uint32_t *codes; /* [n] the codes of the group's ids, the oldest first */
-    double *moments; /* [n] the moments of seen items; NULL if all are MOMENT_LEARNT */
-    double tested;   /* the earliest moment of the group's rows in data.eval, or INFINITY */
+    uint32_t *codes; /* [n] the group's ids, as indices into counter_histories.ids, the oldest first */
+    double *moments; /* [n] since when each item is seen; NULL if all are MOMENT_LEARNT */
+    double tested;   /* the earliest time (or MOMENT_EVAL) of the group's rows in data.eval, or INFINITY */
     uint32_t n, capacity;
-    uint64_t turn; /* of the histories_merge() that has last changed the group */
-    uint64_t step; /* when the group last had a row (histories_expire()); 0: since that call */
+    uint64_t turn; /* the serial number of the histories_merge() that has last changed the group */
+    uint64_t step; /* the training step of the group's last row; 0 until histories_expire() sets it */
 };
 
 /* The histories of all groups of one counter. */
 struct counter_histories {
     const struct counter_cfg *cfg;
     uint64_t earlier_definition; /* the definition of the counter that a hot start continues, or 0 */
-    bool is_restarted;           /* histories_merge() skips this counter, while a hot start merges the earlier ones */
-    struct text_set ids;         /* the ids, indexed by their codes */
+    bool is_restarted;           /* histories_merge() skips this counter while a hot start merges the earlier run's */
+    struct text_set ids;         /* the distinct ids; a history holds their indices, or *codes* */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
         uint64_t hash, number;
     } * keys;
-    uint64_t *id_steps; /* [ids.n] like the step of a group */
+    uint64_t *id_steps; /* [ids.n] the training step of each id's last row, as in group_history.step */
     struct key_set groups;
     struct group_history *v; /* [groups.n] */
     uint64_t *parts;         /* [groups.n, cfg->of.n] the parts of the groups' keys (counters/key.h) */
     size_t max_keys, max_id_steps, max_groups, max_parts;
-    /* An index of the long lists of seen items: each pair of a group and a code, and its place in the list. */
+    /* An index of the long lists of seen items: each pair of a group and an id's code, and the id's position in the
+     * group's list. */
     struct key_set pairs;
     uint32_t *pair_places;
     size_t max_pair_places;
-    /* The changes since histories_restart_changes(): the groups with at least the turn `changed_since` have changed,
-     * and those in `forgotten` have been removed or have lost ids. Before the first call the turn is 0, and none is
-     * listed. */
+    /* The changes since histories_restart_changes(): the groups whose `turn` is at least `changed_since` have
+     * changed, and those in `forgotten` have been removed or have lost ids. Before the first call, changed_since is
+     * 0, and `forgotten` is empty. */
     uint64_t changed_since;
     struct key_set forgotten;
 };
@@ -84,15 +85,15 @@ void histories_close(struct histories *h);
 const struct counter_histories *histories_named(const struct histories *h, const char *counter);
 /* Returns a group's history, which is empty for an unknown group. */
 const struct group_history *histories_find(const struct counter_histories *c, uint64_t group);
-/* Whether a row with this moment has seen the group's j-th id. */
+/* Whether the group had seen its j-th item before a row with this moment: the row's time, or a MOMENT_ constant. */
 static inline bool histories_has_seen(const struct group_history *g, size_t j, double moment)
 {
     return !g->moments || g->moments[j] < moment || g->moments[j] >= MOMENT_LEFT_OUT;
 }
 /* For the seen items: whether a row of this group and id has been learnt. */
 bool histories_have_learnt(const struct counter_histories *c, uint64_t group, struct text id);
-/* Appends the state that a bundle has for the i-th group (data/counters/arithmetic/state.h), or nothing
- * if it is empty. It has what a row of this moment has seen, which is everything for INFINITY. */
+/* Appends the counter state that a bundle has for the i-th group (data/counters/arithmetic/state.h), or nothing if
+ * it is empty. It has the items seen before `moment`, a time or a MOMENT_ constant; INFINITY gives all. */
 void histories_state(const struct counter_histories *c, size_t i, double moment, struct buffer *out);
 
 /* ---- changing ---- */
@@ -100,7 +101,8 @@ void histories_state(const struct counter_histories *c, size_t i, double moment,
 /* Adds the event of a row, which is the latest so far. is_tested: the row is one of data.eval. */
 enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row, double moment,
                                bool is_tested, struct error *err) MUST_USE;
-/* Ends the holding out of rows, for a hot start, to which the earlier run's held-out rows are rows like any other. */
+/* Stops treating the earlier run's validation and test rows as held out, since to a hot start they are rows like any
+ * other. */
 void histories_end_holding(struct histories *h);
 
 /* Removes the groups and the ids for which a function is true. Either may be NULL. */
@@ -115,15 +117,15 @@ enum status histories_remove(struct counter_histories *c, const struct histories
 /* If the histories take more than about so many bytes, removes the groups that have changed least recently, until a
  * quarter of that memory is free. */
 enum status histories_limit(struct counter_histories *c, uint64_t bytes, struct error *err) MUST_USE;
-/* Steps of a followed job, with overdue <= expired <= now. */
+/* Training steps of a followed job, for histories_expire(), with overdue <= expired <= now. */
 struct histories_expiry {
     uint64_t now, expired, overdue;
 };
-/* Removes the groups whose step is before `expired`, and such ids from everybody's seen items. That copies all the
- * others, so it waits until some step is before `overdue`. Call it after each pass, whose groups and ids get the
- * step `now`. */
+/* Removes the groups whose last row came before the step `expired`, and such ids from everybody's seen items.
+ * Removing copies all that remains, so it waits until some group or id is older than `overdue`. Call it after each
+ * pass, whose groups and ids get the step `now`. */
 enum status histories_expire(struct counter_histories *c, struct histories_expiry steps, struct error *err) MUST_USE;
-/* The turn for the next rows, which is above those of all groups. */
+/* The serial number (`turn`) with which to merge the next rows. It is above those of all groups. */
 uint64_t histories_next_turn(const struct histories *h);
 /* Begins a new record of which groups change. Call it after copying all changes so far. */
 void histories_restart_changes(struct histories *h);
@@ -135,7 +137,7 @@ void histories_restart_changes(struct histories *h);
 void histories_pack(const struct histories *h, struct buffer *out);
 /* Whether packed histories have the first format, whose seen items are only those of the longest list. */
 bool histories_are_released(struct text bytes);
-/* The turn to give histories_merge() so that the groups keep their packed turns and steps. */
+/* The `turn` to give histories_merge() so that the groups keep the `turn` and `step` with which they were packed. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
  * changed are ignored. ST_DATA if the bytes are damaged. */

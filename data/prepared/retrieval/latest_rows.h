@@ -17,7 +17,7 @@ enum { LATEST_ENTRIES = 1 << 16 };
 
 struct latest_entry {
     double time;
-    uint32_t place, rows; /* the item's place in the catalogue, and its rows at this time */
+    uint32_t place, rows; /* the item's index in the catalogue, and its positive rows at this time */
 };
 
 /* The latest positive rows, by item and time. A zeroed struct is empty. */
@@ -25,27 +25,28 @@ struct latest_rows {
     struct latest_entry *v;
     size_t n, capacity;
     size_t n_sorted; /* so many first entries are distinct, and the newest first */
-    /* The users of the rows, which are added separately. They are sorted, united and limited with the entries. */
+    /* The users of the latest rows, which are added separately. latest_rows_sort(), _unite() and _limit_time() apply
+     * to them too. */
     struct latest_users users;
 };
 void latest_rows_close(struct latest_rows *l);
 
-/* Adds an entry, unless its time is not finite. */
+/* Adds an item's positive rows of one time, unless that time is not finite. */
 enum status latest_rows_add(struct latest_rows *l, struct latest_entry entry, struct error *err) MUST_USE;
-/* Sorts all entries and drops the old ones. The functions below need sorted entries, and leave them
- * sorted. */
+/* Sorts the latest positive rows by time, and drops the oldest beyond about LATEST_ENTRIES entries. The functions
+ * below need sorted entries, and leave them sorted. */
 void latest_rows_sort(struct latest_rows *l);
 
 /* Whether there are rows of this item and time. */
 bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place);
-/* Whether the entries have all rows of this time, because only older ones were dropped. */
+/* Whether `l` still has all positive rows of this time, because only older ones were dropped. */
 bool latest_rows_reach(const struct latest_rows *l, double time);
 
-/* Adds the entries of another reading of the log. A row that both have counts once. */
+/* Adds the latest positive rows from another reading of the log. A row that both have counts once. */
 enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other, struct error *err) MUST_USE;
 /* Lowers the time of all later entries to this one. -INFINITY removes all. */
 void latest_rows_limit_time(struct latest_rows *l, double time);
-/* Takes these rows off the entry of their item and time, as far as it has them. The entry stays. */
+/* Subtracts entry.rows from the rows that `l` has of that item and time, at most down to 0. The entry in `l` stays. */
 void latest_rows_subtract(struct latest_rows *l, struct latest_entry entry);
 
 #endif

@@ -21,7 +21,7 @@ enum {
 /* ---- keeping entries ---- */
 
 /* Orders entries by time, the newest first, and then by user. This alone decides what is dropped, because the items'
- * places differ from share to share. */
+ * indices differ among the workers' partial catalogues. */
 static int compare_visits(const struct user_entry *a, const struct user_entry *b)
 {
     if (a->time != b->time) return a->time > b->time ? -1 : 1;
@@ -69,7 +69,7 @@ enum status latest_users_add(struct latest_users *l, struct user_entry entry, st
     bool is_full = l->n_sorted >= LATEST_USER_ENTRIES;
     if (is_full && compare_visits(&l->v[l->n_sorted - 1], &entry) < 0) return ST_OK;
     TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, WHAT, err));
-    /* A copy of sorted entries, as from a checkpoint, then needs no sorting. */
+    /* Entries that are added in order, as from a checkpoint, need no sorting later. */
     bool is_in_order = !l->n || newest_first(&l->v[l->n - 1], &entry) < 0;
     if (l->n_sorted == l->n && is_in_order) l->n_sorted++;
     l->v[l->n++] = entry;
@@ -102,8 +102,8 @@ struct user_items {
     uint32_t *n_items; /* [users.n] */
 };
 
-/* Marks all but a user's latest row of each item as surplus, and counts each user's items. Returns false if memory
- * is short. */
+/* Counts in `surplus` all but a user's latest row of each item, which alone counts for popularity, and counts each
+ * user's items. Returns false if memory is short. */
 static bool find_repeats(const struct latest_users *l, struct user_items *u, uint32_t *surplus)
 {
     for (size_t i = 0; i < l->n; i++) {

@@ -20,8 +20,8 @@ enum { LATEST_USER_ENTRIES = 1 << 17 };
 struct user_entry {
     double time;    /* the rows' time; -INFINITY if they have none */
     uint64_t user;  /* hash_id() of the user's id */
-    uint32_t place; /* the item's place in the catalogue */
-    uint32_t rows;  /* the rows that the entry stands for; at least 1 */
+    uint32_t place; /* the item's index in the catalogue */
+    uint32_t rows;  /* the user's positive rows with this item at this time; at least 1 */
 };
 
 /* The latest positive rows, by user. A zeroed struct is empty. It is a part of struct latest_rows, which frees it. */
@@ -37,7 +37,8 @@ void latest_users_sort(struct latest_users *l);
 enum status latest_users_unite(struct latest_users *l, const struct latest_users *other, struct error *err) MUST_USE;
 void latest_users_limit_time(struct latest_users *l, double time);
 
-/* Fills surplus[l->n] with the surplus rows of each sorted entry. */
+/* Fills surplus[l->n] with how many rows of each sorted entry do not count for popularity, because their user
+ * repeats the item or is a crawler. */
 enum status latest_users_surplus(const struct latest_users *l, uint32_t *surplus, struct error *err) MUST_USE;
 
 #endif

@@ -5,7 +5,7 @@
 #include "data/prepared/retrieval/histories.h"
 #include "data/prepared/rows/kept_counter.h"
 
-/* A feature that reads a list without times. */
+/* A feature that reads a history without times: the ids of the other rows of a row's group. */
 struct others {
     const struct counter_histories *histories;
     const struct feature_cfg *feature;
@@ -14,7 +14,7 @@ struct others {
     bool samples;
 };
 
-/* The number of keys that others_write() gives. `g` is the history of the row's group. */
+/* The number of ids that a row gets from `g`, the history of its group, as others_write() gives them. */
 size_t others_count(const struct others *o, const struct group_history *g, struct list_reference row);
 /* Writes the keys that a row gets from its group's history `g`. `random` is 64 random bits, which decide the sample. */
 void others_write(const struct others *o, const struct group_history *g, struct list_reference row, uint64_t random,

@@ -1,8 +1,8 @@
-/* Ages are counted in rows, not in seconds. A quiet night then forgets little, and a few wrong times
- * take only a few places.
+/* Ages are counted in rows, not in seconds. A quiet night then forgets little, and a few wrong times shift the ages
+ * by only a few rows.
  *
- * The weights and the search for a half-life serve both uses, which differ in how a forecast is
- * judged: a list of popular items needs only the first few, while every item has a trend. */
+ * The decaying weights and the search for their half-life serve both the list of popular items and the trends. These
+ * differ in how a forecast is judged: the list needs only the first few items, while every item has a trend. */
 #include "data/prepared/retrieval/popularity.h"
 
 #include <assert.h>
@@ -17,37 +17,40 @@
 
 enum {
     SHORTEST_HALF_LIFE = 32, /* rows */
-    MOST_HALVINGS = 20,      /* between one time and the next */
-    FORECAST_ROWS = 16384,   /* the newest rows, by which a list of popular items is judged */
-    /* A forecast of a list does not know so many rows just before, which are often those of the same visit. */
+    MOST_HALVINGS = 20,      /* of the rows' weights between one time and the next */
+    FORECAST_ROWS = 16384,   /* the newest rows, on which a forecast of the popular items is judged */
+    /* The forecast of the popular items for a row does not know so many rows just before it, which are often those
+     * of the same visit. */
     FORECAST_LAG = 64,
     FEWEST_JUDGES = 100, /* the fewest rows by which trends are judged */
-    FEWEST_TICKS = 4096  /* distinct times of a clock that gives no dates */
+    FEWEST_TICKS = 4096  /* distinct times that show a clock, if the times are no dates */
 };
 
 /* Each row adds this weight, so that old rows still order the items that have no newer ones. */
 static const double LEAST_WEIGHT = 1e-6;
-static const double JUDGED_SHARE = 0.1;  /* the share of the rows, the latest, by which trends are judged */
-static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
+static const double JUDGED_SHARE = 0.1; /* the share of the rows, the latest, by which trends are judged */
+static const double SLOWEST_PACE =
+    0.25; /* times are no clock if the newest rows come at less than this share of the mean pace */
 /* The least gain in log-likelihood for which trends are used, in nats for each row. A smaller one would only add
  * noise to the biases. */
 static const double LEAST_GAIN = 0.005;
 static const double SMOOTHINGS[] = {0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30};
 
-/* The weights of the rows up to some time. Newer rows get larger weights, so older ones stay. */
+/* The items' decaying popularity, from the rows up to some time. Newer rows get larger weights, so that older
+ * weights need not be lowered. */
 struct fading {
     const struct latest_rows *rows;
     size_t n_items;
     double *weights; /* [n_items] */
     double half_life;
-    size_t n_left;        /* the first so many entries have not been weighed yet */
+    size_t n_left;        /* so many of the newest entries of `rows` have not been weighed yet */
     double n_taken;       /* rows that have been weighed */
     double unit;          /* the weight of the row that was weighed last */
     double sum, squares;  /* of the weights */
     double growth_of_one; /* the factor by which `unit` grows at a time with one row */
 };
 
-/* A catalogue's counts and latest rows, all without the surplus rows. */
+/* A catalogue's counts and latest positive rows, without a user's repeats of an item and without crawlers. */
 struct popularity {
     struct latest_rows latest; /* the arena owns its entries */
     double n_rows;             /* in `latest` */
@@ -90,7 +93,8 @@ static void drop_surplus(struct popularity *p, const struct latest_users *users,
     l->n = l->n_sorted = n;
 }
 
-/* Fills `p` from a catalogue, without the surplus rows. The caller closes the arena, also after a failure. */
+/* Fills `p` from a catalogue, without a user's repeats of an item and without crawlers. The caller closes the arena,
+ * also after a failure. */
 static enum status count_rows(const struct catalogue *c, struct popularity *p, struct error *err)
 {
     const struct latest_rows *all = catalogue_view_latest(c);
@@ -151,7 +155,8 @@ static void rescale(struct fading *f)
     f->unit = 1;
 }
 
-/* Adds the weights of the times that end within the oldest so many rows. The rows of one time weigh the same. */
+/* Adds rows to the items' decaying weights, oldest first, until at most n_rows are weighed in all. The rows of one
+ * time are added together, and weigh the same. */
 static void take_until(struct fading *f, double n_rows)
 {
     while (f->n_left) {
@@ -176,11 +181,12 @@ struct forecast {
     double score; /* higher is better */
     double half_life, smoothing;
 };
-/* Takes rows into p->fading, which is empty at first, and judges its forecast of the others. */
+/* Weighs the older rows into p->fading, which is empty at first, and scores those weights as a forecast of the newer
+ * rows. */
 typedef struct forecast judge_fn(struct popularity *p);
 
-/* Tries half-lives from `shortest` to `longest` rows, and leaves the weights of all rows for the best.
- * Of those with equal scores, the longest is taken. */
+/* Tries half-lives of popularity from `shortest` to `longest` rows, and leaves in p->fading the weights of all rows
+ * under the best one. Of those with equal scores, the longest is taken. */
 static struct forecast weigh_by_best(struct popularity *p, judge_fn *judge, unsigned shortest, double longest)
 {
     struct forecast best = {.score = -INFINITY, .half_life = shortest};
@@ -197,8 +203,8 @@ static struct forecast weigh_by_best(struct popularity *p, judge_fn *judge, unsi
 
 /* ---- popular lately ---- */
 
-/* The quadratic score of the items' shares as forecasts of the newest rows. Unlike
- * the likelihood, it depends most on the frequent items, which are those of a list. */
+/* Scores the items' shares of the weight as forecasts of the newest rows, by the quadratic score. Unlike the
+ * likelihood, that depends most on the frequent items, which a list of popular items shows. */
 static struct forecast judge_list(struct popularity *p)
 {
     struct fading *f = &p->fading;
@@ -251,8 +257,8 @@ static double ratio_of(const struct popularity *p, size_t item, double total, do
     return (p->fading.weights[item] + smoothing) / (expected + smoothing);
 }
 
-/* By how much the trends raise the mean log-likelihood of the rows that have not been taken. The items
- * that are new in those have no forecast either way. */
+/* By how much the items' trends raise the mean log-likelihood of the newest rows, which p->fading has not weighed.
+ * The items that are new in those rows have no forecast either way. */
 static double gain_of(const struct popularity *p, double smoothing)
 {
     double total = all_rows(p), forecast = 0, sum = 0, n_rows = 0;

@@ -10,10 +10,11 @@
 
 #include "data/prepared/retrieval/catalogue.h"
 
-/* Gives each item's rows, whatever their age. */
+/* Gives each item's number of positive rows that count for popularity, whatever their age. */
 enum status popularity_ever(const struct catalogue *c, float *rows, struct error *err) MUST_USE;
 
-/* Gives the weights of each item's latest rows. For a log without times, it is popularity_ever(). */
+/* Gives each item's recent popularity: the sum of its latest positive rows' weights, which decay with age. For a log
+ * without times, it is popularity_ever(). */
 enum status popularity_lately(const struct catalogue *c, float *weights, struct error *err) MUST_USE;
 
 /* An item's *trend* is the logarithm of how much more popular it is at the end of the rows than in

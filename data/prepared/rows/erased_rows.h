@@ -12,15 +12,18 @@
 enum erased_row {
     ERASED_NOT,
     ERASED_NEW,
-    ERASED_UNSETTLED, /* the id has neither an `until` nor a list yet, so the row is old too */
+    ERASED_UNSETTLED, /* it is not yet known which of the id's rows predate its erasure, so this one counts as old */
     ERASED_OLD
 };
-/* Tells whether a row has an erased id, and whether it is old or new. `time` is the row's, or NaN. */
+/* Tells whether a row has an erased id, and whether it came before or after the erasure. `time` is the row's, or
+ * NaN. */
 enum erased_row erased_row_find(const struct erased_ids *e, const struct page *p, size_t row, double time);
 
-/* Returns a number that names the columns by which rows are listed. A list that was made by other columns is void. */
+/* Returns a number that names the columns by which the old rows of erased ids are recognised in a log without times.
+ * A list of such rows that was made by other columns is void. */
 uint64_t erased_rows_kind(const struct schema *s);
-/* Appends the entries of erased_ids.rows for the row's unsettled ids. */
+/* Lists a row without a time as one that predates the erasure of its ids. Appends an entry of erased_ids.rows for
+ * each erased id of the row whose old rows are not listed yet. */
 void erased_row_list(const struct erased_ids *e, const struct page *p, size_t row, struct buffer *entries);
 
 #endif

@@ -81,7 +81,7 @@ static void parse_values(struct row_expr *e)
     for (size_t i = 0; i < e->n; i++) {
         const struct column *c = &e->page->columns[e->columns[i]];
         struct value *v = e->parsed + i * MOST_TEXTS;
-        /* A bare column is a number where its text is one. */
+        /* An expression that is just a column reads its texts as numbers where they are numbers. */
         bool as_text = values_normalized(e->values) || (expr_column_is_string(e->expr, i) && !e->is_column);
         v[0] = (struct value){.kind = VALUE_MISSING};
         for (uint32_t code = 1; code < c->n_values; code++) {
@@ -159,7 +159,7 @@ enum status row_expr_text(struct row_expr *e, size_t row, struct text *out, stru
 {
     *out = (struct text){"missing", strlen("missing")};
     if (e->is_column) {
-        /* The id is the column's text, not its number. */
+        /* If the expression is just a column, its id is that column's text, not its number. */
         struct text t = column_text(&e->page->columns[e->columns[0]], code_of(e, 0, row));
         if (t.s) *out = values_id_by(e->values, t, e->text);
         return ST_OK;
@@ -224,8 +224,8 @@ void filter_drop_negatives(struct filter *f, const struct settings *s)
     source_hash_add(&f->hash, &s->seed, sizeof s->seed);
 }
 
-/* Whether the condition is a constant that holds. newest() surveys the rows through such a condition
- * (read/newest.c). */
+/* Whether the condition is a constant that holds. While newest() finds its time limit, it reads the rows through
+ * such a condition (read/newest.c). */
 static bool is_always_true(const struct row_expr *e)
 {
     struct value v;
@@ -243,7 +243,7 @@ enum status filter_open(const struct layout *l, const struct source_cfg *source,
     TRY(open_part(out, l, &source->where, "where", &out->where, err));
     if (is_always_true(&out->where)) row_expr_close(&out->where);
     if (use == USE_TRAIN) filter_drop_negatives(out, s);
-    /* data.valid without files of its own divides the training files between both uses. */
+    /* data.valid without files of its own divides the training files between training and validation. */
     bool splits_training = v->given && !v->source.files.n;
     bool reads_training = use == USE_TRAIN || use == USE_VALID;
     if (!splits_training || !reads_training) return ST_OK;
@@ -339,7 +339,8 @@ static bool splits_by_numbers(const struct filter *f)
     return f->fraction > 0 && !f->valid.expr && !f->by.expr && !f->overrides.is_unsplit;
 }
 
-/* Keeps those of f->rows[n] that are on the wanted side of the split, and gives their count. */
+/* Keeps those of f->rows[n] that are on the wanted side of the random validation split, which goes by row numbers,
+ * and gives their count. */
 static size_t split_by_numbers(struct filter *f, size_t n, uint64_t first_number)
 {
     static const uint32_t zeros[PAGE_ROWS];
@@ -365,7 +366,8 @@ bool filter_drops(const struct filter *f, const struct page *p, size_t row, uint
     return rng_uniform(&f->negatives_rng, number, 0) >= c->keep;
 }
 
-/* Fills f->rows with the rows that neither sampling nor an override leaves out, and gives their count. */
+/* Fills f->rows with the rows that neither the sampling of negatives nor f->overrides leaves out, and gives their
+ * count. */
 static size_t list_candidates(struct filter *f, const struct page *p, uint64_t first_row)
 {
     const struct row_overrides *o = &f->overrides;
@@ -396,8 +398,8 @@ static bool test_at_once(struct row_expr *e, uint32_t *rows, size_t *n)
     return true;
 }
 
-/* Applies `where`, and a split that reads columns, to f->rows[*n]. They share a loop, so that an error
- * is that of the first bad row. */
+/* Applies `where`, and a validation split that reads columns, to f->rows[*n]. They share a loop, so that an error is
+ * that of the first bad row. */
 static enum status test_values(struct filter *f, size_t *n, struct error *err)
 {
     const bool has_where = f->where.expr && !test_at_once(&f->where, f->rows, n);

@@ -12,7 +12,8 @@
 
 enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 512 };
 
-/* An expression over the kept columns of a page. It is used by one thread at a time, like a filter. */
+/* An expression over the raw columns that pages of rows keep as text. It is used by one thread at a time, like a
+ * filter. */
 struct row_expr {
     const char *what; /* names the expression in errors */
     const struct values_cfg *values;
@@ -22,10 +23,10 @@ struct row_expr {
     size_t *columns;      /* [n] the page's column for each input of the expression */
     struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] each input's values, by dictionary code */
     struct value *inputs; /* [n] */
-    int8_t *truth;        /* with one column, the result for each code: 1, -1, or 0 for unknown */
+    int8_t *truth;        /* with one input column, the result for each dictionary code: 1, -1, or 0 for unknown */
     const struct page *page;
     struct unix_times *unix_times; /* or NULL */
-    const double *results;         /* the result for each code; NULL unless the page has only Unix times */
+    const double *results;         /* the result for each dictionary code; NULL unless the page has only Unix times */
     /* `results` and `parsed` are made when a row of the page first needs them. */
     bool has_tried_results, is_parsed;
     struct expr_scratch *scratch;
@@ -55,13 +56,13 @@ enum status row_expr_open_time(const struct layout *l, struct row_expr *out, str
 double row_expr_time(struct row_expr *e, size_t row);
 /* Looks for misread values from now on (expr_watch.h). *e must then stay at its address. */
 void row_expr_watch(struct row_expr *e);
-/* A warning about the values so far, or "". */
+/* A warning about values that the expression may have misread so far, or "". */
 const char *row_expr_warning(struct row_expr *e);
 
-/* Selects the rows of one use of a source. */
+/* Selects a source's rows for one use: training, validation or evaluation. */
 struct filter {
     struct row_expr where, valid, by;
-    struct row_expr time; /* for overrides.times; it is opened with the first page */
+    struct row_expr time; /* reads the rows' times for overrides.times; it is opened with the first page */
     double fraction;      /* the share of the rows that go to validation by chance */
     struct rng rng;
     bool wants_valid;
@@ -72,14 +73,15 @@ struct filter {
     uint32_t rows[PAGE_ROWS];
 };
 
-/* Opens the filter for one use of a source. With source NULL it selects all rows. Close it also after a failure. */
+/* Opens the filter that selects a source's rows for `use`, such as training. With source NULL it selects all rows.
+ * Close it also after a failure. */
 enum status filter_open(const struct layout *l, const struct source_cfg *source, enum use use, struct filter *out,
                         struct error *err) MUST_USE;
 /* Makes the filter drop negative rows as data.negatives.keep says. USE_TRAIN does so by itself. */
 void filter_drop_negatives(struct filter *f, const struct settings *s);
 /* Whether the filter drops this row of the page as a negative, given the row's number. */
 bool filter_drops(const struct filter *f, const struct page *p, size_t row, uint64_t number);
-/* Makes the filter apply these overrides, whose arrays are borrowed. */
+/* Makes the filter also apply `o`, such as leaving out learnt rows. The arrays of `o` are borrowed. */
 void filter_override(struct filter *f, struct row_overrides o);
 void filter_close(struct filter *f);
 bool filter_splits(const struct filter *f);
@@ -90,7 +92,7 @@ bool filter_uses_numbers(const struct filter *f);
  * are valid until the next call. */
 enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row, struct page_slice *out,
                         struct error *err) MUST_USE;
-/* A warning about the values so far, or "". */
+/* A warning about values that the filter's expressions may have misread so far, or "". */
 const char *filter_warning(struct filter *f);
 void filter_clear_warning(struct filter *f);
 

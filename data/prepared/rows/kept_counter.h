@@ -6,21 +6,22 @@
 #include "data/counters/arithmetic/reader.h"
 #include "data/prepared/rows/page.h"
 
-/* What a prepared row has in place of a list without times, as a list of two keys. A row without
- * a group has an empty list. */
+/* What a prepared row stores, as a list of two keys, in place of a history without times, which is looked up later.
+ * A row without a group has an empty list. */
 struct list_reference {
     uint64_t group; /* the key of the row's group */
-    uint64_t own;   /* hash_id() of the row's own value, or 0 */
+    uint64_t own;   /* hash_id() of the id that the row itself adds to the history, or 0 */
 };
 enum { REFERENCE_KEYS = 2 };
 
-/* Reads one list counter from kept columns. One thread at a time uses it. A zeroed struct is closed. */
+/* Reads the group and the value of one list counter from the raw columns that prepared rows keep. One thread at a
+ * time uses it. A zeroed struct is closed. */
 struct kept_counter {
     const struct layout *layout;
     struct counter_reader *reader;
     struct counter_reading *reading;
     size_t n;
-    size_t *kept; /* [n] the index of each of the reader's columns, or SIZE_MAX */
+    size_t *kept; /* [n] the kept column for each that the counter reads, or SIZE_MAX */
     struct raw_field *fields;
     struct text *texts;
     struct arena arena;
@@ -32,12 +33,12 @@ enum status kept_counter_open(const struct layout *l, const struct counter_cfg *
                               struct kept_counter *out, struct error *err) MUST_USE;
 void kept_counter_close(struct kept_counter *c);
 
-/* Gives the reference of a raw row, whose kept column k is fields[kept_field[k]]. ST_DATA means a
- * bad row. */
+/* Gives the keys by which a raw row's history is looked up later. The row's kept column k is fields[kept_field[k]].
+ * ST_DATA means a bad row. */
 enum status kept_counter_reference(struct kept_counter *c, const struct raw_field *fields, const size_t *kept_field,
                                    struct list_reference *out, struct error *err) MUST_USE;
-/* Reads a row of a page. Its key is 0 if it has no group, and its id is empty if it gives no event.
- * A value that cannot be parsed counts as missing. */
+/* Reads the counter's group and value from a row of a page. out->key is 0 if the row has no group, and the id is
+ * empty if it gives no event. A value that cannot be parsed counts as missing. */
 enum status kept_counter_read(struct kept_counter *c, const struct page *p, size_t row, struct counter_row *out,
                               struct error *err) MUST_USE;
 

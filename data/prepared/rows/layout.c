@@ -1,4 +1,4 @@
-/* Chooses the kept columns, and numbers all columns. */
+/* Chooses the raw columns that prepared rows keep as text, and numbers all columns of a page. */
 #include "data/prepared/rows/layout.h"
 
 #include <stdlib.h>
@@ -75,7 +75,8 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d, const
     TRY(add_filter(c, &source->where, err));
     if (source == &d->train && !c->is_followed && !d->one_pass) TRY(add_holdout(c, d, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        /* newest() finds its limit in the training rows, also for other files. */
+        /* newest() finds its time limit in the training rows, so these keep the columns of another source's `where`
+         * that calls it. */
         const char *where = all[i]->where.text;
         const bool gives_limit = source == &d->train && where && strstr(where, "newest");
         if (all[i] == source || !(gives_limit || layout_shares_filters(source, all[i]))) continue;
@@ -116,8 +117,8 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
     return ST_OK;
 }
 
-/* Keeps a column that stays in pages of selected rows, if the source has it. Rows that lack it can still be scored,
- * so it is missed only when it is read. */
+/* Keeps a raw column, if the source has it, and marks it to be kept also when rows are copied to a smaller page.
+ * Rows that lack it can still be scored, so it is missed only when it is read. */
 static enum status add_staying(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; name && i < c->columns.n; i++)
@@ -139,8 +140,8 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
     return st;
 }
 
-/* Keeps the item's columns and data.user. A catalogue reads its side tables itself. A followed job does so only when
- * they change, so there a row brings the joined cells of its item along. */
+/* Keeps the item's columns and data.user for the catalogue, which reads its side tables itself. In a followed job it
+ * does so only when they change, so there a row also keeps its item's joined values. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
     struct item_columns item;
@@ -152,8 +153,9 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
-/* Keeps the log's columns whose roles are checked on the rows (worker/checks/column_roles.h), unless a feature gives
- * them, as it does for most. The time is not kept: it has a new value in each row, and is known to be no item's. */
+/* Keeps the log's columns for which the rows are checked to tell whether they belong to the user or the item
+ * (worker/checks/column_roles.h), unless a feature gives their values, as it does for most. The time is not kept: it
+ * has a new value in each row, and is known to be no item's. */
 static enum status add_checked(struct choice *c, const struct schema *s, struct error *err)
 {
     const char *time = s->settings->data.time.text;
@@ -196,8 +198,8 @@ static enum status add_retrieval(struct choice *c, const struct schema *s, struc
     return add_items(c, s, err);
 }
 
-/* Keeps the column only if the main rows have it. Keeping another column could make a side table or a counter
- * needed. */
+/* Keeps the column only if the log's own files have it. Keeping a joined or counted column could make a side table
+ * or a counter needed. */
 static enum status add_of_main_rows(struct choice *c, const char *name, struct error *err)
 {
     for (size_t i = 0; i < c->columns.n; i++)
@@ -214,8 +216,8 @@ static enum status add_staying_of_main_rows(struct choice *c, const char *name, 
     return ST_OK;
 }
 
-/* Keeps the rows' times, which the record of learnt rows needs, and the shown items, which the items' recent rates
- * need too. */
+/* Keeps the rows' times, which the record of learnt rows needs, and the columns that may name the shown item, for
+ * comparing the model with the items' recent rates. */
 static enum status add_shown(struct choice *c, const struct schema *s, const struct source_cfg *source,
                              struct error *err)
 {

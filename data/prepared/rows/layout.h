@@ -18,13 +18,13 @@
 
 /* A raw column whose text is stored, because a filter or the output needs it. */
 struct kept_column {
-    /* Marks a second entry for the column, which follows the first. It has the cells that were translated from another
-     * spelling, as their files have them (raw_written()). The other rows have no value in it. */
+    /* Marks a second entry for the column, which follows the first. It has the original texts of the cells whose
+     * decimal sign or date order was translated (raw_written()). The other rows have no value in it. */
     bool as_written;
     const char *name;
     bool as_number; /* a filter reads the column as a number, so other texts make a row bad */
     bool strict;    /* even yes, no and times make a row bad */
-    bool stays;     /* a catalogue or a history reads the column, so a page of selected rows has it too */
+    bool stays;     /* a catalogue or a history reads the column, so page_write_slice() keeps it */
 };
 
 struct layout {
@@ -39,17 +39,18 @@ struct layout {
     struct arena arena;
 };
 
-/* Columns to keep besides those of the filters. */
+/* Raw columns whose texts the prepared rows must keep, besides those that the filters read. */
 struct keep_request {
     const char *const *names;
     size_t n;
     const char *option; /* the option that asks for the columns, such as "--keep" */
-    size_t n_shown;     /* so many of the first names are also kept as written */
+    size_t n_shown;     /* so many of the first names also keep their texts as the file spells them */
 };
 
-/* Reads the source's header and packs the list of its kept columns. They cover the filters
- * of all sources with the same files, which can so share their segments, and with data.group
- * the inputs of the named scores, and what a retrieval task and histories read. ST_USAGE when a requested column is not in the data. */
+/* Reads the source's header, and packs the list of the raw columns whose texts its prepared rows keep. These cover
+ * the filters of all sources with the same files, which can so share their segments. They also cover what a
+ * retrieval task and histories read, and with data.group the inputs of the named scores. ST_USAGE when a requested
+ * column is not in the data. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source, const struct keep_request *keep,
                                struct buffer *out, struct error *err) MUST_USE;
 /* Whether two sources name the same files, so that the rows of each can be selected by both. */
@@ -58,19 +59,19 @@ bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *
  * leaves out the inputs of the named scores. */
 enum status layout_choose_among(const struct schema *s, const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out, struct error *err) MUST_USE;
-/* Unpacks the list of kept columns, whose bytes stay borrowed. Close the layout also after
- * a failure. */
+/* Computes the layout of prepared rows from the schema and the packed list of raw columns to keep, whose bytes stay
+ * borrowed. Close the layout also after a failure. */
 enum status layout_open(const struct schema *s, struct unpacker *kept, struct layout *out, struct error *err) MUST_USE;
 void layout_close(struct layout *l);
 
-/* The index among the kept columns, or SIZE_MAX. */
+/* The index of a raw column among those that are kept as text, or SIZE_MAX. */
 size_t layout_kept(const struct layout *l, const char *name);
 
-/* The first column of a feature; for a list, that of its items. */
+/* The first column of a feature in a page of prepared rows; for a list, the column of its items. */
 size_t layout_column(const struct layout *l, size_t feature);
 
-/* Whether the ranking tasks get metrics under each named score, for which every row keeps the scores'
- * columns. A feed that blends counts is judged by its lists, and is spared that cost. */
+/* Whether the ranking tasks get metrics under each named score, for which every row keeps the scores' input columns.
+ * A feed whose score blends counts is judged by its recommended lists, and is spared that cost. */
 bool layout_measures_named_scores(const struct settings *s);
 
 /* The ST_USAGE for a column that the data lacks. `reader` is the key or the option that names it. */

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* With data.one_pass, the bits of a row's number above these are its range. */
+/* With data.one_pass, the bits of a row's number above these are the index of the file's range that has it. */
 enum { ROW_BITS_IN_RANGE = 40 };
 
 /* Rows that are trained on, but whose labels some tasks have learnt already. */
@@ -23,18 +23,19 @@ struct row_overrides {
         uint64_t row, number;
     } * starts; /* [n_starts] sorted by row */
     size_t n_starts;
-    /* The periods whose rows data.one_pass excludes, in place of `excluded`. Rows without a time are excluded by
-     * their range. */
+    /* The time spans whose rows data.one_pass excludes, in place of `excluded`. Rows without a time are excluded
+     * through `ranges`. */
     struct excluded_times {
         double first, last;
     } * times; /* [n_times] ascending and disjoint */
     size_t n_times;
-    bool *ranges;    /* by range: its rows without a time are excluded; NULL: none are */
+    bool *ranges;    /* for each range of the files: its rows without a time are excluded; NULL: none are */
     bool is_unsplit; /* no row goes to validation */
     uint64_t hash;   /* of the members above */
-    /* NULL, or a bit for each accepted row that is measured, and so never selected (learnt/tested_rows.h). */
+    /* NULL, or a bit for each parsed row that is a test row too, and so is never selected (learnt/tested_rows.h). */
     uint64_t *tested, tested_hash;
-    /* NULL, or the ids whose old rows are never selected (erased_rows.h). They are borrowed. */
+    /* NULL, or the erased ids, whose rows from before the erasure are never selected (erased_rows.h). They are
+     * borrowed. */
     const struct erased_ids *erased;
     bool spares_unsettled;
 };

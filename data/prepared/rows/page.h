@@ -15,7 +15,7 @@ enum { PAGE_ROWS = 1024 };
 /* ---- reading ---- */
 
 struct column {
-    size_t n, n_values; /* cells, and the values that their codes refer to */
+    size_t n, n_values; /* the column's cells, and the values in its dictionary */
     union {
         const uint64_t *keys;
         const float *numbers;
@@ -23,7 +23,7 @@ struct column {
     };
     const void *codes;
     size_t code_bytes; /* bytes of a cell's dictionary code; 0: cell i has value i */
-    size_t stride;     /* value i is at i * stride; it is 1 unless the page is in a writer */
+    size_t stride;     /* value i is at i * stride; it is 1 unless the page is still in a page_writer */
     const char *texts;
 };
 
@@ -52,13 +52,13 @@ static inline struct text column_text(const struct column *c, uint32_t code)
     return (struct text){c->texts + c->words[code - 1], c->words[code] - c->words[code - 1]};
 }
 
-/* A view of a page's bytes, or of the rows in a writer. */
+/* A view of up to PAGE_ROWS prepared rows, stored by column: in a page's bytes, or still in a page_writer. */
 struct page {
     const struct layout *layout;
-    struct text bytes; /* none if the page is in a writer */
+    struct text bytes; /* none if the rows are still in a page_writer */
     size_t n_rows;
-    /* For each bad row, how many of the page's rows precede it, since bad rows have a line in predictions. Their
-     * kept texts follow those of the rows. */
+    /* For each bad row, how many of the page's good rows precede it, since bad rows have a line in predictions too.
+     * In the text columns, the bad rows follow the good ones. */
     const uint32_t *skipped;
     size_t n_skipped;
     struct column *columns; /* [layout->n_columns] */
@@ -141,7 +141,7 @@ static inline uint32_t *page_next_words(const struct page_writer *w)
 
 /* Sets list m of the next row. Returns false when memory is short. */
 bool page_set_list(struct page_writer *w, size_t m, const uint64_t *keys, const float *weights, size_t n) MUST_USE;
-/* Sets a kept column of the next row, or of the next skipped one; t.s NULL is missing. */
+/* Sets the text of a kept raw column in the next row or, with `skipped`, in the next bad row; t.s NULL is missing. */
 bool page_set_text(struct page_writer *w, size_t kept, bool skipped, struct text t) MUST_USE;
 /* Forgets the lists that were set for a row that turned out to be bad. */
 void page_drop_lists(struct page_writer *w);
@@ -152,12 +152,13 @@ bool page_is_full(const struct page_writer *w);
 
 /* Appends the page's bytes to `out`, and empties the writer. */
 void page_write(struct page_writer *w, struct buffer *out);
-/* Appends to `out` the bytes of a page that has the slice's rows, and only the kept texts that stay. */
+/* Appends to `out` the bytes of a page that has only the slice's rows. Of the text columns, only those marked
+ * `stays` (layout.h) keep their values. */
 void page_write_slice(struct page_writer *w, const struct page_slice *s, struct buffer *out);
 
-/* Makes p a view of the writer's rows where they lie, which saves finding the distinct values.
- * Such a page can be filtered and added to a store, but not counted, saved or sent. `texts` gets
- * the kept columns. The view ends with page_writer_clear(), which must precede the next row. */
+/* Makes p a view of the writer's rows where they lie, which saves finding each column's distinct values. Such a page
+ * can be filtered and added to a store, but not counted, saved or sent. `texts` gets the text columns. The view ends
+ * with page_writer_clear(), which must precede the next row. */
 enum status page_view_writer(struct page *p, struct page_writer *w, struct buffer *texts, struct error *err) MUST_USE;
 void page_writer_clear(struct page_writer *w);
 

@@ -4,7 +4,7 @@
 #include "common/math/transpose.h"
 #include "data/prepared/rows/page_format.h"
 
-enum { LEAST_WIDTH = 32 }; /* a shorter vector is not worth a read of its own */
+enum { LEAST_WIDTH = 32 }; /* a shorter vector is not worth a separate read from the segment's file */
 
 bool page_vectors_apply(const struct feature_plan *p)
 {
@@ -14,7 +14,7 @@ bool page_vectors_apply(const struct feature_plan *p)
 VECTOR_CLONES
 void page_vectors_transpose(const void *from, size_t rows, size_t cols, void *to)
 {
-    enum { BAND = 32 }; /* rows, which fill whole cache lines of the result */
+    enum { BAND = 32 }; /* rows that are transposed together, to fill whole cache lines of the result */
     const size_t whole_rows = rows - rows % 8, whole_cols = cols - cols % 8;
     const float *x = from;
     float *y = to;

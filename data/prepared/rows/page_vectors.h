@@ -6,7 +6,7 @@
 
 #include "data/prepared/rows/page.h"
 
-/* Whether a feature's columns share their codes in pages that are not in a writer. */
+/* Whether a feature is a vector whose columns share one list of dictionary codes in a finished page. */
 bool page_vectors_apply(const struct feature_plan *p);
 
 struct page_vectors {
@@ -18,12 +18,12 @@ struct page_vectors {
 
 /* Appends the feature's columns to the bytes of a page. */
 void page_vectors_pack(const struct page_vectors *v, struct buffer *out);
-/* Views the columns that follow a header with VECTOR_CODES (page_format.h), from `column` on.
- * Returns their number, or 0 if they do not fit the page. */
+/* Views the columns of a vector feature, from `column` on, in the bytes that follow a header with VECTOR_CODES
+ * (page_format.h). Returns their number, or 0 if they do not fit the page. */
 size_t page_vectors_view(struct page *p, size_t column, size_t n_distinct, struct unpacker *u);
 /* The bytes of the page that a vector's `width` columns take. */
 struct text page_vectors_bytes(const struct column *columns, size_t width);
-/* How many of n columns share the codes of the first, which counts too. */
+/* How many of n columns belong to the same vector as the first, which counts too: they share its dictionary codes. */
 size_t page_vectors_width(const struct column *columns, size_t n);
 
 /* Sets to[j, i] = from[i, j], for values of 4 bytes in from[rows, cols]. */

@@ -151,8 +151,8 @@ static size_t find_values(struct page_dictionary *d, size_t n)
     for (size_t i = 0; i < n; i++) {
         uint64_t v = d->cells[i];
         size_t at = (v ^ v >> 29) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - bits);
-        /* A new value is stored first, and an empty slot then leads to it. So whether a
-         * value is new, which no processor can predict, decides no branch. */
+        /* A value is stored as if it were new, and an empty slot of the hash table then leads to it. So whether it
+         * is new, which no processor can predict, decides no branch. */
         values[n_values] = v;
         uint32_t code = slots[at] < n_values ? slots[at] : n_values;
         while (UNLIKELY(values[code] != v)) {
@@ -234,7 +234,7 @@ static void put_vectors(struct page_writer *w, const uint32_t *words, size_t wid
     if (!out->failed) page_vectors_pack(&(struct page_vectors){d->vectors.text, n_distinct, width, codes, n}, out);
 }
 
-/* Puts the columns of words [first, end) one by one. */
+/* Appends the writer's 4-byte columns [first, end) to a page's bytes, one by one. */
 static void put_words(struct page_writer *w, size_t first, size_t end, struct buffer *out)
 {
     for (size_t c = first; c < end; c++)

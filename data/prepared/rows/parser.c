@@ -20,10 +20,10 @@
 
 enum { WHY_BYTES = 256 };
 
-/* Features that are computed together: those of the main row, or of one side table. */
+/* Features that are computed together: those of the log's own row, or those of one side table. */
 struct feature_group {
     size_t *features, n;
-    _Atomic(const void *) *known; /* [n_known] packed values of each side row, or NULL */
+    _Atomic(const void *) *known; /* [n_known] the packed feature values of each row of the side table, or NULL */
     size_t n_known;               /* the last entry stands for rows without a match */
 };
 
@@ -49,13 +49,14 @@ struct parser {
     struct parsers *all;
     struct raw *raw;
     struct feature_scratch *scratch;
-    struct feature_column **deferred; /* [n_features] computed by blocks of rows, or NULL */
-    struct feature_input *inputs;     /* of all deferred features */
+    struct feature_column *
+        *deferred;                /* [n_features] set if the feature is computed later, for a block of rows at once */
+    struct feature_input *inputs; /* of all features that are computed for a block of rows at once */
     size_t n_inputs;
     bool *is_deferred;        /* [n_features] */
     bool *is_put_off;         /* [EXPR_BLOCK_ROWS][n_features] */
-    struct expr_block *block; /* NULL if no feature is deferred */
-    size_t n_deferred_rows;   /* the page's last rows, whose deferred features are not computed yet */
+    struct expr_block *block; /* NULL if no feature is computed for a block of rows at once */
+    size_t n_deferred_rows;   /* the page's last rows, whose block of expressions is not evaluated yet */
     struct arena arena;
     struct feature_keys list;
     struct kept_counter *untimed; /* [n_multi] open for the lists without times */
@@ -64,7 +65,8 @@ struct parser {
     struct page page;
     struct parse_report report;
     bool starts_file, complete, skips_dictionaries;
-    /* The row that is added next. The reader skips unreadable lines by itself, and they are noted before this row. */
+    /* The parsed row that is added to the page next. The reader skips unreadable lines by itself, and they are added
+     * as bad rows before this one. */
     const struct raw_row *pending;
     uint64_t n_unreadable, n_bad, ignored_values;
     bool at_end;
@@ -198,7 +200,8 @@ enum status parsers_open_followed(const struct layout *l, const struct source_cf
     all->source = source;
     all->side_bad.max = limit->max;
     all->side_bad.max_is_share = limit->max_is_share;
-    /* One range can exceed a count of bad rows, but only all rows can exceed a share. */
+    /* A single range can exceed a limit that is a count of bad rows. A limit that is a share applies only to all
+     * rows together. */
     bool is_share = limit->max_is_share && limit->max > 0;
     all->most_bad = is_share ? (double)INFINITY : limit->max;
     pthread_mutex_init(&all->lock, NULL);
@@ -288,7 +291,8 @@ static enum status set_reference(struct parser *p, size_t m, const struct raw_fi
     return no_memory(err);
 }
 
-/* Gives a flag for each feature, which is false if it must be computed at once. */
+/* Collects the row's inputs of the features that are computed later, for a block of rows at once. Returns a flag for
+ * each feature, which is false if it must be computed now. */
 static const bool *put_off(struct parser *p, const struct raw_field *fields)
 {
     const size_t row = p->n_deferred_rows, n = p->all->layout->schema->n_features;
@@ -448,7 +452,8 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields, 
     return ST_OK;
 }
 
-/* Sets the features of the main row. Single ids and numbers, which are most of the work, take the shortest way. */
+/* Sets the features that depend on the log's own row. Single ids and numbers, which are most of the work, take the
+ * shortest way. */
 static enum status set_main(struct parser *p, const struct raw_row *row, struct error *err)
 {
     const struct raw_field *fields = row->fields;
@@ -474,7 +479,8 @@ static enum status set_main(struct parser *p, const struct raw_row *row, struct 
     return ST_OK;
 }
 
-/* Sets the features of a plain row, run by run. It has no side tables, so the runs have all features. */
+/* Sets the features of an unquoted ASCII line of CSV or TSV, several neighbouring ones at a time (runs.h). It has no
+ * side tables, so the runs have all features. */
 static enum status set_plain(struct parser *p, const struct plain_row *row, struct error *err)
 {
     const struct runs *runs = &p->all->runs;
@@ -483,8 +489,8 @@ static enum status set_plain(struct parser *p, const struct plain_row *row, stru
     for (size_t i = 0; i < runs->n_other_columns; i++) plain_row_set_field(row, runs->other_columns[i]);
     const bool *is_put_off = put_off(p, row->fields);
     for (const struct run *r = runs->v; r < runs->v + runs->n; r++) {
-        /* `left` has a bit for each feature of the run that must take the general way. A
-         * run of RUN_OTHER is a single such feature. */
+        /* `left` has a bit for each feature of `r` that is not parsed straight from the line, and needs
+         * compute_feature(). A RUN_OTHER is a single such feature. */
         uint32_t left = 1;
         if (is_put_off[r->first]) continue;
         if (r->kind == RUN_KEYS)
@@ -505,7 +511,7 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
 {
     const struct parsers *all = p->all;
     const struct schema *s = all->layout->schema;
-    /* Prefetches the address of a side row's values; set_main() prefetches the values. */
+    /* Prefetches the address of the cached feature values of a side table's row; set_main() prefetches the values. */
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) __builtin_prefetch(known_of(&all->sides[j], row->side[j]));
     TRY(row->plain ? set_plain(p, row->plain, err) : set_main(p, row, err));
@@ -593,8 +599,8 @@ static enum status open_untimed(struct parser *p, struct error *err)
     return ST_OK;
 }
 
-/* Sets up the main row's features that are computed by blocks of rows. Those of a side table are computed once for
- * each of its rows instead. */
+/* Sets up the features of the log's own row that are computed for blocks of rows at once. Those of a side table are
+ * computed once for each of its rows instead. */
 static enum status open_deferred(struct parser *p, struct error *err)
 {
     const struct schema *s = p->all->layout->schema;
@@ -635,7 +641,7 @@ static enum status set_up(struct parser *p, const char *path, const struct raw_r
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
     TRY(raw_take_range(p->raw, path, range, err));
     p->starts_file = !range->begin;
-    /* Later ranges check only a part of their values for notes (feature_notes.c). */
+    /* Ranges after a file's first check only some of their values for warnings about misreading (feature_notes.c). */
     if (p->starts_file || !p->scratch->notes) return ST_OK;
     for (size_t c = 0; c < l->schema->plan->n_columns; c++) p->scratch->notes[c].seen = UINT16_MAX;
     return ST_OK;

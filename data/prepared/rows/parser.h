@@ -8,8 +8,8 @@
 
 /* The side tables of a source, which the parsers of one process share. */
 struct parsers;
-/* Reads the side tables. The layout and the source are borrowed, and limit gives the
- * allowed bad rows. */
+/* Reads a source's side tables, which all its parsers share. The layout and the source are borrowed, and limit gives
+ * the allowed bad rows. */
 enum status parsers_open(const struct layout *l, const struct source_cfg *source, const struct bad_rows *limit,
                          struct parsers **out, struct error *err) MUST_USE;
 /* Opens the parsers for a log that is followed (raw_open_followed()). The other arguments are those of
@@ -32,23 +32,24 @@ enum status parser_open(struct parsers *all, const char *path, const struct raw_
                         struct error *err) MUST_USE;
 void parser_close(struct parser *p);
 
-/* Gives the next page, with at most `most` rows, valid until the next call. *out is NULL at
- * the range's end, and also once the range alone has more bad rows than the limit allows.
- * Whoever adds up the reports then finds that the limit is exceeded. */
+/* Gives the next page, with at most `most` rows, valid until the next call. *out is NULL at the range's end, and
+ * also once the range alone has more bad rows than the limit allows. Whoever adds up the ranges' parse reports then
+ * finds that the limit is exceeded. */
 enum status parser_next(struct parser *p, uint64_t most, const struct page **out, struct error *err) MUST_USE;
-/* From now on, the pages stay in the parser's writer (page_view_writer()), and its reports do not
- * count the features' values. */
+/* From now on, the parser's pages get no dictionaries of distinct values (page_view_writer()), and its reports do
+ * not count the features' values. */
 void parser_skip_dictionaries(struct parser *p);
 /* Whether the whole range has been parsed. */
 bool parser_is_complete(const struct parser *p);
 /* The part of the range that has been parsed, from 0 to 1. */
 double parser_done(const struct parser *p);
 
-/* Packs the report of the rows since the last call. *summary is a copy of its start. */
+/* Packs the counts and warnings of the rows parsed since the last call. *summary is a copy of the packed header. */
 enum status parser_report(struct parser *p, struct buffer *out, struct report_summary *summary,
                           struct error *err) MUST_USE;
 
-/* Sets a feature of a writer's next row. `list` is scratch. ST_DATA means that the fields do not fit. */
+/* Computes a feature from raw fields, and sets it in the writer's next row. `list` is scratch. ST_DATA means that
+ * the fields do not fit. */
 enum status parser_set_feature(struct page_writer *w, size_t feature, const struct raw_field *fields,
                                struct feature_scratch *x, struct feature_keys *list, struct error *err) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Counts, packs and adds up reports. Bad rows and notes are large, so they are packed only
- * where there are some. */
+/* Counts, packs and adds up the reports of parsing. The bad rows and the notes on misread values are large, so they
+ * are packed only where there are some. */
 #include "data/prepared/rows/report.h"
 
 #include <math.h>

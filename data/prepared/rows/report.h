@@ -10,10 +10,10 @@
 /* Stands in report.joined for a side table that nothing reads. */
 #define JOIN_UNREAD UINT64_MAX
 
-/* The head of a packed report. */
+/* The header of a packed report of parsing. */
 struct report_summary {
     uint64_t rows, skipped;  /* accepted and bad rows */
-    uint64_t ignored_values; /* in slot text, under names that no feature reads */
+    uint64_t ignored_values; /* in files of the slot format, values under names that no feature reads */
     uint64_t lines, cut;     /* these and `hash` are from struct raw_range_end */
     struct source_hash hash;
 };
@@ -32,7 +32,7 @@ struct parse_report {
     struct arena arena;
 };
 
-/* Makes an empty report without a limit of bad rows. Close it also after a failure. */
+/* Makes an empty report of parsing, without a limit of bad rows. Close it also after a failure. */
 enum status parse_report_open(const struct schema *s, struct parse_report *out, struct error *err) MUST_USE;
 void parse_report_close(struct parse_report *r);
 

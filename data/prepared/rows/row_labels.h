@@ -27,8 +27,8 @@ static inline bool row_labels_are_unknown(const struct schema_plan *plan, size_t
     return false;
 }
 
-/* Reads one task's label and weight from a raw row, which is the first step. An absent label is NaN, with the weight
- * 0. A row whose events are unknown has none, since it must not pass for a row without events. */
+/* Reads one task's label and weight from a raw row, before row_labels_finish(). An absent label is NaN, with the
+ * weight 0. A row that its event log does not cover has no label, since it must not pass for a row without events. */
 static inline enum status row_labels_read(const struct schema *s, size_t task, const struct raw_row *row,
                                           struct feature_scratch *x, float *label, float *weight, struct error *err)
 {
@@ -42,8 +42,8 @@ static inline enum status row_labels_read(const struct schema *s, size_t task, c
 
 /* Applies the funnel and the sampling of negatives to the floats labels[n_tasks] and weights[n_tasks], which may lie
  * in memory of any type. `weights` may be NULL. Returns the factor of the row's weights: a row without a positive
- * decisive label stands for the negatives that were dropped. The label of a funnel's step becomes the product of the
- * labels up to it. */
+ * label in any task that decides the sampling stands for the negatives that were dropped. The label of a funnel's
+ * step becomes the product of the labels up to it. */
 static inline float row_labels_finish(const struct settings *s, const struct fit *fit, void *labels, void *weights,
                                       float negative_weight)
 {

@@ -1,4 +1,5 @@
-/* A run grows as long as the next feature is of its kind, and stored right after it. */
+/* A run of features that are parsed together grows as long as the next feature is of its kind, and is stored right
+ * after it. */
 #include "data/prepared/rows/runs.h"
 
 static struct run run_from(const struct schema *s, size_t feature)

@@ -8,22 +8,23 @@
 #include "data/raw/format/plain_row.h"
 
 struct run {
-    /* A feature that fits into no run is a RUN_OTHER by itself. */
+    /* What these consecutive features are: all single ids, or all numbers. Any other feature is a RUN_OTHER by
+     * itself. */
     enum { RUN_KEYS, RUN_NUMBERS, RUN_OTHER } kind;
-    size_t first, n; /* the run's first feature, and its number of features */
-    size_t at;       /* the `at` of the first feature's plan (schema_plan.h) */
+    size_t first, n; /* the first of the consecutive features, and their number */
+    size_t at;       /* where the first feature's value is stored (`at` in schema_plan.h) */
     uint32_t columns[PLAIN_ROW_COLUMNS];
 };
 
 struct runs {
-    struct run *v; /* the runs, which cover all features in their order */
+    struct run *v; /* the stretches of consecutive features, which cover all features in order */
     size_t n;
     size_t *other_columns; /* the columns that are read outside of RUN_KEYS and RUN_NUMBERS */
     size_t n_other_columns;
 };
 
-/* Divides the schema's features into runs. The rows have n_columns columns, of which the schema's come first. The
- * caller reads those listed in kept[n_kept]. */
+/* Divides the schema's features into *runs*, consecutive ones of one kind that can be parsed together. The rows have
+ * n_columns columns, of which the schema's come first. The caller reads those listed in kept[n_kept]. */
 enum status runs_find(const struct schema *s, size_t n_columns, const size_t *kept, size_t n_kept, struct arena *arena,
                       struct runs *out, struct error *err) MUST_USE;
 

@@ -17,8 +17,8 @@ void unix_times_destroy(struct unix_times *u);
 /* Returns the evaluator's scratch, for expr_watch.h. Both `u` and the result may be NULL. */
 struct expr_scratch *unix_times_scratch(struct unix_times *u);
 
-/* Gives the result for each code of the text column, with NaN for a missing one. The array is valid until
- * the next call. NULL means that the caller must evaluate these values one by one. */
+/* Evaluates the expression for each distinct text of the column, by dictionary code, with NaN for a missing one. The
+ * array is valid until the next call. NULL means that the caller must evaluate these values one by one. */
 const double *unix_times_evaluate(struct unix_times *u, const struct column *c);
 
 #endif

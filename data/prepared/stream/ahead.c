@@ -1,5 +1,5 @@
-/* The batches of a run are laid end to end, each with length 1, and every thread takes an equal
- * stretch. A part belongs to the stretch that has its middle. */
+/* The batches that are built together are laid end to end, each with length 1, and every thread takes an equal
+ * stretch. A part of a batch (builder.h) belongs to the stretch that has its middle. */
 #include "data/prepared/stream/ahead.h"
 
 #include <assert.h>
@@ -18,13 +18,13 @@ struct ahead {
     size_t n_threads, n_lanes, n_parts;
     size_t most_steps;
     struct ahead_thread *threads;
-    size_t *first_part;            /* [n_threads + 1] of the stretch that begins at i / n_threads */
+    size_t *first_part; /* [n_threads + 1] the first part of a batch (builder.h) from i / n_threads of its cost on */
     struct batch_buffer **buffers; /* [n_ring, n_lanes] by step */
     size_t n_ring;
     uint64_t seed;
     const struct item_rows *items; /* or NULL */
     size_t n_negatives;
-    uint32_t *drawn;         /* [n_ring, n_negatives] by step */
+    uint32_t *drawn;         /* [n_ring, n_negatives] each step's negative items, as catalogue indices */
     uint64_t first, end;     /* the steps that were built last */
     struct batch_rows *rows; /* [most_steps, n_lanes] of the steps [first, end) */
 };
@@ -105,7 +105,7 @@ static struct batch_buffer *buffer_of(const struct ahead *a, uint64_t step, size
     return a->buffers[step % a->n_ring * a->n_lanes + lane];
 }
 
-/* Builds one thread's stretch of the batches. Positions count in steps of 1 / n_threads of a batch. */
+/* Builds one thread's equal share of the batches. Positions count in units of 1 / n_threads of a batch. */
 static void build_stretch(void *arg, size_t thread)
 {
     struct ahead *a = arg;

@@ -10,20 +10,19 @@
 #include "data/prepared/read/builder.h"
 #include "data/prepared/stream/stream.h"
 
-/* How many steps to build in one run of the threads: the fewest whose batches divide evenly among them. */
+/* For how many steps the threads build batches at a time: the fewest whose batches divide evenly among them. */
 size_t ahead_steps(size_t n_lanes, size_t n_threads);
 
 struct ahead;
-/* Creates a builder of up to most_steps steps at a time. The arguments are borrowed. */
+/* Creates a builder of the batches of up to most_steps steps at a time. The arguments are borrowed. */
 enum status ahead_create(const struct record *record, const struct stream_spec *spec, size_t most_steps,
                          struct ahead **out, struct error *err) MUST_USE;
 void ahead_destroy(struct ahead *a);
 
 /* Fills in the rows of one of this worker's lanes, counted from 0, for rows->step. */
 typedef enum status ahead_rows(void *arg, size_t lane, struct batch_rows *rows, struct error *err);
-/* Builds the batches of the step, and of some later ones before `end`. The rows of all these
- * steps must be in memory at the same time. The batches of the n_slots - 1 steps before
- * it stay valid. */
+/* Builds the batches of the step, and of some later ones before `end`. The rows of all these steps must be in memory
+ * at the same time. The batches of the stream_spec.n_slots - 1 steps before it stay valid. */
 enum status ahead_build(struct ahead *a, uint64_t step, uint64_t end, ahead_rows *rows, void *arg,
                         struct error *err) MUST_USE;
 /* Whether the last ahead_build() has built this step. */

@@ -1,5 +1,6 @@
-/* Exchanges the rows of a pass. A message is a sequence of slices, each after the position of its first row in the
- * pass. Slices that stay with their worker as a whole are used where the feed has put them. */
+/* Exchanges the rows of a pass among the workers. A message is a sequence of slices (some rows of one page), each
+ * after the position of its first row in the pass. A slice that stays with its worker as a whole is used in the
+ * buffer into which it was read. */
 #include "data/prepared/stream/deal.h"
 
 #include <assert.h>
@@ -28,7 +29,7 @@ struct dealer {
     uint32_t *workers;       /* [n_lanes] the worker that has each lane */
     struct buffer *messages; /* [workers] */
     struct buffer received;
-    struct buffer *held; /* [max_held] the buffers of the last pass's parts */
+    struct buffer *held; /* [max_held] the buffers with the rows that this worker read of the last pass */
     size_t max_held;
     struct dealt_slice *slices; /* this worker's slices, which point into `received` or `held` */
     size_t n_slices, max_slices;
@@ -100,8 +101,8 @@ size_t dealer_threads(const struct dealer *d)
 
 /* ---- sending ---- */
 
-/* The lane of a position; *end is the first later position that may have another. Without
- * shuffling the lanes take turns, a batch each. With it, each has one part of the pass. */
+/* The lane that trains on the row at this position of a pass; *end is the first later position that may have another
+ * lane. Without shuffling the lanes take turns, a batch each. With it, each has one contiguous part of the pass. */
 static size_t lane_at(const struct dealer *d, uint64_t n_rows, uint64_t position, uint64_t *end)
 {
     size_t n_lanes = d->spec->n_lanes;
@@ -129,8 +130,8 @@ static void send_slice(struct dealer *d, size_t worker, uint64_t position, const
     slice_pack(s, is_own ? NULL : &d->writer, to);
 }
 
-/* Divides a slice among the workers' messages. Each worker gets all its rows of it as one slice. A row that has been
- * sent is marked as being for NOBODY. */
+/* Divides some rows of a page among the messages to the workers. Each worker gets all of its rows as one slice. A
+ * row that has been sent is marked as being for NOBODY. */
 static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position, const struct page_slice *s)
 {
     uint32_t workers[PAGE_ROWS], rows[PAGE_ROWS], offsets[PAGE_ROWS];
@@ -168,8 +169,8 @@ static enum status keep_slice(struct dealer *d, struct dealt_slice s, struct err
     return ST_OK;
 }
 
-/* Keeps the slices of a part that are wholly this worker's, and divides the others among the
- * messages. */
+/* Distributes a stretch of rows that this worker has read. It keeps the slices (rows of one page) that are wholly
+ * for its own lanes, and divides the others among the messages to the workers. */
 static enum status deal_part(struct dealer *d, uint64_t n_rows, const struct pass_part *part, struct error *err)
 {
     struct unpacker u = unpacker_of(&part->slices);
@@ -193,7 +194,7 @@ static bool is_recut(const struct dealer *d, const struct pass *pass)
     return pass->start.first_step < step_shapes_last_cut(&d->spec->shapes);
 }
 
-/* Keeps all slices of a part, and sends them to every other worker too. */
+/* Keeps all rows of a stretch that this worker has read, and sends them to every other worker too. */
 static enum status share_part(struct dealer *d, const struct pass_part *part, struct error *err)
 {
     struct unpacker u = unpacker_of(&part->slices);
@@ -218,8 +219,8 @@ static enum status write_messages(struct dealer *d, const struct pass *pass, str
     buffer_clear(&d->received);
     for (size_t w = 0; w < team_size(d->team); w++) buffer_clear(&d->messages[w]);
     for (size_t i = 0; i < pass->n_parts; i++) {
-        /* Slices that stay here point into the part's buffer. So the dealer keeps that
-         * buffer, and the feed gets an empty one for the next pass. */
+        /* Rows that stay with this worker point into the buffer into which they were read. So the dealer keeps that
+         * buffer, and the reader gets an empty one for the next pass. */
         struct buffer spare = d->held[i];
         TRY(is_recut(d, pass) ? share_part(d, &pass->parts[i], err) : deal_part(d, pass->n_rows, &pass->parts[i], err));
         buffer_clear(&spare);
@@ -309,8 +310,8 @@ static enum status order_lane(const struct dealer *d, const struct pass *pass, s
     return shuffle_order(&rows, &r, order, err);
 }
 
-/* Lists all rows of a pass as its first shape would have learnt them: step after step, and in each
- * step lane after lane. The hand's order serves as scratch. */
+/* Lists all rows of a pass in the order in which the batch settings of its first step would have learnt them: step
+ * after step, and in each step lane after lane. hand->order serves as scratch. */
 static enum status list_as_begun(const struct dealer *d, const struct pass *pass, struct hand *hand, uint32_t *out,
                                  struct error *err)
 {

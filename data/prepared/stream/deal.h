@@ -17,11 +17,11 @@ struct dealer;
 enum status dealer_create(const struct dataset *d, const struct stream_spec *spec, struct dealer **out,
                           struct error *err) MUST_USE;
 void dealer_destroy(struct dealer *d);
-/* The number of writers that the store of a struct hand needs. */
+/* The number of threads that fill the store of a struct hand, which needs as many writers. */
 size_t dealer_threads(const struct dealer *d);
 
-/* Collective. Sends the rows of a pass to the workers that train on them. The dealer keeps the buffers of the pass's
- * parts until the next call, and leaves empty ones in their place. */
+/* Collective. Sends the rows of a pass to the workers that train on them. The dealer keeps the buffers of
+ * pass->parts until the next call, and leaves empty ones in their place. */
 enum status dealer_deal(struct dealer *d, const struct pass *pass, struct error *err) MUST_USE;
 
 /* The rows that a worker's lanes have of one pass. */
@@ -32,9 +32,10 @@ struct hand {
     size_t *first;       /* [own lanes + 1] where each lane's rows begin in `order` */
     uint64_t first_step; /* the first step that has rows of `order` */
 };
-/* Fills a hand's store with the rows that the last dealer_deal() has brought. Any thread may call this. */
+/* Transforms the rows that the last dealer_deal() has brought to this worker into hand->store. Any thread may call
+ * this. */
 enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err) MUST_USE;
-/* Orders the rows in a hand's store. Any thread may call this. */
+/* Computes the order in which this worker's lanes train on the rows in hand->store. Any thread may call this. */
 enum status dealer_order(const struct dealer *d, const struct pass *pass, struct hand *hand,
                          struct error *err) MUST_USE;
 

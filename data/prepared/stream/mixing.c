@@ -1,6 +1,6 @@
-/* Each piece gets a time between 0 and 1, and the pieces are sorted by it. The parts of a block are
- * equally far apart. The blocks with equally many parts form a group, and share that distance in
- * proportion to their rows. So every group gives rows at a constant rate. */
+/* Each *piece*, a block of rows or a part of one, gets a time between 0 and 1, and the pieces are sorted by it. The
+ * parts of a block are equally far apart. The blocks with equally many parts form a group, and share that distance
+ * in proportion to their rows. So every group gives rows at a constant rate. */
 #include "data/prepared/stream/mixing.h"
 
 #include <math.h>
@@ -11,12 +11,12 @@
 #include "common/base/rng.h"
 #include "common/config/lists.h"
 
-/* No piece changes the rate of a label in a window by more than one part in so many. */
+/* No block, or part of one, may change the rate of a label in a shuffle window by more than one part in so many. */
 enum { LABEL_PRECISION = 32 };
 
 struct mixed_block {
     uint64_t kind; /* a bit for each task of whose rarer label the block has a large excess */
-    uint64_t turn; /* the block's place in its group */
+    uint64_t turn; /* the block's rank among the blocks with equally many parts */
     uint32_t block;
     uint16_t log2_parts;
 };
@@ -38,7 +38,7 @@ static bool has_lists(const struct dataset *d)
 
 /* ---- the number of sweeps ---- */
 
-/* What a row costs to read, in ids. */
+/* What a row costs to read, in units of reading one id. */
 static double cells_of_row(const struct dataset *d)
 {
     enum { OF_LIST = 32, OF_BUCKETS = 4, OF_FILTER = 8 };
@@ -51,20 +51,20 @@ static double cells_of_row(const struct dataset *d)
     return (double)(cells + (dataset_rows(d) < dataset_rows_all(d) ? OF_FILTER : 0));
 }
 
-/* What a row costs to train on, in dense parameters. */
+/* What a row costs to train on, in units of one dense parameter. */
 static double work_of_row(const struct dataset *d, size_t n_params)
 {
     enum { OF_ROW = 2500, OF_ID = 200 };
     return (double)(n_params + OF_ROW + OF_ID * d->spec.schema->n_ids);
 }
 
-/* The sweeps beyond the first may take about 3 % of the time (tests/bench/studies.md). */
+/* Going through the log more than once in an epoch may take about 3 % of the time (tests/bench/studies.md). */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params)
 {
     enum {
         MOST_SWEEPS = 32,
-        WORK_PER_CELL = 400, /* this much work takes over 30 times as long as reading a cell */
-        MOST_CELLS = 1 << 28 /* about 1 GB; more may have to come from the disk each time */
+        WORK_PER_CELL = 400, /* training so many dense parameters takes over 30 times as long as reading an id */
+        MOST_CELLS = 1 << 28 /* about 1 GB of data; more may have to come from the disk in each sweep of the log */
     };
     const uint64_t rows = dataset_rows(d);
     if (d->spec.one_pass || !d->spec.schema->settings->data.shuffle) return 0;
@@ -74,7 +74,7 @@ uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, si
     const double work = work_of_row(d, n_params) * (double)rows;
     const double most = 1 + work / (WORK_PER_CELL * cells);
     uint16_t sweeps = 1;
-    /* More sweeps are of no use once every window has a part of every block. */
+    /* More sweeps through the log are of no use once every shuffle window has a part of every block. */
     while (sweeps < MOST_SWEEPS && 2 * sweeps <= most && sweeps * window_rows(cut) < rows) sweeps *= 2;
     return sweeps;
 }
@@ -86,8 +86,8 @@ static void split_into(struct mixed_block *b, double parts)
     while (1 << b->log2_parts < BLOCK_ROWS && 1 << b->log2_parts < parts) b->log2_parts++;
 }
 
-/* Splits the blocks until no piece changes a window's count of the task's rarer label by much. A
- * difference that chance explains needs no split, because shuffled rows have it too. */
+/* Splits the blocks of rows into more parts, until no part changes a shuffle window's count of the task's rarer
+ * label by much. A difference that chance explains needs no split, because shuffled rows have it too. */
 static void split_by_label(struct mixer *m, size_t task, const struct step_shape *cut)
 {
     const struct dataset *d = m->d;
@@ -96,7 +96,8 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     for (size_t b = 0; b < d->n_blocks; b++) total += positives[b];
     const double rate = (double)total / (double)dataset_rows(d);
     const double rare = fmin(rate, 1 - rate);
-    /* Tiny windows would make the reading many times as slow as the training. */
+    /* A shuffle window counts as at least a block here. Tiny ones would need so many parts that reading took many
+     * times as long as training. */
     const double in_window = rare * fmax((double)window_rows(cut), BLOCK_ROWS);
     for (size_t b = 0; rare > 0 && b < d->n_blocks; b++) {
         const double n = (double)block_rows(d, b), excess = positives[b] - rate * n;
@@ -106,7 +107,8 @@ static void split_by_label(struct mixer *m, size_t task, const struct step_shape
     }
 }
 
-/* Decides how many parts each block has, and returns the number of pieces. A list must stay in one of them. */
+/* Decides into how many parts each block of rows is split, and returns the number of parts of all blocks. The rows
+ * of one list (data.group) must stay in one part. */
 static size_t split_blocks(struct mixer *m, const struct step_shape *cut)
 {
     const struct dataset *d = m->d;
@@ -143,9 +145,9 @@ static int compare_times(const void *a, const void *b)
     return x->time != y->time ? COMPARE(x->time, y->time) : COMPARE(x->piece.block, y->piece.block);
 }
 
-/* Reverses the bits of i, and flips each one at random, depending on the bits above it (Owen's
- * scrambling). Of two neighbours, one then has its turn in each half; of four, one in each quarter;
- * and so on. No two numbers have the same turn. */
+/* Returns the shuffled rank of block i. It reverses the bits of i, and flips each one at random, depending on the
+ * bits above it (Owen's scrambling). Of two neighbours, one then comes in each half of the order; of four, one in
+ * each quarter; and so on. No two numbers have the same rank. */
 static uint64_t turn_of(uint64_t i, uint64_t salt)
 {
     uint64_t turn = 0;
@@ -153,7 +155,8 @@ static uint64_t turn_of(uint64_t i, uint64_t salt)
     return turn;
 }
 
-/* Writes the pieces of a group, and gives their end. */
+/* Writes the parts of n blocks that have equally many parts, each with the time by which it is sorted into the
+ * epoch, and returns the end of what it wrote. */
 static struct timed_piece *time_group(const struct dataset *d, struct mixed_block *group, size_t n, const struct rng *r,
                                       struct timed_piece *out)
 {

@@ -15,18 +15,20 @@
 #include "common/base/step_shapes.h"
 #include "data/prepared/read/block_order.h"
 
-/* The steps that a window has at most. It holds whole batches, so no batch spans two. */
+/* The most steps whose rows one shuffle window holds. It holds whole batches, so no batch spans two windows. */
 static inline uint64_t mixing_window_steps(const struct step_shape *cut)
 {
     uint64_t steps = cut->window_rows / (cut->batch_size / cut->lanes);
     return steps ? steps : 1;
 }
 
-/* Chooses how many times an epoch sweeps the log, for new batch settings: as many as cost little beside the training
- * of a model with so many dense parameters. It is 0 if no windows are read, or if one has the whole epoch. */
+/* Chooses, for new batch settings, how many times an epoch goes through the log, taking a part of each block of rows
+ * each time. It chooses as many as cost little beside the training of a model with so many dense parameters. It is 0
+ * if no shuffle windows are read, or if one has the whole epoch. */
 uint16_t mixing_sweeps(const struct dataset *d, const struct step_shape *cut, size_t n_params);
 
-/* Orders the pieces of epochs, and keeps its memory from one to the next. A zeroed one with `d` and `seed` is ready. */
+/* Orders the blocks of rows, or their parts, for each epoch, and keeps its memory from one epoch to the next. A
+ * zeroed one with `d` and `seed` is ready. */
 struct mixer {
     const struct dataset *d;
     uint64_t seed;
@@ -35,8 +37,8 @@ struct mixer {
     size_t max_blocks, max_pieces;
 };
 void mixer_close(struct mixer *m);
-/* Makes the sequence of an epoch that begins in this shape. Without sweeps, it is a random
- * permutation of the blocks. */
+/* Makes the order of rows for an epoch that begins with the batch settings `cut`. If cut->sweeps is 0, it is a
+ * random permutation of the whole blocks. */
 enum status mixer_order(struct mixer *m, const struct step_shape *cut, uint64_t epoch, struct block_order *out,
                         struct error *err) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Moves passes through their stages. Each background stage is a thread that is started for
- * one pass and joined when its result is needed. */
+/* Moves each pass of rows through its stages: reading, sending to the workers, and storing (passes.h). Each
+ * background stage is a thread that is started for one pass and joined when its result is needed. */
 #include "data/prepared/stream/passes.h"
 
 #include <assert.h>
@@ -26,8 +26,8 @@ struct passes {
     struct stage read, take;
     bool is_reading, has_next; /* the next pass has been begun; its rows have been sent */
     struct pass next;
-    struct hand hands[2]; /* of the current pass and of the next */
-    bool rows_stay;       /* `take` does all stages of a pass */
+    struct hand hands[2]; /* this worker's rows of the current pass, and of the next */
+    bool rows_stay;       /* no rows are sent to other workers, so `take` both reads and stores a pass */
     /* The latest passes, of which the current one is the last. Checkpoints may still name the earlier ones. */
     struct pass *recent;
     size_t n_recent, max_recent;
@@ -44,7 +44,8 @@ static void *run_stage(void *arg)
     return NULL;
 }
 
-/* Starts a stage on a thread of its own. If there is none to be had, the work is done at once. */
+/* Starts the reading or storing of a pass on a thread of its own. If there is none to be had, the work is done at
+ * once. */
 static void start_stage(struct stage *s)
 {
     if (background_start(&s->thread, "passes", "a thread", run_stage, s, NULL) != ST_OK) run_stage(s);
@@ -68,7 +69,8 @@ static enum status take_pass(struct passes *p, struct error *err)
     return dealer_order(p->dealer, &p->next, &p->hands[1], err);
 }
 
-/* Lists the records that the feed has made, in the order of the pass. */
+/* Fills store->rows with the addresses of the rows that were transformed while the pass was read, in the order of
+ * the pass. */
 static enum status list_records(const struct pass *pass, struct store *store, struct error *err)
 {
     TRY(store_resize(store, pass->n_rows, err));
@@ -81,8 +83,8 @@ static enum status list_records(const struct pass *pass, struct store *store, st
     return ST_OK;
 }
 
-/* Reads the next pass straight into its store, and orders it. A team of one sends no messages, so this thread may
- * finish the pass too. */
+/* Reads the next pass straight into its store, and orders it. A single worker sends no messages, so this thread may
+ * do the collective feed.finish() too. */
 static enum status read_into_hand(struct passes *p, struct error *err)
 {
     struct hand *hand = &p->hands[1];
@@ -190,7 +192,7 @@ static enum status deal_next(struct passes *p, struct error *err)
     return ST_OK;
 }
 
-/* Makes the dealt pass the current one, once its rows are stored. */
+/* Makes the next pass, whose rows have been sent to their workers, the current one, once they are stored. */
 static enum status begin_next(struct passes *p, uint64_t step, struct error *err)
 {
     assert(p->has_next);
@@ -199,7 +201,7 @@ static enum status begin_next(struct passes *p, uint64_t step, struct error *err
     p->hands[0] = p->hands[1];
     p->hands[1] = done;
     p->has_next = false;
-    /* A pass is remembered for as long as one of its steps can still be in a slot. */
+    /* A pass is remembered for as long as the batches of one of its steps can still be in use. */
     size_t n = 0;
     for (size_t i = 0; i < p->n_recent; i++)
         if (p->recent[i].n_steps && end_step(&p->recent[i]) + p->spec->n_slots >= step) p->recent[n++] = p->recent[i];

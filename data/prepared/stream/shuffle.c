@@ -5,7 +5,8 @@
 #include "common/config/lists.h"
 #include "data/feature/feature.h"
 
-/* The search for a list of another group ends after so many, since one group may have most lists. */
+/* separate_lists() searches at most so many lists for one with another data.group, since one group may have most
+ * lists. */
 enum { MOST_TRIES = 16 };
 
 struct lists {
@@ -35,8 +36,8 @@ static void find_lists(const struct shuffle_rows *rows, struct lists *l)
     l->starts[l->n] = (uint32_t)rows->n;
 }
 
-/* Swaps a list with a later one if it follows a list of the same group. The loss would take two such neighbours for
- * one list. */
+/* Swaps a list of rows with a later one if it follows a list with the same data.group. A loss within lists would
+ * take two such neighbours for one list. */
 static void separate_lists(struct lists *l)
 {
     const uint64_t missing = feature_missing_key();

@@ -16,8 +16,8 @@ struct shuffle_rows {
     size_t first, n;
 };
 
-/* Fills order[rows->n] with their indexes in the store. The permutation depends only on the
- * generator and on the rows' groups, and not on where the store has the rows. */
+/* Shuffles the rows: fills order[rows->n] with their indexes in the store. The permutation depends only on the
+ * generator and on the rows' data.group, and not on where the store has the rows. */
 enum status shuffle_order(const struct shuffle_rows *rows, const struct rng *r, uint32_t *order,
                           struct error *err) MUST_USE;
 

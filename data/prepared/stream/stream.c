@@ -25,13 +25,13 @@ uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes
     return (longest + lane_rows - 1) / lane_rows;
 }
 
-/* Opens the source of the rows: windows if they are shuffled, and passes if they keep their order or come from
- * data.one_pass. */
+/* Opens the source of the training rows: windows.h if they are shuffled, and passes.h if they keep their order or
+ * come from data.one_pass. */
 static enum status open_source(struct stream *s, const struct dataset *d, const struct fit *fit, struct error *err)
 {
     size_t lane_rows = s->spec.batch_size / s->spec.n_lanes;
     size_t n_own = s->spec.lane_end - s->spec.lane_first;
-    /* The batches that are built ahead have at most the rows of one window, whatever the lanes. */
+    /* The batches that are built ahead have at most the rows of one shuffle window, whatever the number of lanes. */
     size_t window_steps = d->spec.schema->settings->data.shuffle_window / lane_rows / (n_own ? n_own : 1);
     TRY(record_open(d->spec.schema, fit, dataset_negative_weight(d), &s->record, err));
     s->record.masks = d->masks;

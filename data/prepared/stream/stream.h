@@ -22,13 +22,13 @@ struct stream_spec {
     size_t batch_size; /* the rows of all lanes together */
     uint64_t start_step, end_step;
     /* The batch settings of a run that had other ones before start_step. If it lists no earlier ones, only its
-     * sweeps count. */
+     * number of sweeps through the log (mixing.h) counts. */
     struct step_shapes shapes;
     size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
-    const struct item_rows *items; /* the items of a retrieval task, whose batches have a pool; or NULL */
+    const struct item_rows *items; /* the items from which a retrieval task draws its negatives; or NULL */
     struct threads *threads;       /* the caller's, which build the batches; NULL: it builds them alone */
     struct lane_table lane_table;  /* read while the stream opens, and only in a team */
 };
@@ -47,8 +47,8 @@ enum status stream_reach(struct stream *s, uint64_t step, bool *ended, struct er
  * Some calls build the batches of several steps (ahead.h), and the others return at once. */
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out, struct error *err) MUST_USE;
 
-/* Gives the position from which a stream can resume at this step, if the spec has a position. The step is at most
- * n_slots behind the one that was reached last, or one ahead. */
+/* With data.one_pass, gives the position in the files from which training can resume at this step. The step is at
+ * most spec.n_slots behind that of the last stream_reach(), or one ahead. */
 void stream_position(const struct stream *s, uint64_t step, struct pass_position *out);
 
 /* The seconds that the caller has waited for rows. */

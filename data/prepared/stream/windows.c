@@ -1,6 +1,6 @@
-/* All lanes change their windows at the same step, so those of a worker share one store. One thread
- * reads it, with as many helpers as there are computing threads: those wait for each other at every
- * barrier, so a short load on all cores delays them less than a long one on a few. */
+/* All lanes change their shuffle windows at the same step, so those of a worker share one store of rows. One thread
+ * loads it, with as many helpers as there are computing threads: those wait for each other at every barrier, so a
+ * short load on all cores delays them less than a long one on a few. */
 #include "data/prepared/stream/windows.h"
 
 #include <assert.h>
@@ -18,15 +18,15 @@
 /* A thread is started to shuffle only for so many rows; fewer are shuffled sooner than it starts. */
 enum { ROWS_PER_THREAD = 1 << 15 };
 
-/* The windows that this worker's lanes have in the same steps. */
+/* The shuffle windows that this worker's lanes have in the same steps. */
 struct window {
     struct windows *owner;
     struct epoch_part part;
-    uint64_t number; /* of the window, within its part of the epoch */
+    uint64_t number; /* of the window, since the epoch began or the batch settings last changed */
     uint64_t first_step, end_step;
-    struct range *positions; /* [n_lanes] each lane's positions in the sequence of rows */
+    struct range *positions; /* [n_lanes] each lane's positions in the epoch's order of rows */
     size_t *first;           /* [n_lanes + 1] each lane's first row, in the store and in the order */
-    struct store *store;     /* NULL if all rows are in one store */
+    struct store *store;     /* NULL if the whole data set is in memory (windows.all) */
     uint32_t *order;
 };
 
@@ -40,13 +40,13 @@ struct windows {
     struct loader *loader;
     struct mixer mixer;
     struct block_order order;
-    uint64_t order_step; /* the first step of the epoch's part that `order` is for */
+    uint64_t order_step; /* the step from which `order` holds: the epoch's first, or a change of batch settings */
     struct store *all;   /* every selected row in file order, or NULL */
     uint32_t *indexes;   /* the indexes of a window's rows in `all` */
     struct background reader;
     pthread_mutex_t lock; /* guards the members below */
     pthread_cond_t changed;
-    uint64_t n_read, n_done; /* count windows; at most two are read and not done */
+    uint64_t n_read, n_done; /* shuffle windows that were read, and used up; at most two are in between */
     bool stop;
     enum status status;
     struct error err;
@@ -66,7 +66,7 @@ static uint64_t lane_rows_of(const struct step_shape *cut)
     return cut->batch_size / cut->lanes;
 }
 
-/* The steps until the end of the epoch, if the shape stayed. */
+/* The steps until the end of the epoch, if the batch settings stay as they are. */
 static uint64_t steps_left(const struct epoch_part *p)
 {
     return (p->rows + p->cut.batch_size - 1) / p->cut.batch_size;
@@ -78,8 +78,8 @@ static uint64_t n_windows(const struct epoch_part *p)
     return (steps_left(p) + most - 1) / most;
 }
 
-/* The steps of a window, counted from the part's first. With sweeps, the windows are equally
- * long, because a short last one would end the training on a poor sample. */
+/* The steps of a shuffle window, counted from p->first_step. If the epoch sweeps the log (mixing.h), the windows are
+ * equally long, because a short last one would end the training on a poor sample. */
 static struct range window_steps(const struct epoch_part *p, uint64_t number)
 {
     const uint64_t most = mixing_window_steps(&p->cut);
@@ -102,7 +102,8 @@ static struct range rows_of_steps(struct range all, struct range steps, uint64_t
                           smaller(all.first + steps.end * rows, all.end)};
 }
 
-/* The positions in the sequence of a lane's window. A shorter lane may have no rows in the last window of an epoch. */
+/* The positions of a lane's shuffle window in the epoch's order of rows. A shorter lane may have no rows in the last
+ * window of an epoch. */
 static struct range window_positions(const struct epoch_part *p, size_t lane, uint64_t number)
 {
     const struct range steps = window_steps(p, number);
@@ -112,8 +113,8 @@ static struct range window_positions(const struct epoch_part *p, size_t lane, ui
     return (struct range){all.first + own.first, all.first + own.end};
 }
 
-/* The generator that shuffles a lane's window. It does not depend on who has the lane, so every layout of workers
- * gets the same order. */
+/* The generator that shuffles a lane's window. It does not depend on which worker has the lane, so every layout of
+ * workers gets the same order. */
 static struct rng window_rng(const struct windows *s, const struct epoch_part *p, size_t lane, uint64_t number)
 {
     return rng_make(s->spec->seed, RNG_WINDOW_ORDER, hash_pair(hash_pair(p->epoch, lane), number));
@@ -126,11 +127,11 @@ static struct epoch_part part_of(const struct windows *s, uint64_t step)
 
 /* ---- the rest of an epoch that began in another shape ---- */
 
-/* Removes the first n rows in the shuffled order of a window from the sequence. */
+/* Removes from the epoch's order the first n rows of a window, as it was shuffled. */
 static enum status remove_shuffled(struct windows *s, struct range window, const struct rng *r, size_t n,
                                    struct error *err)
 {
-    /* No window has been read yet, so the stores are free. */
+    /* No shuffle window has been read yet, so their stores can serve as scratch. */
     struct store *scratch = s->all ? s->all : s->window->store;
     const struct shuffle_rows rows = {scratch, .n = window.end - window.first};
     assert(!scratch->n && n <= rows.n);
@@ -147,8 +148,9 @@ static enum status remove_shuffled(struct windows *s, struct range window, const
     return st == ST_OK ? store_begin(scratch, 0, err) : st;
 }
 
-/* Removes what the part's steps have learnt. This goes from the end of the sequence to its
- * beginning, so that the positions that are still to be removed do not move. */
+/* Removes from the epoch's order the rows that were learnt in `p`, a stretch of steps with earlier batch settings.
+ * This goes from the end of the order to its beginning, so that the positions that are still to be removed do not
+ * move. */
 static enum status remove_part(struct windows *s, const struct epoch_part *p, struct error *err)
 {
     const uint64_t number = window_number(p, p->end_step);
@@ -159,7 +161,8 @@ static enum status remove_part(struct windows *s, const struct epoch_part *p, st
         const struct range whole = {window_positions(p, lane, 0).first, last.first};
         const struct rng r = window_rng(s, p, lane, number);
         if (begun) TRY(remove_shuffled(s, last, &r, begun, err));
-        /* With sweeps, the earlier windows of all lanes lie before that of lane 0. */
+        /* If the epoch sweeps the log (mixing.h), the finished windows of all lanes lie together before lane 0's
+         * current one, and are removed at once. */
         if (!p->cut.sweeps || !lane) TRY(block_order_remove(&s->order, whole, NULL, &s->arena, err));
     }
     return ST_OK;
@@ -197,8 +200,8 @@ static enum status shuffle_lane(void *window, UNUSED size_t thread, size_t lane,
     return shuffle_order(&rows, &r, w->order + w->first[lane], err);
 }
 
-/* Loads a window's rows, or all rows once. Its time counts as pooled even on one thread, since more cores would
- * share the work. */
+/* Loads a shuffle window's rows, or all rows once. Its processor time is booked as CPU_POOLED even on one thread,
+ * since more cores would share the work. */
 static enum status load_window(struct windows *s, struct window *w, struct error *err)
 {
     const enum cpu_use before = cpu_account_switch(CPU_POOLED);
@@ -332,7 +335,7 @@ void windows_close(struct windows *s)
 
 /* ---- batches ---- */
 
-/* Gives the window in use back, and waits for the next. */
+/* Returns the current shuffle window to the reading thread, and waits for the next. */
 static enum status take_window(struct windows *s, struct error *err)
 {
     pthread_mutex_lock(&s->lock);

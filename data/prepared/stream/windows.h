@@ -28,7 +28,7 @@ void windows_close(struct windows *s);
 /* Fills in the rows of one of this worker's lanes, counted from 0, for rows->step. Waits if
  * they have not been read yet. */
 enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows, struct error *err) MUST_USE;
-/* The first later step that has another window. */
+/* The first step after `step` whose rows come from another shuffle window. */
 uint64_t windows_end(const struct windows *s, uint64_t step);
 double windows_wait_s(const struct windows *s);
 
