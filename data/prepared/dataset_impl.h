@@ -7,8 +7,8 @@
 #include "data/prepared/cache/inputs.h"
 #include "data/prepared/rows/overrides.h"
 
-/* Training shuffles blocks of this many accepted rows, which run across segments. Released
- * checkpoints resume in this order. */
+/* Training shuffles blocks of this many parsed rows, which run across the segments of files. Checkpoints of earlier
+ * releases resume in this order. */
 enum { BLOCK_ROWS = 4096 };
 
 struct data_segment {
@@ -16,7 +16,7 @@ struct data_segment {
     struct source_hash contents;       /* the hash of the raw bytes that were parsed; 0 unless cached */
     struct text memory;                /* the segment's bytes, if it is not in the cache */
     uint64_t n_rows, n_skipped;        /* accepted rows, and bad rows */
-    uint64_t first_row, first_skipped; /* accepted and bad rows of earlier segments */
+    uint64_t first_row, first_skipped; /* the good and the bad rows of all earlier segments */
     size_t owner;                      /* the worker that selects and counts the segment's rows */
 };
 

@@ -541,7 +541,7 @@ static enum status finish(struct preparation *p, struct error *err)
     struct stored_warnings warnings = {0};
     struct buffer report = {0};
     const enum status st = add_segments(p, &warnings, &report, err);
-    /* A warning may explain why too many rows are bad. */
+    /* The warnings are logged even after a failure, since one may explain why too many rows are bad. */
     if (leads) stored_warnings_log(&warnings);
     stored_warnings_close(&warnings);
     buffer_close(&report);

@@ -29,7 +29,7 @@ struct carried {
      * of such rows. */
     bool awaits_old_rows;
     struct counter_past past;      /* what counters continue from: `before` and `erased` */
-    struct counter_keeper keeper;  /* in use from carried_expect() to carried_finish() */
+    struct counter_keeper keeper;  /* collects the counters' states from carried_expect() to carried_finish() */
     struct state_watcher watcher;  /* hashes the file of counter states that this process writes */
     struct sha256_stream *written; /* the hash of the file of counter states that is being written, or NULL */
 };

@@ -13,7 +13,8 @@ struct sampling {
     const struct schema *schema;
     const struct fit *fit;
     struct buffer found; /* pairs of an id feature and a key */
-    /* Of the `span` rows of the current stretch, `wanted` evenly spaced ones are sampled: rows i * span / wanted. */
+    /* The sample is drawn from stretches of consecutive rows. Of the `span` rows of the current one, it takes
+     * `wanted` evenly spaced ones: rows i * span / wanted. */
     uint64_t span, wanted, seen, taken;
 };
 

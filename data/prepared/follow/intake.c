@@ -253,8 +253,8 @@ static enum status check_unfit_files(const struct intake *in, bool idle, struct 
     return ST_USAGE;
 }
 
-/* Adds rows of the current file to the open pass, up to the next multiple of follow.pass_rows.
- * The file stays current while it has more. If it fails, it is left out. */
+/* Adds rows of the current file to the pass being made, up to the next multiple of follow.pass_rows. The file stays
+ * current while it has more. If reading it fails, it is left out. */
 static enum status read_file(struct intake *in, struct error *err)
 {
     struct log_file *f = &in->file;

@@ -546,7 +546,7 @@ enum status watch_next(struct log_watch *w, struct arrival *out, struct error *e
     return ST_OK;
 }
 
-/* Whether place i of the queue belongs to the delivery of the file that was given last. */
+/* Whether position i of the queue belongs to the delivery of the file that was handed out last. */
 static bool is_in_delivery(const struct log_watch *w, size_t i)
 {
     return w->head && i < w->n_queued && w->queue[i].delivery == w->queue[w->head - 1].delivery;

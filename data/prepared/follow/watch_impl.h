@@ -62,7 +62,7 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e);
 
 /* ---- watch_order.c ---- */
 
-/* Prefetches the first bytes of the file at place i of the queue from its object store. */
+/* Prefetches the first bytes of the file at position i of the queue from its object store. */
 void watch_expect_head(const struct log_watch *w, size_t i);
 int watch_by_name(const void *a, const void *b);
 /* Orders the queued files that Spark or Flink have added to one folder in several bursts: the bursts by the time of

@@ -16,7 +16,7 @@ enum {
     MOST_MERGED = 64 /* the most files in deliveries that are merged into one */
 };
 
-/* The place in the queue after the last file of the delivery that has place i. */
+/* The position in the queue after the last file of the delivery that has the file at position i. */
 static size_t delivery_end(const struct log_watch *w, size_t i)
 {
     assert(i < w->n_queued);

@@ -1,9 +1,9 @@
-/* Which rows a pass has, before any negatives are dropped: their number, and a sample of their
- * fingerprints. Neither depends on the order of the rows, or on the division and format of the files.
- * The pass's file stores it, and the guard asks the record with it whether the rows have been learnt.
+/* The *census* of a pass tells which rows it has, before any negatives are dropped: their number, and a sample of
+ * their fingerprints. Neither depends on the order of the rows, or on the division and format of the files. The
+ * pass's file stores it, and the guard uses it to find out whether the rows have been learnt.
  *
- * Values from side tables, event logs, counters and the names of folders may differ in a second
- * delivery of a row, so they do not identify it. */
+ * Values from side tables, event logs, counters and the names of folders may differ in a second delivery of a row,
+ * so they do not identify it. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_CENSUS_H
 #define MTPS_DATA_PREPARED_LEARNT_CENSUS_H
 

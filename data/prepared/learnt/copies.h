@@ -1,5 +1,6 @@
-/* Finds the rows of a sample in a data set. A row that the sample would have, had it been learnt, is a
- * *probe*. The probes of each file decide about the other rows between them. */
+/* Finds the rows of a data set that a model has learnt, from a sample of the learnt rows' fingerprints. A row that
+ * the sample would have, had it been learnt, is a *probe*. The probes of each file decide about the other rows
+ * between them. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_COPIES_H
 #define MTPS_DATA_PREPARED_LEARNT_COPIES_H
 

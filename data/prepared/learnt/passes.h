@@ -1,9 +1,9 @@
-/* How a followed job asks the record and adds to it, pass by pass. Rows that are delivered again are
- * recognised in any division and order. The job has a sample for each identity (census.h), which
- * keeps a share of all learnt rows for good, and a larger share of the recent ones.
+/* How a followed job finds out whether a pass's rows were learnt before, and records them as learnt. Rows that are
+ * delivered again are recognised in any division and order. The job has a sample for each kind of row fingerprint
+ * (census.h), which keeps a share of all learnt rows for good, and a larger share of the recent ones.
  *
- * Without data.time, different examples may look alike. A repeat must therefore exceed by far
- * what chance has given in recent passes. */
+ * Without data.time, different examples may look alike. A repeat must therefore exceed by far what chance has given
+ * in recent passes. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_PASSES_H
 #define MTPS_DATA_PREPARED_LEARNT_PASSES_H
 

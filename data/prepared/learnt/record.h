@@ -140,7 +140,8 @@ enum status learnt_read(struct learnt *l, struct ckpt *ckpt, const char *array, 
 enum status learnt_read_own_files(struct learnt *l, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 void learnt_pack_periods(const struct learnt *l, struct buffer *out);
-/* Reads the bytes of learnt_pack_periods() into the record. ST_NOINPUT if they are damaged. */
+/* Reads the checksums of the learnt periods, as learnt_pack_periods() has packed them, into `l`. ST_NOINPUT if they
+ * are damaged. */
 enum status learnt_unpack_periods(struct learnt *l, struct unpacker *u, struct error *err) MUST_USE;
 /* Leaves in l->before the checksums of those learnt periods that a hot start can rely on. This must precede
  * learnt_hand_on_files(). */

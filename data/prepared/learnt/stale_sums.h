@@ -1,8 +1,8 @@
-/* The sums of a record (slots.h) cover features, so they are *stale* once such a feature is removed, renamed or
- * redefined. A slot's numbers of rows, labels and positive labels do not depend on features. They recognise its
- * rows in the run that makes the change, which then stores today's sums for them.
+/* The checksums of learnt rows (slots.h) cover features, so they are *stale* once such a feature is removed, renamed
+ * or redefined. The numbers of rows, labels and positive labels of a time span or file do not depend on features.
+ * They recognise its rows in the run that makes the change, which then stores today's checksums for them.
  *
- * A file without times must also be in the list of learnt files. Local, and the same at every worker. */
+ * A file without times must also be in the list of learnt files. Not collective, and the same at every worker. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_STALE_SUMS_H
 #define MTPS_DATA_PREPARED_LEARNT_STALE_SUMS_H
 

@@ -1,9 +1,10 @@
-/* Reads all rows of the training data, and adds up their sums (slots.h) by place.
+/* A *tally* reads all rows of the training data, and adds up their checksums (slots.h) by time span or file, so that
+ * a hot start can compare them with the learnt rows.
  *
- * With n recorded slots of time, a row's *place* is 2i + 1 within slot i, 2i in the gap before it, and
- * 2n after the last. Without a time, it is 2n + 1 + the row's file. Gaps are divided by the finest grid
- * that gives few enough entries. The places of chunks follow those of the files, and only say which rows
- * are skipped. The result does not depend on who has read a row. */
+ * With n recorded time spans, or slots, a row's *place* is 2i + 1 within slot i, 2i in the gap before it, and 2n
+ * after the last. Without a time, it is 2n + 1 + the row's file. Gaps are divided by the finest grid of time that
+ * gives few enough entries. The places of chunks of files follow those of the files, and only say which rows are
+ * skipped. The result does not depend on who has read a row. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_TALLY_H
 #define MTPS_DATA_PREPARED_LEARNT_TALLY_H
 

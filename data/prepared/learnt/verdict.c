@@ -164,9 +164,9 @@ static double period_of(const struct row_selection *j, size_t place)
     return period == timed_slot(j, (place - 1) / 2)->period ? period : (double)NAN;
 }
 
-/* Finds where the new period begins among the recorded time spans, as a place of tally.h. Deliveries often overlap a
- * little in time. So if later rows follow, new rows within the last learnt hours begin the new period, and are no
- * late rows of the old one. */
+/* Finds where the new rows' period (the unit that is learnt again as a whole) begins among the recorded time spans,
+ * numbered as in tally.h. Deliveries often overlap a little in time. So if later rows follow, new rows within the
+ * last learnt hours begin the new period, and are no late rows of the old one. */
 static size_t find_seam(const struct row_selection *j)
 {
     const size_t end = 2 * j->n_slots;

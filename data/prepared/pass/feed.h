@@ -71,7 +71,8 @@ size_t one_pass_threads(const struct dataset *d);
 /* Collective. Computes the counters of all rows into d->counted, before any is parsed. Counters depend on the order
  * of time, whereas data.one_pass shuffles the ranges. */
 enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
-/* The worker that parses a range: the one that has its counters, or else each in its turn. */
+/* The worker that parses a range of a file with data.one_pass: the one that has computed its counters or, without
+ * counters, each worker in turn. */
 size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
 
 /* The number that data.one_pass gives to a row of a file's range, not counting bad rows. Random choices for a row,

@@ -193,7 +193,7 @@ static enum status add_rows(struct selecting *to, const struct page_slice *s, st
     return store_make_records(to->store, s, records, err);
 }
 
-/* Parses up to n accepted rows. With `to` NULL they are dropped. */
+/* Parses up to n rows of a range, not counting bad ones. With `to` NULL they are dropped. */
 static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n, struct selecting *to, struct error *err)
 {
     const struct dataset_spec *spec = &f->spec.d->spec;

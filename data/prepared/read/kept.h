@@ -13,16 +13,17 @@ struct kept_reader {
 };
 void kept_close(struct kept_reader *r);
 
-/* Gives the text of a kept column on an accepted row. */
+/* Gives the text of a raw column that the data set keeps, in a row that is not bad. */
 enum status kept_text(struct kept_reader *r, const char *column, uint64_t row, struct text *out,
                       struct error *err) MUST_USE;
-/* Gives the texts of n kept columns on an accepted row. The s of a missing value is NULL. */
+/* Gives the texts of n raw columns that the data set keeps, in a row that is not bad. A missing value has a NULL
+ * `s`. */
 enum status kept_values(struct kept_reader *r, const char *const *columns, size_t n, uint64_t row, struct text *out,
                         struct error *err) MUST_USE;
 
-/* Counts the bad rows that precede an accepted row. */
+/* Counts the bad rows that precede this good row in the files. */
 enum status kept_skipped_before(struct kept_reader *r, uint64_t row, size_t *out, struct error *err) MUST_USE;
-/* Gives the text of a kept column on bad row i, or "" if it has none. */
+/* Gives the text of a raw column that the data set keeps, in bad row i, or "" if it has none. */
 enum status kept_skipped_text(struct kept_reader *r, const char *column, size_t i, struct text *out,
                               struct error *err) MUST_USE;
 

@@ -26,7 +26,7 @@ struct record {
     /* The word at which each kind of value begins in a stored row. A kind without words begins where the next does. */
     size_t levels, dense, labels, weights, durations, group, row, factor, bounds, lists;
     float negative_weight;      /* the weight factor of negative rows; if it is 1, no row stores a factor */
-    size_t *id_word;            /* [n_ids] the word that has the feature's key, or its list's bound */
+    size_t *id_word;            /* [n_ids] the word of a stored row with the feature's key or, for a list, its offset */
     uint64_t **bucket_keys;     /* [n_ids] the key of each bucket, and last that of a missing number */
     struct key_set *level_keys; /* [O] */
     /* [n_ids] The histories of a list feature without times, for which a row stores only a struct list_reference;

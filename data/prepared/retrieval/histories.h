@@ -98,7 +98,8 @@ void histories_state(const struct counter_histories *c, size_t i, double moment,
 
 /* ---- changing ---- */
 
-/* Adds the event of a row, which is the latest so far. is_tested: the row is one of data.eval. */
+/* Adds a row's id to its group's history, as the latest so far. `moment` is since when it is seen. is_tested: the
+ * row is one of data.eval. */
 enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row, double moment,
                                bool is_tested, struct error *err) MUST_USE;
 /* Stops treating the earlier run's validation and test rows as held out, since to a hot start they are rows like any

@@ -25,7 +25,7 @@ struct row_expr {
     struct value *inputs; /* [n] */
     int8_t *truth;        /* with one input column, the result for each dictionary code: 1, -1, or 0 for unknown */
     const struct page *page;
-    struct unix_times *unix_times; /* or NULL */
+    struct unix_times *unix_times; /* evaluates a whole page of Unix times at once; or NULL */
     const double *results;         /* the result for each dictionary code; NULL unless the page has only Unix times */
     /* `results` and `parsed` are made when a row of the page first needs them. */
     bool has_tried_results, is_parsed;

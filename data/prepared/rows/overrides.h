@@ -11,12 +11,12 @@ enum { ROW_BITS_IN_RANGE = 40 };
 
 /* Rows that are trained on, but whose labels some tasks have learnt already. */
 struct label_mask {
-    uint64_t tasks, *rows; /* a bit for each task, and for each accepted row */
+    uint64_t tasks, *rows; /* a bit for each task, and for each parsed row */
 };
 enum { MOST_MASKED_TASKS = 63 };
 
 struct row_overrides {
-    uint64_t *excluded; /* NULL, or a bit for each accepted row that is never selected */
+    uint64_t *excluded; /* NULL, or a bit for each parsed row that is never selected */
     /* The validation split numbers the rows from `row` on as `number`, `number` + 1, and so on
      * (data.valid.fraction). */
     struct split_start {

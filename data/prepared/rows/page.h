@@ -147,7 +147,7 @@ bool page_set_text(struct page_writer *w, size_t kept, bool skipped, struct text
 void page_drop_lists(struct page_writer *w);
 void page_add_row(struct page_writer *w);
 void page_add_skipped(struct page_writer *w);
-/* Whether the page must end, because of its rows or its bytes. */
+/* Whether the page has reached its limit of rows or of bytes. */
 bool page_is_full(const struct page_writer *w);
 
 /* Appends the page's bytes to `out`, and empties the writer. */

@@ -33,10 +33,10 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
     return false;
 }
 
-/* How far the event log has come, for rows that need its events until `needed`. Events near that time
- * are believed. Much later ones may have a wrong time, so they count only if another file confirms
- * them, or if their file begins with a heartbeat. A heartbeat later in a file proves nothing, because a
- * visitor without an id and with a wrong clock looks the same. */
+/* The time up to which the event log is complete, for rows that need its events until `needed`. Events near that
+ * time are believed. Much later ones may have a wrong time, so they count only if another file confirms them, or if
+ * their file begins with a heartbeat, a row with a time but no key. A heartbeat later in a file proves nothing,
+ * because a visitor without an id and with a wrong clock looks the same. */
 static double reached(const struct event_log *l, double needed)
 {
     const struct event_batches read = event_log_state(l).batches;

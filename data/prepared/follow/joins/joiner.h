@@ -35,10 +35,11 @@ struct joiner_spec {
 };
 
 struct joiner;
-/* Opens a joiner. *out is NULL if the configuration has no joins, no counters and no data.time. */
+/* Opens a joiner, which keeps side tables, events and counters ready for a followed log. *out is NULL if the
+ * configuration has no joins, no counters and no data.time. */
 enum status joiner_open(const struct joiner_spec *spec, struct joiner **out, struct error *err) MUST_USE;
 void joiner_close(struct joiner *j);
-/* Ends the joiner's waiting after `cancelled` has been set. Any thread may call it. */
+/* Ends any waiting for side tables or events, after `cancelled` has been set. Any thread may call it. */
 void joiner_interrupt(struct joiner *j);
 
 /* Whether the last failure lies in the configuration, and so would recur with any file. */

@@ -84,7 +84,7 @@ enum status joiner_bind(struct joiner *j, const struct layout *layout, struct er
 /* Locks the shared state of joins (join_state_acquire()), once the guard has judged all passes before the one being
  * made. */
 bool joiner_acquire(struct joiner *j) MUST_USE;
-/* Deletes the copies of tables and events that no pass can need again. */
+/* Deletes the run directory's copies of side tables and event files that no pass can need again. */
 void joiner_prune(struct joiner *j);
 
 /* Applies a new change of joined files to the ledger (ledger.h), and keeps a copy for the pass's journal record.
@@ -103,7 +103,8 @@ void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 /* Closes the readers of the rows' times and counter inputs. They are opened again when they are needed, with the
  * side tables of that time. */
 void joiner_close_scans(struct joiner *j);
-/* Adds the counter inputs of the delivery's files that gave rows to the note of the pass being made (join_state.h). */
+/* Adds what the delivery's rows contribute to the counters to the changes that the pass being made will store
+ * (join_state.h). Files that gave no rows to a pass are left out. */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;
 
 #endif

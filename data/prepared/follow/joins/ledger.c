@@ -46,7 +46,7 @@ struct retired_copy {
 struct ledger {
     uint64_t pass, learnt;
     LIST_OF(table_entry) tables; /* the versions of side tables, oldest first */
-    LIST_OF(table_entry) sides;  /* a stored ledger may have these in place of `tables` */
+    LIST_OF(table_entry) sides;  /* the versions of side tables, if a stored ledger has them under this name */
     LIST_OF(log_entry) events;
     LIST_OF(retired_copy) retired;
     struct delivery_files delivery;

@@ -39,7 +39,7 @@ enum status ledger_apply(struct ledger *l, const struct pass_record *record, str
 /* Says that a pass has been trained on. The side tables of the newest such pass are kept. */
 enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err) MUST_USE;
 
-/* Return the last pass whose changes the ledger has, and the newest that was trained on. */
+/* Return the last pass whose changes of joined files have been applied, and the newest pass that was trained on. */
 uint64_t ledger_pass(const struct ledger *l);
 uint64_t ledger_learnt(const struct ledger *l);
 
@@ -50,7 +50,7 @@ struct join_id {
 };
 struct join_id ledger_id(const struct join_cfg *join);
 
-/* Whether these are two states of one file, which may have grown or moved. */
+/* Whether the two entries describe one file at two times. It may have grown or moved in between. */
 bool ledger_is_same_file(const struct file_entry *a, const struct file_entry *b);
 
 /* Return a side table's version in a pass, and the state of an event log, or NULL. The results are valid until the
