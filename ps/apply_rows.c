@@ -23,19 +23,19 @@ struct update {
     struct row *rows[JOIN_KEYS]; /* each key's embedding row; NULL if it has none */
 };
 
-/* The keys of a group that have no row, or whose row is not known yet. */
+/* The keys that have no embedding row, or whose row is not known yet, among those that are updated together. */
 struct missing {
     size_t n;
-    uint32_t at[JOIN_KEYS]; /* each missing key's index in the group */
+    uint32_t at[JOIN_KEYS]; /* each missing key's index among the keys that are updated together */
 };
 
-/* Counts a push in the usage of rows[n], which may be NULL. They are embedding rows, or ids that
- * wait for one. */
+/* Updates the last step and the occurrence count of rows[n] for a gradient push. Each is an embedding row, an id
+ * that waits for admission, or NULL. */
 static enum status touch(const struct update *u, struct table *table, size_t n, struct row *const *rows,
                          const uint32_t *counts, struct error *err)
 {
     const uint64_t step = u->step, marked = u->server->marked;
-    size_t n_first = 0; /* rows that change for the first time since the mark */
+    size_t n_first = 0; /* rows that change for the first time since the last checkpoint's mark (table_mark()) */
     for (size_t i = 0; i < n; i++) {
         if (!rows[i]) continue;
         const struct row_usage old = table_usage(table, rows[i]);
@@ -48,7 +48,7 @@ static enum status touch(const struct update *u, struct table *table, size_t n, 
 
 /* ---- finding and making rows ---- */
 
-/* The pull that had key i of the group, or NULL. */
+/* Returns the record of the pull that fetched key i of the keys being updated, or NULL. */
 static const struct pulled_table *pull_of(const struct update *u, size_t i)
 {
     return u->shard->recalled[u->in.from[i].part];
@@ -75,8 +75,8 @@ static void recall_rows(struct update *u, struct missing *m)
     m->n = n;
 }
 
-/* Whether the keys had no rows at their pull, and get them without waiting. A search would then
- * seldom find one, and table_insert() finds those too. */
+/* Whether the keys had no embedding rows when they were pulled, and need not wait for admission. A search would then
+ * seldom find a row, and table_insert() finds existing rows too. */
 static bool are_likely_new(const struct update *u, const struct missing *m)
 {
     if (u->shard->waiting[u->index]) return false;
@@ -87,8 +87,8 @@ static bool are_likely_new(const struct update *u, const struct missing *m)
     return true;
 }
 
-/* Looks up the keys in m, and keeps there those without a row. A key that had no row at its pull may have got one
- * since. */
+/* Looks up the embedding rows of the keys in m, and keeps in m those without one. A key that had no row when it was
+ * pulled may have got one since. */
 static void find_rows(struct update *u, struct missing *m)
 {
     uint64_t keys[JOIN_KEYS];
@@ -104,8 +104,8 @@ static void find_rows(struct update *u, struct missing *m)
     m->n = n;
 }
 
-/* Counts the push for ids without a row, and keeps in m those that get their row now.
- * seen[]: their occurrences before this push. */
+/* Counts the occurrences of the ids without an embedding row, and keeps in m those that are admitted now. seen[]
+ * gets their occurrences before this push. */
 static enum status admit(const struct update *u, struct missing *m, uint64_t *seen, struct error *err)
 {
     struct table *waiting = u->shard->waiting[u->index];
@@ -126,7 +126,8 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
     return ST_OK;
 }
 
-/* Points initial[k] at the weights of new row k, from its pull or else drawn here. */
+/* Points initial[k] at the initial weights of new embedding row k: those that its pull returned, or else newly drawn
+ * ones. */
 static void initial_weights(const struct update *u, const struct missing *m, const float **initial)
 {
     if (!table_starts_at_random(u->table)) {
@@ -226,7 +227,7 @@ static enum status apply_group(struct update *u, struct error *err)
     return ST_OK;
 }
 
-/* Points the update at a table of the chain (join.h) that begins with table `first`. */
+/* Points the update at one of the tables that have the same pushed keys as table `first` (a chain, in join.h). */
 static void turn_to(struct update *u, size_t first, size_t table)
 {
     const struct server *s = u->server;
@@ -240,8 +241,8 @@ static void turn_to(struct update *u, size_t first, size_t table)
         h->recalled[i] = pulls_recall_later(h->recalled_first[i], table - first);
 }
 
-/* Prefetches for the tables of a chain. They take turns, so the processor does not see that each reads its arrays in
- * order. */
+/* Prefetches for all tables that have the same pushed keys as table `first`. These tables are updated in turns, so
+ * the hardware prefetcher does not see that each reads its arrays in order. */
 ALWAYS_INLINE void prefetch_chain(const struct update *u, size_t first)
 {
     enum { LINE = 64 };

@@ -24,8 +24,8 @@ static size_t float_bytes(const struct server *s)
     return s->spec.bf16 ? sizeof(uint16_t) : sizeof(float);
 }
 
-/* Adds a pull's keys to the traffic of their buckets. Every pulled row is pushed a step later, so a pull counts for
- * both directions. */
+/* Adds a pull's keys to the traffic of their buckets (hash ranges of keys). Every pulled row gets its gradient
+ * pushed a step later, so a pull counts for both directions. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
 {
     size_t bytes = WIRE_KEY_BYTES + 2 * s->tables[table].dim * float_bytes(s);
@@ -86,7 +86,8 @@ static enum status adopt(struct server *s, size_t store, const struct row *row, 
     return table_adopt(h->tables[store], row, usage, h->weights, err);
 }
 
-/* Moves one row to another shard or into the reply, or advances to the next store. */
+/* Moves one embedding row to another shard, or into the reply if another server takes it. At the end of a table,
+ * advances to the next. */
 static enum status move_next(struct server *s, struct buffer *reply, struct error *err)
 {
     struct bucket_move *m = &s->move;

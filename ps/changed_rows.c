@@ -142,7 +142,7 @@ static void copy_from_shard(const struct copying *c, const struct table *t, stru
     }
 }
 
-/* A thread copies from the shards that it updates, whose memory is near it. */
+/* Copies the requested embedding rows from the shards that this thread updates, whose memory is near it. */
 static void copy_shards(void *arg, size_t thread)
 {
     const struct copying *c = arg;

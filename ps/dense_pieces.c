@@ -55,7 +55,8 @@ static enum status set_decay(struct server *s, struct range piece, const uint8_t
     return ST_OK;
 }
 
-/* Ends a put after its last piece. The server now has the state of a checkpoint, or of the start. */
+/* Finishes setting the dense parameters, after their last piece has arrived. The server now has those of a
+ * checkpoint, or the initial ones. */
 static void finish_put(struct server *s, const struct wire_dense *d)
 {
     s->step = d->step;

@@ -69,8 +69,8 @@ static enum status restore_row(const struct server *s, struct shard *h, size_t t
     return ST_OK;
 }
 
-/* Restores the rows of these keys from their copies. Keys are looked up together, so that their cache misses
- * overlap. */
+/* Resets the embedding rows of these keys to the copies made before their first update. Keys are looked up together,
+ * so that their cache misses overlap. */
 static enum status restore_keys(const struct server *s, struct shard *h, size_t table, const uint64_t *keys, size_t n,
                                 struct error *err)
 {

@@ -20,8 +20,8 @@ void pulls_close(struct pulls *p)
     for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
 }
 
-/* Lets table t take the numbers of its rows from an earlier twin (table_is_twin()) with the same keys, if there is
- * one. `room` has space for them. */
+/* Lets table t reuse the row numbers found in an earlier table of the pull, if one has the same keys and numbers its
+ * rows alike (table_is_twin()). `room` has space for the numbers. */
 static void follow_twin(struct pulled_table *pulled, struct table *const *tables, size_t t, uint32_t *room)
 {
     for (size_t twin = t; pulled[twin].earlier != twin;) {
@@ -34,7 +34,8 @@ static void follow_twin(struct pulled_table *pulled, struct table *const *tables
     }
 }
 
-/* Copies each list of keys once. `numbers` has space for all keys of the pull. */
+/* Copies the keys of a pull; tables with the same keys share one copy. `numbers` has space for a row number for each
+ * key of the pull. */
 static void take_keys(struct pulled_table *pulled, size_t n_tables, struct table *const *tables,
                       const struct pull_request *requests, uint32_t *numbers)
 {

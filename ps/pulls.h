@@ -1,7 +1,7 @@
-/* Answers one sender's pulls from one shard, and remembers what it found. The keys of a pull
- * come back with their gradients, in the next message or, with staleness, a few later. That
- * push finds its rows here without a look-up, and a new row gets the initial weights that
- * were drawn for its pull.
+/* Answers the pulls (requests for embedding rows) of one worker or relay from one shard, and remembers the rows that
+ * it found. The keys of a pull come back with their gradients, in the next message or, with staleness, a few later.
+ * That push finds its rows here without a look-up, and a new row gets the initial weights that were drawn for its
+ * pull.
  *
  * The record only saves time: a push whose keys match no pull looks its rows up. */
 #ifndef MTPS_PS_PULLS_H
@@ -10,7 +10,7 @@
 #include "common/base/containers/buffer.h"
 #include "ps/table/table.h"
 
-/* The shard's keys of one table in a pull. */
+/* The keys that one pull asked of one table in this shard, and the embedding rows found. */
 struct pulled_table {
     size_t n;
     uint64_t *keys;    /* [n] a copy of the pulled keys, which tables with the same keys share */
@@ -18,7 +18,7 @@ struct pulled_table {
     /* [n] each key's initial weights; set only if they are random and the key had no row */
     const float **initial;
     uint64_t moves;    /* table_moves() at the pull */
-    size_t earlier;    /* the last earlier table with the same keys, or this table itself */
+    size_t earlier;    /* the last table before this one with the same keys in the pull, or else this table itself */
     uint32_t *numbers; /* [n] or NULL; row numbers, as in struct table_search */
     bool has_numbers;
 };
@@ -34,24 +34,24 @@ struct pulls {
     size_t depth, n_tables, oldest;
 };
 
-/* Makes a ring for `depth` pulls that wait for their push. The arena owns the ring and remembers a failure;
- * pulls_close() frees the rest. */
+/* Makes a ring that remembers `depth` pulls until their gradients are pushed. The arena owns the ring and remembers
+ * a failure; pulls_close() frees the rest. */
 void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p);
 void pulls_close(struct pulls *p);
 
-/* The keys that a sender wants from one table, and where their weights go. */
+/* The keys that a worker or relay wants from one embedding table, and where their weights go. */
 struct pull_request {
     size_t n;
     const uint64_t *keys;
     float *weights; /* [n, dim] */
 };
 
-/* Copies the weights for requests[n_tables] from tables[n_tables]. A key without a row gets its
- * initial weights, and stays without a row. The pull replaces the oldest one. */
+/* Copies the weights for requests[n_tables] from tables[n_tables]. A key without a row gets its initial weights, and
+ * stays without a row. The pull is remembered in place of the oldest one. */
 enum status pulls_answer(struct pulls *p, struct table *const *tables, const struct pull_request *requests,
                          struct error *err) MUST_USE;
 
-/* Prefetches the first rows of each table of the oldest pull, whose push is due. */
+/* Prefetches the first embedding rows of each table in the oldest remembered pull, whose gradients arrive next. */
 void pulls_prefetch(const struct pulls *p, struct table *const *tables);
 
 /* The record of the pull that had exactly these keys in this table, or NULL. */

@@ -43,14 +43,14 @@ struct writer {
     struct source *held; /* that shard's source, or NULL */
     uint64_t *removed;   /* the removed keys of the current table */
     struct chunk chunk;
-    struct chunk given; /* the previous chunk, which the helpers still read */
+    struct chunk given; /* the previous chunk of rows, which the helper threads still read */
 };
 
 struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table *tables; /* the embedding tables, then their waiting ids and copies */
+    struct ckpt_table *tables; /* the embedding tables, then those of ids awaiting admission and of rows' copies */
     size_t n_tables;
     struct source *sources; /* [n_tables][n_shards] */
     size_t n_sources;
@@ -123,7 +123,7 @@ struct gathering {
     const struct ckpt_table *columns;
     const struct table *table; /* of the current shard */
     struct chunk *chunk;
-    bool is_given; /* a table of vectors: when one arrived is no part of the model */
+    bool is_given; /* a table of vectors; the step at which a row arrived is no part of the model */
 };
 
 static void copy_floats(float *to, const float *from, size_t n)
@@ -165,7 +165,8 @@ static bool file_has_shard(const struct writer *w, size_t shard)
     return own.first < file.end && file.first < own.end;
 }
 
-/* Makes the writer the reader of a shard's rows for its file, even if it fails. */
+/* Locks a shard's snapshot for this writer thread, and selects the rows that belong in its file. The writer holds
+ * the lock even after a failure. */
 static enum status hold_source(struct writer *w, size_t table, size_t shard, size_t *most, struct error *err)
 {
     assert(!w->held);
@@ -236,7 +237,7 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows, st
     return ST_OK;
 }
 
-/* The keys that a shard has removed from the buckets of the writer's file. */
+/* Returns the keys that a shard has removed, among those that belong in the writer's checkpoint file. */
 static const uint64_t *removed_in_file(const struct writer *w, size_t table, size_t shard, size_t *n)
 {
     const struct range mine = file_buckets(w->save, w->file);
@@ -256,7 +257,7 @@ static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *ou
     for (size_t i = 0; i < n_shards; i++) {
         (void)removed_in_file(w, table, i, &some);
         out->n += some;
-        if (!w->file) /* the first file counts for all */
+        if (!w->file) /* the first file reports the rows of the whole table */
             out->table_rows += snapshot_table_rows(source_of(w->save, table, i)->snapshot);
     }
     mem_free(w->removed);
@@ -269,7 +270,8 @@ static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *ou
     return ST_OK;
 }
 
-/* Writes run i of the files. The first failure stops the other writers, and is the one that is reported. */
+/* Writes the i-th range of neighbouring checkpoint files. The first failure stops the other writers, and is the one
+ * that is reported. */
 static enum status write_run(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct save *save = arg;
@@ -381,8 +383,8 @@ static enum status start(struct save *save, const char *temp, struct error *err)
                             err);
 }
 
-/* Ends a shard's snapshots, which also removes the rows that were evicted during the save. After an epoch, these may
- * be all. */
+/* Ends a shard's snapshots, which also removes the rows that were evicted during the save. After an epoch, that may
+ * be every row. */
 static enum status end_snapshots(void *arg, UNUSED size_t thread, size_t shard, UNUSED struct error *err)
 {
     const struct save *save = arg;
@@ -390,7 +392,7 @@ static enum status end_snapshots(void *arg, UNUSED size_t thread, size_t shard, 
     return ST_OK;
 }
 
-/* Waits for the thread and ends the snapshots. */
+/* Waits for the saving thread and ends the tables' snapshots. */
 static void close_save(struct server *s)
 {
     struct save *save = s->save;

@@ -12,39 +12,40 @@
 #include "common/net/step_halves.h"
 #include "ps/join.h"
 
-/* The arrays of a run of keys and their gradients. */
+/* The arrays of one table's keys, their occurrence counts and their gradients. */
 struct run_arrays {
     uint64_t *keys;
     uint32_t *counts;
     float *grads;
 };
 
-/* One table's sums over a subtree. */
+/* One table's gradients, summed over a subtree of the lanes. */
 struct table_sum {
     struct buffer memory;
     struct run_arrays joined, staged;
 };
 
-/* A thread's share of a merge, in the staging array. */
+/* The keys that one thread has merged into the staging array, before they are copied into the combined message. */
 struct staged {
     size_t first, n;
 };
 
-/* What one thread owns. */
+/* One thread's memory for merging the workers' messages. */
 struct combiner {
     struct join_work work;
-    struct staged *shares;  /* [n_tables, n_subtrees + 1]; the last is of the pull */
+    struct staged *shares;  /* [n_tables, n_subtrees + 1] this thread's merged keys; the last are the pulled ones */
     struct range *keys;     /* [n_tables, n_workers] this thread's part of each worker's pull */
-    struct key_merge merge; /* merges those parts of the pulls */
+    struct key_merge merge; /* merges this thread's ranges of the workers' pulled keys */
 };
 
-/* A maximal aligned subtree of the lanes, with the sum of its gradients. */
+/* A largest subtree of the summation tree that lies within the combined workers' lanes, with the sum of its
+ * gradients. */
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
     float *dense;           /* [n_dense] */
     struct wire_run *runs;  /* [n_tables] */
-    struct table_sum *sums; /* [n_tables] the memory of the runs */
+    struct table_sum *sums; /* [n_tables] the memory behind `runs` */
 };
 
 enum { MAX_SUBTREES = 2 * 32 }; /* the tree over the lanes gives at most two on each level */
@@ -55,8 +56,9 @@ struct combine {
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
-    struct wire_keys *keys;     /* [n_tables] */
-    struct join_chain *chains;  /* [n_tables] the chains of the subtree that is being summed */
+    struct wire_keys *keys; /* [n_tables] */
+    struct join_chain
+        *chains; /* [n_tables] which tables have the same keys (join.h), in the subtree that is being summed */
     struct combiner *combiners; /* [n_threads] */
     size_t n_threads;
 
@@ -161,8 +163,8 @@ static enum status reserve_pull(struct combine *c, size_t table, struct error *e
     return ST_OK;
 }
 
-/* Returns the array into which a thread merges its keys of a pull. The first thread's keys are at their place from
- * the start, and need no staging. */
+/* Returns the array into which a thread merges its share of the pulled keys. The first thread's keys begin the
+ * combined list, so they need no staging array. */
 static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 {
     const struct combine_pull *p = &c->pulls[table];
@@ -174,13 +176,14 @@ static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 
 static const struct range all_buckets = {0, N_BUCKETS};
 
-/* Returns a thread's staged part of a table. `which` is a subtree, or n_subtrees for the pull. */
+/* Returns the keys of a table that a thread has merged. `which` is a subtree of lanes for pushed keys, or n_subtrees
+ * for the pulled ones. */
 static struct staged *staged_by(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
 }
 
-/* The number of keys in the shares of the threads before this one. */
+/* Returns the number of a table's keys that the threads before this one have merged. */
 static size_t keys_before(const struct combine *c, size_t thread, size_t table, size_t which)
 {
     size_t n = 0;
@@ -229,7 +232,8 @@ static void place_rows(const struct combine *c, size_t thread, size_t table, siz
     if (thread + 1 == c->n_threads) s->runs[table] = (struct wire_run){at + share->n, to->keys, to->counts, to->grads};
 }
 
-/* Merges a thread's part of the workers' pulls from one table. The indices count from the start of that part. */
+/* Merges a thread's range of the keys that the workers pull from one table. The indices that it records count from
+ * the start of that range. */
 static void unite_keys(const struct combine *c, size_t thread, size_t table)
 {
     const struct combine_pull *p = &c->pulls[table];

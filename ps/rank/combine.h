@@ -31,9 +31,9 @@ struct combine;
 enum status combine_create(const struct combine_spec *spec, struct combine **out, struct error *err) MUST_USE;
 void combine_destroy(struct combine *c);
 
-/* Combines the decoded messages in[n_workers] and fills pulls[n_tables]. *out does not
- * borrow from `in` and is valid until the next call. Messages of different steps, or with
- * other lanes, give ST_PEER. */
+/* Merges the workers' decoded step messages in[n_workers] into one, and records in pulls[n_tables] who pulled which
+ * keys. *out does not borrow from `in` and is valid until the next call. Messages of different steps, or with other
+ * lanes than the spec's, give ST_PEER. */
 enum status combine_steps(struct combine *c, const struct wire_step *in, struct combine_pull *pulls,
                           struct wire_step *out, struct error *err) MUST_USE;
 

@@ -14,7 +14,7 @@
 /* A step that has been forwarded and awaits the servers' replies. */
 struct pending_step {
     uint64_t step;
-    uint32_t half;              /* which half of a step; each is forwarded like a whole step */
+    uint32_t half; /* the dense or the rows half of a step (step_halves.h); each is forwarded like a whole step */
     struct combine_pull *pulls; /* [n_tables] */
 };
 
@@ -123,7 +123,8 @@ void relay_destroy(struct relay *r)
 
 /* ---- to the servers ---- */
 
-/* The lanes that the gradients of this step cover. Without gradients, those of the last. */
+/* Returns the lanes whose gradients this step's messages carry. If they carry none, returns the lanes of the last
+ * step that did. */
 static struct range pushed_lanes(const struct relay *r)
 {
     struct range all = {SIZE_MAX, 0};
@@ -140,8 +141,8 @@ static struct range pushed_lanes(const struct relay *r)
     return all.first < all.end ? all : r->lanes;
 }
 
-/* Remakes r->combine if the pushed lanes have changed. Only workers have the table of lanes, which may change at any
- * step. */
+/* Remakes r->combine if its workers now push other lanes. Only workers know the assignment of lanes, which may
+ * change at any step. */
 static enum status fit_combine(struct relay *r, struct error *err)
 {
     const struct server_spec *s = r->spec.server;
@@ -216,7 +217,7 @@ static void pick_rows(const struct relay *r, size_t table, const uint32_t *indic
     copies_finish(&copies);
 }
 
-/* The rows of one worker's answer. */
+/* The embedding rows that are picked out of the servers' replies for one worker. */
 struct picking {
     const struct relay *relay;
     const struct combine_pull *pulls;

@@ -29,7 +29,8 @@ void relay_destroy(struct relay *r);
 /* Lists the inboxes from which the relay can take a message, and gives their number. */
 enum { RELAY_INBOXES = 2 };
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES]);
-/* Receives the message that has arrived in one of the relay's inboxes, and forwards whatever it completes. */
+/* Receives the message that has arrived in one of the relay's inboxes. Once all workers' messages or all servers'
+ * replies of a step are here, forwards them. */
 enum status relay_take(struct relay *r, struct inbox from, struct error *err) MUST_USE;
 
 #endif

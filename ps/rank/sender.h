@@ -12,7 +12,7 @@ struct sender {
     int rank;
     bool is_relay;
     const size_t *dim; /* [n_tables], borrowed */
-    bool copies;       /* replies are copied; if false, one is borrowed until the next message */
+    bool copies;       /* replies are copied; if false, a reply's data is borrowed until the next message */
 
     uint64_t bytes; /* traffic so far, in both directions */
     struct wire_room room;

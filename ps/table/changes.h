@@ -10,20 +10,20 @@
 struct changed_keys {
     uint64_t *keys; /* in no order; a key may occur several times */
     size_t n, capacity;
-    uint64_t since; /* rows with a lower last_step are not listed yet; 0: not tracking */
+    uint64_t since; /* rows with a lower last_step are not in `keys` yet; 0: not tracking */
     struct row_filter filter;
 };
 
 /* Lists a key as changed. The table calls it only while it tracks. Tracking stops when memory is short, or when the
  * list would be much longer than the table. */
 void changes_add(struct table *t, uint64_t key);
-/* Adds those of rows[n] that are not listed yet, before their update. Some may be NULL. */
+/* Lists those of rows[n] as changed that are not listed yet. Call it before their update. Some may be NULL. */
 void changes_add_rows(struct table *t, size_t n, struct row *const *rows);
 void changes_stop(struct table *t);
 
-/* Sets the filter for the next list. Rows that have become too old since the last call count
- * as changed; finding them takes a pass over the table. The filter may change in no other way,
- * unless all keys are taken next. */
+/* Sets the filter for the next list of changed keys. Rows that have become too old since the last call count as
+ * changed; finding them takes a pass over the table. The filter may change in no other way, unless the next
+ * changes_take() asks for all keys. */
 void changes_set_filter(struct table *t, struct row_filter filter);
 /* Sets those of rows[n] to NULL that the filter leaves out. */
 void changes_filter_rows(const struct table *t, size_t n, struct row **rows);

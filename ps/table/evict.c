@@ -58,7 +58,7 @@ static const struct row *row_of(const struct table *t, const struct index_slot *
     return block_row(t->blocks, t->stride, s->row - 1);
 }
 
-/* Lists the use of each row of a bucket in out[n_rows]. */
+/* Lists when and how often each row of a bucket (a hash range of keys) was used, in out[n_rows]. */
 static void list_part(const struct table *t, const struct index_part *p, size_t number, struct row_use *out)
 {
     size_t n = 0;
@@ -144,7 +144,7 @@ enum status table_evict_all(struct table *t, struct error *err)
     return ST_OK;
 }
 
-/* Lists a table's keys from its index, because removed rows stay in the slab while a snapshot is saved. */
+/* Lists a table's keys from its hash index, because removed rows stay in the rows' memory while a snapshot is saved. */
 enum status table_list_keys(const struct table *t, uint64_t **keys, size_t *n, struct error *err)
 {
     *n = 0;
@@ -198,7 +198,7 @@ enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket
 
 /* ---- tables that share memory ---- */
 
-/* The memory that all tables use in one bucket. */
+/* The memory that all tables use in one bucket (a hash range of keys). */
 struct bucket_usage {
     struct table *const *tables;
     size_t n_tables, part;

@@ -146,8 +146,8 @@ void heap_free(struct heap *h, void *memory)
     if (memory) free_if_chunk(h, merge_free(h, memory));
 }
 
-/* Takes the memory that the next blocks would get, and gives it back. The heads of the pieces
- * touch each of its huge pages. */
+/* Allocates the memory that the next blocks would get, and frees it again. Writing the blocks' headers touches each
+ * of its huge pages. */
 void heap_reserve(struct heap *h, size_t bytes)
 {
     enum { PIECE = MEM_HUGE_PAGE / 8, MOST_PIECES = 128 };

@@ -1,5 +1,6 @@
-/* Copy-on-write snapshots (snapshot.h). The owner and the reader meet on a row's tag without a lock. They take the
- * budget's lock only to exchange a batch of free copies. */
+/* Copy-on-write snapshots (snapshot.h). The thread that updates the table (the owner) and the one that saves it (the
+ * reader) agree on each row through its atomic tag, without a lock. They take the budget's lock only to exchange a
+ * batch of free slots for copies. */
 #include "ps/table/snapshot.h"
 
 #include <assert.h>
@@ -15,7 +16,7 @@
 
 enum {
     COPIES_PER_BLOCK = 1024,
-    BATCH = 64,         /* copies exchanged under one lock */
+    BATCH = 64,         /* free slots for row copies that are exchanged under one lock */
     PREFETCH_AHEAD = 8, /* the prefetch distance, in rows */
     SCAN_AHEAD = 64     /* the prefetch distance in rows, where only their keys are read */
 };
@@ -31,13 +32,13 @@ enum row_state { UNTOUCHED, BUSY, DONE, COPIED };
 struct keyed_row {
     uint64_t key;
     uint32_t number;
-    uint32_t copy; /* its copy's index + 1, once the reader has taken that from the list */
+    uint32_t copy; /* the index + 1 of the row's copy, once the saving thread has taken that from its bucket's list */
 };
 
 struct snapshot {
     struct snapshot_budget *budget;
     _Atomic uint8_t *tags;     /* [n] each row's state, by row number; later rows are not in the snapshot */
-    struct row_usage *spilled; /* the table's spill when the snapshot began */
+    struct row_usage *spilled; /* the table's overflowed counts and steps (spill.h) when the snapshot began */
     unsigned char **blocks;    /* a copy of the table's list of blocks, which may grow */
     size_t n, stride;
     struct table *table;
@@ -49,22 +50,22 @@ struct snapshot {
     size_t n_copies;          /* the number of blocks in `copies` */
     uint32_t free;            /* free list: first index + 1, linked through the keys */
     bool done;                /* all rows are read */
-    uint32_t reserved[BATCH]; /* free copies that the owner holds */
+    uint32_t reserved[BATCH]; /* free slots for row copies, held by the updating thread */
     size_t n_reserved;
-    /* The newest copy of each bucket: its index + 1. In place of its key, a copy holds the
-     * next one in the same way, and the number of its row in the upper half. */
+    /* For each bucket, the head of the linked list of its rows' copies: the newest copy's index + 1. In place of its
+     * key, a copy holds the link to the next one, and the number of its row in the upper half. */
     _Atomic uint32_t copied[N_BUCKETS];
-    _Atomic size_t finished; /* the reader needs no row of the buckets before this one */
+    _Atomic size_t finished; /* the saving thread needs no row of the buckets before this one */
 
     bool listed;
-    uint32_t *by_bucket; /* the reader's list of rows, by bucket */
+    uint32_t *by_bucket; /* the numbers of the rows to save, sorted by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
-    size_t n_taken;           /* listed rows in the buckets that have been begun */
-    bool is_ahead;            /* the reader has left out rows before this bucket */
+    size_t n_taken;           /* rows of by_bucket in the buckets whose reading has begun */
+    bool is_ahead;            /* the saving thread has skipped rows before this bucket */
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
     struct row *row;      /* the row that is being handed to put() */
-    uint32_t read[BATCH]; /* copies that have been read, and are to be released */
+    uint32_t read[BATCH]; /* row copies that have been saved, and are to be released */
     size_t n_read;
 };
 
@@ -89,7 +90,7 @@ void snapshot_budget_close(struct snapshot_budget *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-/* Gives an untouched row this state, and returns whether the row was untouched. */
+/* Sets a row's tag to `state` if it is still UNTOUCHED, and returns whether it was. */
 static bool claim(struct snapshot *s, size_t number, enum row_state state)
 {
     uint8_t untouched = UNTOUCHED;
@@ -192,7 +193,7 @@ void snapshot_end(struct table *t)
     table_fill_removed(t);
 }
 
-/* Adds a block of free copies if the budget allows. */
+/* Adds a block of free slots for row copies, if the budget allows. */
 static bool add_copy_block(struct snapshot *s)
 {
     size_t bytes = COPIES_PER_BLOCK * s->stride;
@@ -208,7 +209,7 @@ static bool add_copy_block(struct snapshot *s)
     return true;
 }
 
-/* Reserves free copies for the owner, waiting for them if need be. False when the reader
+/* Reserves slots for row copies for the updating thread, waiting for them if need be. False when the saving thread
  * needs no more copies. */
 static bool reserve_copies(struct snapshot *s)
 {
@@ -224,7 +225,8 @@ static bool reserve_copies(struct snapshot *s)
     return s->n_reserved > 0;
 }
 
-/* Puts a reserved copy of a claimed row on the list of its bucket. */
+/* Copies a row into a reserved slot before its update, and puts the copy on its bucket's list for the saving thread.
+ * The caller has claimed the row's tag. */
 static void copy_for_reader(struct snapshot *s, const struct row *r, uint32_t number)
 {
     uint32_t index = s->reserved[--s->n_reserved];
@@ -250,8 +252,8 @@ static void preserve_row(struct snapshot *s, const struct row *r, uint32_t numbe
     }
 }
 
-/* Copies those of a batch of rows that the snapshot still needs. Their tags are prefetched together, since each
- * costs a cache miss. */
+/* Copies, before their update, those of a batch of rows that have yet to be saved. Their atomic tags are prefetched
+ * together, since each costs a cache miss. */
 static void preserve_batch(struct snapshot *s, size_t n, struct row *const *rows)
 {
     const size_t finished = atomic_load_explicit(&s->finished, memory_order_acquire);
@@ -272,7 +274,7 @@ void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows)
 
 /* ---- the reader ---- */
 
-/* Frees the copies that have been read, or all of them with `done`. */
+/* Frees the row copies that have been saved, or all of them with `done`. */
 static void release_copies(struct snapshot *s, bool done)
 {
     pthread_mutex_lock(&s->budget->lock);
@@ -307,7 +309,7 @@ static struct keyed_row *find_remaining(const struct snapshot *s, uint64_t key)
     return &s->sorted[low];
 }
 
-/* Empties the current bucket's list of copies, and tells each row where its copy is. */
+/* Empties the list of copy-on-write copies of the bucket that is being saved, and links each row to its copy. */
 static void take_copies(struct snapshot *s)
 {
     for (uint32_t next = atomic_exchange(&s->copied[s->bucket - 1], 0); next;) {
@@ -317,8 +319,8 @@ static void take_copies(struct snapshot *s)
     }
 }
 
-/* Copies the current row, as it was at the snapshot, into s->row. False when the owner
- * has found that it is not part of an incremental snapshot. */
+/* Copies the current row, as it was at the snapshot, into s->row. False when the updating thread has found that the
+ * row is not part of an incremental snapshot. */
 static bool read_row(struct snapshot *s)
 {
     const struct keyed_row *row = &s->sorted[s->at];
@@ -345,9 +347,9 @@ static struct row_usage usage_then(const struct snapshot *s, const struct row *r
     return (struct row_usage){r->short_step, r->short_count};
 }
 
-/* Lists the rows that an incremental snapshot may contain. The list may include a row
- * that the owner changes meanwhile; its tag is DONE by then, so read_row() skips it. It
- * also includes all rows whose step is in the spill. */
+/* Lists the rows that an incremental snapshot may contain. The list may include a row that is updated meanwhile; its
+ * tag is DONE by then, so read_row() skips it. It also includes all rows whose last step is kept outside their
+ * header (spill.h). */
 static enum status list_changed(const struct snapshot *s, uint32_t **out, size_t *n_out, struct error *err)
 {
     uint32_t *list = NULL;
@@ -458,7 +460,7 @@ ALWAYS_INLINE void prefetch_row(const struct snapshot *s)
     PREFETCH(soon + smaller(s->stride, (size_t)3 * LINE) - 1);
 }
 
-/* Frees the reader's memory now, since the snapshots of other tables may take long. */
+/* Frees the memory for reading this snapshot now, since the snapshots of other tables may take long. */
 static void finish_reading(struct snapshot *s)
 {
     release_copies(s, true);

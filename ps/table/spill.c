@@ -18,8 +18,8 @@ void spill_release(struct spill *s, const struct row *r)
     s->free = (size_t)r->short_count + 1;
 }
 
-/* Takes a free place in the list; false when memory is short. A table has fewer than 2^32 rows, so a place fits 32
- * bits. */
+/* Takes a free index in the list of overflowed steps and counts; false when memory is short. A table has fewer than
+ * 2^32 rows, so the index fits 32 bits. */
 static bool take_place(struct spill *s, uint32_t *place)
 {
     if (s->free) {

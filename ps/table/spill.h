@@ -7,15 +7,15 @@
 
 #include "ps/table/table.h"
 
-/* The usages that do not fit their rows' headers. A zeroed struct is empty. */
+/* The last steps and counts that do not fit the headers of their embedding rows. A zeroed struct is empty. */
 struct spill {
     struct row_usage *usages;
     size_t n, capacity;
-    size_t free; /* the first free place + 1; its count links to the next in the same way */
+    size_t free; /* the first free index in `usages` + 1; its count links to the next in the same way */
 };
 
 void spill_close(struct spill *s);
-/* Frees the place of a row that is removed, if it has one. */
+/* Frees a removed row's entry in the list of overflowed steps and counts, if it has one. */
 void spill_release(struct spill *s, const struct row *r);
 
 #endif

@@ -34,7 +34,7 @@ struct index_part {
 /* One shard of an embedding table. The fields that every step reads come first, and fill two cache lines. */
 struct table {
     size_t dim, n_state;
-    size_t n_values; /* floats that weights and state take */
+    size_t n_values; /* floats that a row's weights and optimiser state take */
     size_t stride;   /* bytes of a row */
     unsigned char **blocks;
     struct index_part *parts; /* the hash index: one part for all buckets, or one for each */
@@ -48,7 +48,7 @@ struct table {
     float initial_state;
     uint64_t max_rows;
     size_t n_rows, most_rows; /* the current number and its peak */
-    uint64_t history;         /* a checksum of all that decides the numbers of the table's rows */
+    uint64_t history;         /* a checksum of all changes that decide which row has which number */
 
     size_t n_blocks, max_blocks;
     struct heap *heap; /* the heap that has the table's blocks and slots */
@@ -57,7 +57,7 @@ struct table {
     uint64_t rounding;
     char *name;
 
-    struct table *copies; /* see table_attach_copies(); or NULL */
+    struct table *copies; /* the rows as they were before training (table_attach_copies()), or NULL */
     bool holds_copies;
 
     struct spill spill;
@@ -84,19 +84,18 @@ static inline struct index_part *part_of(const struct table *t, uint64_t hash)
     return &t->parts[t->n_parts == 1 ? 0 : (hash >> 54) - t->buckets.first];
 }
 
-/* A bucket's share of max_rows. */
+/* Returns the share of max_rows that one bucket (a hash range of keys) may hold. */
 static inline uint64_t bucket_limit(const struct table *t, size_t bucket)
 {
     struct range r = partition_part(t->max_rows, bucket, N_BUCKETS);
     return r.end - r.first;
 }
 
-/* Adds empty parts for a wider range of buckets, in a table that has one part a
- * bucket. */
+/* Extends the hash index to a wider range of buckets, by adding empty hash tables. The index must have one hash
+ * table for each bucket. */
 enum status table_add_parts(struct table *t, struct range buckets, struct error *err) MUST_USE;
 
-/* Releases the memory that removed rows leave unused in one part of the index and in the
- * slab. */
+/* Releases the memory that removed rows leave unused in one hash table of the index, and in the blocks of rows. */
 enum status table_shrink(struct table *t, struct index_part *p, struct error *err) MUST_USE;
 
 /* Removes all rows but keeps their memory, without noting their keys as removed. No snapshot may be active. */
@@ -108,8 +107,8 @@ void table_fill_removed(struct table *t);
 /* The number of a row that is in the index. */
 uint32_t table_row_number(const struct table *t, const struct row *r);
 
-/* Copies those of rows[n] that the snapshot still needs; some may be NULL. The owner calls it before it changes
- * them. */
+/* Copies those of rows[n] that the snapshot still needs; some may be NULL. The updating thread calls it before it
+ * changes them. */
 void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows);
 
 #endif

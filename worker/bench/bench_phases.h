@@ -12,7 +12,7 @@
 
 /* The times of a step's phases. All figures are for one step. */
 struct step_phases {
-    struct threads_account account; /* the threads' times over `steps` steps */
+    struct threads_account account; /* the threads' processor times, summed over `steps` steps */
     size_t steps;
     double total_s;    /* processor time of all threads, and the serial time */
     double critical_s; /* the busiest thread of each phase, and the serial time */

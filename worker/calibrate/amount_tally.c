@@ -4,9 +4,9 @@
 
 enum {
     OCTAVE_OF_ONE = 48,
-    GAP_OCTAVES = 3, /* empty octaves below a stray label */
+    GAP_OCTAVES = 3, /* powers of 2 without any label that set an outlier apart from the rest */
     STRAY_ONE_IN = 100,
-    LEAST_POSITIVE = 20, /* among fewer positive labels, none counts as stray */
+    LEAST_POSITIVE = 20, /* among fewer positive labels, none counts as an outlier */
     HANDFUL = 5
 };
 
@@ -33,7 +33,8 @@ void amount_tally_add(struct amount_tally *t, float label, float prediction, flo
     add_total(&o->total, (struct amount_total){{weighted, (double)weight * (double)prediction}, label > 0});
 }
 
-/* The first octave above a gap that has only the largest few labels beyond it, or AMOUNT_OCTAVES. */
+/* Returns the first octave (power of 2) above a gap in the labels that has only the largest few beyond it, or
+ * AMOUNT_OCTAVES. */
 static size_t find_gap(const struct amount_tally *t)
 {
     double n_above = 0;

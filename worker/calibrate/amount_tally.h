@@ -1,8 +1,8 @@
-/* Sums the labels of an amount and their predictions, by the magnitude of the label.
+/* Sums the labels of a regression task and their predictions, by the magnitude of the label.
  *
- * A loss of logarithms shrugs off a huge label, but one such label would decide a total. So the total
- * leaves out *stray* labels: those among the largest hundredth that are over eight times the labels
- * below them, and are either a handful or one repeated placeholder. */
+ * A loss of logarithms shrugs off a huge label, but one such label would decide a total. So the total leaves out
+ * *stray* labels: those among the largest hundredth that are over eight times the labels below them, and are either
+ * a handful or one repeated placeholder. */
 #ifndef MTPS_WORKER_CALIBRATE_AMOUNT_TALLY_H
 #define MTPS_WORKER_CALIBRATE_AMOUNT_TALLY_H
 

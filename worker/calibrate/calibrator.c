@@ -44,8 +44,8 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     return ST_OK;
 }
 
-/* Moves a thread's bins to the worker's once they are many. With many segments, each thread would otherwise hold
- * nearly all bins. */
+/* Moves a thread's histogram bins to the worker's once they are many. With many separately calibrated segments, each
+ * thread would otherwise hold nearly all bins. */
 static enum status limit_bins(void *arg, UNUSED uint64_t block, UNUSED const struct batch *b,
                               UNUSED const float *logits, UNUSED struct error *err)
 {
@@ -73,7 +73,7 @@ static enum status add_own_rows(const struct scorer_spec *raw, struct histograms
 static void warn_of_little_evidence(const struct settings *s, const struct evidence *e, size_t task, const char *what)
 {
     double rows = 0;
-    /* The bins of all rows come before those of the segments. */
+    /* The histogram bins over all rows come before those of single segments of the rows. */
     for (size_t i = 0; i < e->n && !e->bins[i].place.in_segment; i++)
         if (e->bins[i].place.task == task) rows += e->bins[i].rows;
     if (!maps_can_fit(e, task))

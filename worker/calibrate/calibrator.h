@@ -10,13 +10,13 @@
 #include "worker/calibrate/histograms.h"
 #include "worker/eval/scorer.h"
 
-/* Adds the rows of a scored batch, with their uncalibrated logits, for the tasks that the
- * configuration calibrates. `by` is from calibration_feature(). */
+/* Adds the rows of a scored batch to the histograms, with their uncalibrated logits, for the tasks that the
+ * configuration calibrates. `by` is the feature whose values are calibrated separately (calibration_feature()). */
 void calibrator_add(struct histograms *t, const struct session *s, size_t by, const struct batch *b,
                     const float *logits);
 
-/* Fits the maps that the configuration asks for. The leader gets *out, the others NULL.
- * `what` names the rows in warnings. */
+/* Fits the calibration maps that the configuration asks for. The leader gets *out, the other workers NULL. `what`
+ * names the rows in warnings. */
 enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, struct calibration **out,
                            struct error *err) MUST_USE;
 
@@ -30,11 +30,12 @@ enum status calibrator_fit(const struct scorer_spec *scorer, const char *what, s
  * distance between the prediction and the label of these tenths. */
 enum status calibrator_evaluate(const struct scorer_spec *scorer, const char *what, struct metric_result *results,
                                 json_t **out, struct error *err) MUST_USE;
-/* Builds the comparison of calibrator_evaluate() from results[n_tasks] that are known. With `measured`, they have
- * tenths, and are results[n_scores]. */
+/* Builds the JSON of calibrator_evaluate() from existing results[n_tasks] before and after calibration. With
+ * `measured`, they come from an evaluation: they are results[n_scores], and have the table by tenths of the
+ * predictions. */
 json_t *calibrator_comparison(const struct calibration *c, const char *what, const struct metric_result *before,
                               const struct metric_result *after, bool measured);
-/* Prints a comparison for people; nothing for NULL. */
+/* Prints the metrics before and after calibration for people; nothing for NULL. */
 void calibrator_print(json_t *comparison, FILE *to);
 
 #endif

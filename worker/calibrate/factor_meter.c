@@ -12,12 +12,12 @@
 #define WHAT "the factors of amounts"
 
 enum {
-    ROUND_BLOCKS = 16, /* blocks that are scored at once; a pass gets one round */
-    LEAST_BLOCKS = 32, /* the fewest blocks that a run samples */
+    ROUND_BLOCKS = 16, /* blocks of rows that are scored at once; a followed job's pass samples only so many */
+    LEAST_BLOCKS = 32, /* the fewest blocks of rows that a run samples */
     MOST_BLOCKS = 512,
-    HALF_LIFE_LABELS = 2000 /* positive labels after which earlier sums count half */
+    HALF_LIFE_LABELS = 2000 /* positive labels after which the sums of earlier runs and passes count half */
 };
-/* The sample is large enough once its factor has this relative standard error. */
+/* The sample of rows is large enough once the ratio of labels to predictions has this relative standard error. */
 static const double ENOUGH_PRECISION = 0.02;
 
 struct meter {
@@ -25,7 +25,7 @@ struct meter {
     struct scorer_spec scorer;
     bool *is_due;                 /* [n_tasks] */
     struct amount_tally *tallies; /* [n_tasks] */
-    struct amount_sums *blocks;   /* [n_tasks, MOST_BLOCKS] by their place in the sample */
+    struct amount_sums *blocks;   /* [n_tasks, MOST_BLOCKS] each sampled block's sums, in the order of sampling */
     float *logits;                /* [ROUND_BLOCKS, SCORE_BLOCK, n_tasks] */
     struct arena arena;
 };
@@ -104,7 +104,7 @@ static void add_batch(struct meter *m, size_t place, const struct batch *b, cons
     }
 }
 
-/* Adds the blocks that have these places in the order of the sample. */
+/* Scores the blocks of rows at these positions in the order of sampling, and adds their labels and predictions. */
 static enum status add_round(struct meter *m, struct range places, struct error *err)
 {
     const struct session *s = m->session;
@@ -126,8 +126,8 @@ static enum status add_round(struct meter *m, struct range places, struct error 
     return st;
 }
 
-/* Whether the first n blocks give precise factors. The error comes from the spread among the blocks, since the rows
- * of one block may be alike. */
+/* Whether the first n sampled blocks give precise correction factors. The standard error comes from the spread among
+ * the blocks, since the rows of one block may be alike. */
 static bool is_precise(const struct meter *m, size_t n)
 {
     for (size_t k = 0; k < m->session->spec.settings->n_tasks; k++) {

@@ -1,5 +1,5 @@
-/* Sums rows into bins, and joins the bins of all workers. Between calls, the bins of
- * evidence are sorted by place and no place occurs twice. */
+/* Sums rows into histogram bins, and joins the bins of all workers. Between calls, the bins of a struct evidence are
+ * sorted by segment, task and bin, and none occurs twice. */
 #include "worker/calibrate/histograms.h"
 
 #include <math.h>
@@ -30,7 +30,7 @@ void histograms_close(struct histograms *t)
     *t = (struct histograms){0};
 }
 
-/* Finds or adds the bin at a place; NULL when memory is short. */
+/* Finds or adds the histogram bin with this segment, task and index; NULL when memory is short. */
 static struct exact_bin *bin_at(struct histograms *t, const struct bin_place *p)
 {
     uint32_t segment = p->in_segment ? key_set_add(&t->segments, p->segment) : 0;
@@ -115,7 +115,7 @@ static int by_place(const void *first, const void *second)
     return a->task != b->task ? compare(a->task, b->task) : compare(a->bin, b->bin);
 }
 
-/* Whether a bin from a checkpoint has a place that exists, and sums that rows can have. */
+/* Whether a bin from a checkpoint has a segment, task and index that can exist, and sums that rows can have. */
 static bool is_valid(const struct evidence_bin *b, size_t n_tasks)
 {
     const struct bin_place *p = &b->place;
@@ -140,8 +140,8 @@ enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks,
     return error_hint(err, ST_NOINPUT, "use the release that wrote the checkpoint");
 }
 
-/* Sorts the bins, and sums those of one place. A place occurs at most twice, so the order of equal ones does not
- * change their sum. */
+/* Sorts the histogram bins, and sums those with equal segment, task and index. At most two are equal, so their order
+ * does not change their sum. */
 static void unite_places(struct evidence *e)
 {
     size_t n = 0;
@@ -159,7 +159,7 @@ static void unite_places(struct evidence *e)
     e->n = n;
 }
 
-/* The bins [first, end) of one segment. */
+/* The histogram bins [first, end) of one segment, a feature value that is calibrated separately. */
 struct segment_span {
     double rows;
     size_t first, end;

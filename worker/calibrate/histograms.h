@@ -20,21 +20,21 @@ struct bin_place {
     uint32_t task, bin;
 };
 
-/* The sums of one bin. Plain data, which checkpoints store. */
+/* The sums of one bin of a histogram of logits. Plain data, which checkpoints store. */
 struct evidence_bin {
     struct bin_place place;
-    double rows, weight, positive, logit; /* the sums of 1, w, w y and w z */
+    double rows, weight, positive, logit; /* the sums of 1, weight, weight * label and weight * logit */
 };
 
 /* The joined histograms of all workers. A zeroed struct is empty. */
 struct evidence {
-    struct evidence_bin *bins; /* [n] sorted by place; each has some weight */
+    struct evidence_bin *bins; /* [n] sorted by bin_place; each has some weight */
     size_t n;
 };
 void evidence_close(struct evidence *e);
 /* Multiplies all sums by a factor up to 1, and drops the bins that have faded away. */
 void evidence_fade(struct evidence *e, double factor);
-/* Replaces the evidence by stored bins. ST_NOINPUT if they are not valid for so many tasks. */
+/* Replaces the joined histograms by bins from a checkpoint. ST_NOINPUT if they are not valid for so many tasks. */
 enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks, struct error *err) MUST_USE;
 
 /* The histograms of one worker or thread. A zeroed struct is empty. */
@@ -48,7 +48,7 @@ void histograms_close(struct histograms *t);
 
 struct labelled_logit {
     size_t task;
-    const uint64_t *segment; /* the row's segment; NULL without segments */
+    const uint64_t *segment; /* the row's value of the feature that is calibrated by; NULL without one */
     float logit, label, weight;
 };
 /* Adds a row, unless it lacks a label, a weight or a finite logit. */
@@ -57,8 +57,8 @@ void histograms_add(struct histograms *t, const struct labelled_logit *row);
 /* Adds the histograms of another thread, and empties them. */
 void histograms_take(struct histograms *t, struct histograms *from);
 
-/* Collective. Adds the histograms of all members to the leader's evidence, and empties them.
- * The evidence keeps the CALIBRATION_MOST_SEGMENTS segments with the most rows. */
+/* Collective. Adds the histograms of all the team's workers to `e` at the leader, and empties them. `e` keeps the
+ * CALIBRATION_MOST_SEGMENTS segments (separately calibrated feature values) with the most rows. */
 enum status histograms_join(struct histograms *t, const struct team *team, struct evidence *e,
                             struct error *err) MUST_USE;
 

@@ -13,7 +13,7 @@
 
 enum { PIECES = CALIBRATION_KNOTS - 1, LEVEL = PIECES, N = PIECES + 1 };
 enum { MOST_ITERATIONS = 100, MOST_HALVINGS = 40 };
-#define ENOUGH 1e-9 /* a step that gains less ends the search */
+#define ENOUGH 1e-9 /* a Newton step that lowers the loss by less ends the search */
 
 struct problem {
     const struct map_point *points;
@@ -22,14 +22,14 @@ struct problem {
     double centre, least[N];
 };
 
-/* The part of a piece that lies below z. */
+/* Returns how much of one linear piece of the map lies below the logit z. */
 static double covered(size_t piece, double z)
 {
     double part = z + CALIBRATION_REACH - (double)piece;
     return part < 0 ? 0 : part > 1 ? 1 : part;
 }
 
-/* Sets basis(z), and returns the calibrated logit. */
+/* Returns the calibrated logit of z for the unknowns x, and sets basis[] to its derivatives by x. */
 static double value_at(const struct problem *p, const double *x, double z, double *basis)
 {
     double value = calibration_map_value(&p->prior->map, z);
@@ -91,7 +91,7 @@ static void add_points(const struct problem *p, const double *x, struct derivati
     }
 }
 
-/* A slope that presses against its bound stays there during this step. */
+/* Fixes each slope that presses against its lower bound for this Newton step. */
 static void hold_at_bounds(const struct problem *p, const double *x, struct derivatives *d)
 {
     for (size_t i = 0; i < PIECES; i++) {

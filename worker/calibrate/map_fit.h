@@ -12,8 +12,8 @@
 
 #define MAP_LEAST_SLOPE 0.05
 
-/* Rows with nearly the same logit, which lies within the outermost knots. A weight of 1
- * counts as one observation. */
+/* The sums of rows with nearly the same logit, which lies within the outermost knots of the piecewise linear map. A
+ * weight of 1 counts as one observation. */
 struct map_point {
     double logit, weight, positive;
 };
@@ -21,12 +21,12 @@ struct map_point {
 /* The prior of a fit: the difference d(z) between the fitted map and `map` has these precisions (1 / variance). */
 struct map_prior {
     struct calibration_map map;
-    double level; /* precision of d at the mean logit of the rows */
-    double slope; /* precision of the slope of d in each piece */
-    double bend;  /* precision of the change of d's slope from piece to piece */
+    double level; /* precision of the fitted map's difference from `map` at the rows' mean logit */
+    double slope; /* precision of that difference's slope in each linear piece */
+    double bend;  /* precision of the change of slope from piece to piece */
 };
 
-/* Fits a map to points[n]. They must have some weight, and the precisions must be above 0. */
+/* Fits a calibration map to points[n]. They must have some weight, and the prior's precisions must be above 0. */
 struct calibration_map map_fit(const struct map_point *points, size_t n, const struct map_prior *prior);
 
 #endif

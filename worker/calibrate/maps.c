@@ -1,5 +1,5 @@
-/* Fits a map for each histogram. Everything here relies on the order of the evidence:
- * first all rows, then segment by segment, and within each by task and bin. */
+/* Fits a calibration map for each histogram. Everything here relies on the order of the bins: first those over all
+ * rows, then segment by segment, and within each by task and bin. */
 #include "worker/calibrate/maps.h"
 
 #include <assert.h>
@@ -11,8 +11,8 @@
 
 static const struct map_prior OVERALL_PRIOR = {.level = 0.1, .slope = 1, .bend = 50};
 static const struct map_prior SEGMENT_PRIOR = {.slope = 4, .bend = 200};
-/* The variance of the segments' levels is kept within these bounds. The lower one lets a
- * large segment find its own level even if all others agree. */
+/* Bounds on the variance of the segments' logit offsets from the map of all rows. The lower one lets a large segment
+ * find its own offset even if all others agree. */
 #define LEAST_VARIANCE 0.01
 #define MOST_VARIANCE 4.0
 
@@ -36,7 +36,7 @@ static bool next_histogram(const struct evidence *e, size_t *at, struct histogra
     for (h->n = 0; *at < e->n; h->n++, ++*at) {
         const struct bin_place *p = &bins[h->n].place;
         if (p->in_segment != h->place.in_segment || p->segment != h->place.segment || p->task != h->place.task) break;
-        assert(h->n < HISTOGRAM_BINS); /* no place occurs twice */
+        assert(h->n < HISTOGRAM_BINS); /* no bin occurs twice */
         h->rows += bins[h->n].rows;
         weight += bins[h->n].weight;
     }
@@ -97,8 +97,8 @@ static struct expectation expectation_of(const struct histogram *h, const struct
     return sum;
 }
 
-/* The variance of the segments' true levels, by the method of moments: what their squared
- * errors have beyond chance. A segment's share of all rows is already fitted by `overall`. */
+/* Estimates the variance of the segments' true logit offsets, by the method of moments: what their squared errors
+ * have beyond chance. A segment's share of all rows is already fitted by `overall`. */
 static double level_variance(const struct schema *schema, const struct evidence *e, size_t task,
                              const struct calibration_map *overall)
 {
@@ -166,7 +166,8 @@ static double gain_of(const struct histogram *h, const struct calibration_map *m
 
 void maps_shrink(struct calibration *c, const struct evidence *e)
 {
-    /* Independent rows gain about 1 by chance, but those of one list or user are alike. */
+    /* Fitting a map to independent rows lowers their summed log loss by about 1 by chance. More is allowed, since
+     * the rows of one list or user are alike. */
     const double chance = 10;
     const double enough = (double)c->schema->settings->calibration.min_rows;
     struct histogram h;

@@ -1,25 +1,28 @@
-/* From evidence to the maps of all tasks and segments.
+/* Fits calibration maps to histograms of logits: for each task, one over all rows and one for each segment (a value
+ * of the feature that is calibrated by).
  *
- * The map of all rows is drawn towards the identity, and that of a segment towards the map
- * of all rows. How far a segment's level may stray is estimated from how much the segments
- * differ (empirical Bayes), so segments that differ only by chance do little harm. */
+ * The map of all rows is drawn towards the identity, and that of a segment towards the map of all rows. How far a
+ * segment's level may stray is estimated from how much the segments differ (empirical Bayes), so segments that
+ * differ only by chance do little harm. */
 #ifndef MTPS_WORKER_CALIBRATE_MAPS_H
 #define MTPS_WORKER_CALIBRATE_MAPS_H
 
 #include "worker/calibrate/histograms.h"
 
-/* Fits the maps of all tasks and segments. A task whose rows lack positives or negatives gets the identity. */
+/* Fits the calibration maps of all tasks and segments of rows. A task whose rows lack positives or negatives gets
+ * the identity. */
 enum status maps_fit(const struct schema *schema, const struct evidence *e, struct calibration **out,
                      struct error *err) MUST_USE;
 
-/* Warns if so many segments have maps that further ones get none, and says whether it did. */
+/* Warns if so many segments of rows have their own calibration maps that further ones get none, and says whether it
+ * did. */
 bool maps_warn_if_full(const struct calibration *c);
 
-/* Weakens the fitted maps of each task with fewer than calibration.min_rows rows. They keep that
- * share of their shifts, or more if they fit the rows far better than chance explains. */
+/* Shrinks the maps of each task with fewer than calibration.min_rows rows towards the identity. They keep rows /
+ * min_rows of their corrections, or more if they fit the rows far better than chance explains. */
 void maps_shrink(struct calibration *c, const struct evidence *e);
 
-/* Whether the evidence has positives and negatives of the task. */
+/* Whether the histograms have positives and negatives of the task. */
 bool maps_can_fit(const struct evidence *e, size_t task);
 
 #endif

@@ -1,5 +1,5 @@
-/* Renews a calibration by the rules in renewal.h. Only the leader holds the evidence and
- * fits the maps; every worker scores with the same maps after each call. */
+/* Renews a calibration by the rules in renewal.h. Only the leader holds the histograms and fits the maps; every
+ * worker scores with the same maps after each call. */
 #include "worker/calibrate/renewal.h"
 
 #include <assert.h>
@@ -85,8 +85,8 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     return ST_OK;
 }
 
-/* Scores this worker's share of the last blocks of the pass, which hold one longest half-
- * life of rows. One block is added, because the last may be short. */
+/* Scores this worker's share of the pass's last rows, as many as the longest half-life of the histograms. One block
+ * of rows is added, because the last may be short. */
 static enum status score_last_rows(struct renewal *r, struct error *err)
 {
     size_t n_blocks = scorer_n_blocks(r->scorer.data);

@@ -26,14 +26,15 @@ enum status renewal_open(struct session *session, const struct scorer_spec *scor
                          struct error *err) MUST_USE;
 void renewal_close(struct renewal *r);
 
-/* Collective. Scores a pass that is about to be learnt, and gives the session new maps.
- * The model has learnt `rows_learnt` rows, not counting those before a hot start. */
+/* Collective. Scores a pass that is about to be learnt, and gives the session new calibration maps. The model has
+ * learnt `rows_learnt` rows, not counting those before a hot start. */
 enum status renewal_before_pass(struct renewal *r, struct dataset *pass, uint64_t rows_learnt,
                                 struct error *err) MUST_USE;
 
 /* The functions below are for the leader. */
 
-/* How the earlier maps did on the last pass (calibrator_comparison), or NULL. Borrowed. */
+/* Returns the last pass's metrics without and with the calibration from before that pass (calibrator_comparison), or
+ * NULL. Borrowed. */
 json_t *renewal_comparison(const struct renewal *r);
 
 #endif

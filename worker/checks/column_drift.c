@@ -1,5 +1,5 @@
-/* Compares the values of the earlier rows with the latest values of their items. Each item weighs
- * the same, so that the new price of one best seller decides nothing. */
+/* Compares each item's value in its latest row with its values in its earlier rows. Each item weighs the same, so
+ * that the new price of one best seller decides nothing. */
 #include "worker/checks/column_drift.h"
 
 #include <math.h>
@@ -10,13 +10,13 @@
 #define WHAT "the checks of the columns"
 
 enum {
-    FEWEST_ITEMS = 30, /* items with earlier rows that a verdict needs */
-    ITEMS_OF_LEVEL = 8 /* a value that fewer items end with says nothing about the others */
+    FEWEST_ITEMS = 30, /* the fewest items with several rows that a verdict needs */
+    ITEMS_OF_LEVEL = 8 /* a value is ignored if it is the latest value of fewer items */
 };
-/* Amounts drift if rises outnumber falls, or the reverse, by this share of the rows, and if they
- * move by that share of their spread. */
+/* A numeric column drifts if rises outnumber falls, or the reverse, by LEAST_SHARE of the rows, and if its values
+ * move by LEAST_SHIFT of their spread. */
 static const double LEAST_SHARE = 0.5, LEAST_SHIFT = 0.25;
-/* Levels drift if the latest values have gained this share of the rows. */
+/* A categorical column drifts if this share of the rows has moved to the values that the items' latest rows have. */
 static const double LEAST_MOVED = 0.3;
 
 struct sampled_item {
@@ -37,7 +37,7 @@ struct comparison {
     struct key_set ids, values;
     struct sampled_item *items; /* [ids.n] */
     struct level *levels;       /* [values.n] */
-    struct change *changes;     /* [n] one for each earlier row */
+    struct change *changes;     /* [n] one for each row that is not its item's latest */
     size_t n;
     double weight; /* of all changes */
     struct arena arena;

@@ -23,11 +23,12 @@ static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
 
-/* A column under check. It is read from its kept text, or else from a feature that has it as it is. */
+/* A column under check. Its values come from its raw text if that is kept, or else from a feature that reads it
+ * unchanged. */
 struct checked_column {
     const char *name;
     enum role role;
-    const char *reader; /* the feature through which the column has its role, or NULL */
+    const char *reader; /* the feature through which the model reads the column, or NULL */
     size_t feature;     /* SIZE_MAX: none */
     bool is_reported;
     struct sampled_value *values; /* [COLUMN_ROLES_ROWS] */
@@ -61,8 +62,8 @@ static bool is_listed(const struct column_roles *c, const char *name)
     return false;
 }
 
-/* Whether a column can contradict this role. A column of a side table belongs to its key, but a table that is keyed
- * by the row itself may still tell the user's side about the item. */
+/* Whether a column's rows can contradict the way the model uses it (`role`). A column of a side table belongs to its
+ * key, but a table that is keyed by the row itself may still leak the item to the user's side. */
 static bool needs_check(const struct schema *s, const char *name, enum role role)
 {
     const char *user = s->settings->data.user.text;
@@ -107,7 +108,7 @@ static enum status add_sources(struct column_roles *c, size_t feature, enum role
     return st;
 }
 
-/* Chooses the columns to check. A column keeps the first role that it gets. */
+/* Chooses the columns to check. A column that the model uses in several ways is checked for the first. */
 static enum status choose_columns(struct column_roles *c, const struct model_tables *t, struct error *err)
 {
     for (size_t f = 0; f < c->schema->n_features; f++)
@@ -143,7 +144,7 @@ enum status column_roles_create(const struct schema *s, const struct model_table
 
 /* ---- the sample ---- */
 
-/* The page's column with this kept text, or NULL. */
+/* Returns the column that keeps the raw text of `name` in a page of parsed rows, or NULL. */
 static const struct column *kept_column(const struct page *p, const char *name)
 {
     size_t kept = name ? layout_kept(p->layout, name) : SIZE_MAX;
@@ -185,8 +186,8 @@ static struct sampled_value feature_value(const struct page *p, size_t feature, 
     return v;
 }
 
-/* Adds a column's values in these rows to the sample. A column that the page lacks has one value, and so is never
- * reported. */
+/* Adds a column's values in these rows to the sample. A column that the parsed rows lack counts as constant, and so
+ * is never reported. */
 static void add_values(struct column_roles *c, struct checked_column *column, const struct page_slice *s)
 {
     const struct column *texts = kept_column(s->page, column->name);

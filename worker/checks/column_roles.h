@@ -21,11 +21,12 @@ enum status column_roles_create(const struct schema *s, const struct model_table
                                 struct error *err) MUST_USE;
 void column_roles_destroy(struct column_roles *c);
 
-/* Begins a new sample unless this one has room for so many more rows. */
+/* Begins a new sample of rows, unless the current one has room for n_rows more. */
 void column_roles_expect(struct column_roles *c, uint64_t n_rows);
-/* Adds rows in the order of the log. They fit into the sample. `time` is of row_expr_open_time(). */
+/* Adds rows to the sample, in the order of the log. They must fit into it. `time` comes from row_expr_open_time(). */
 void column_roles_add(struct column_roles *c, const struct page_slice *rows, struct row_expr *time);
-/* Logs a warning for each column that the sample contradicts, unless it has had one. */
+/* Logs a warning for each column whose sampled rows contradict its use as a property of the user or the item. Each
+ * column gets at most one. */
 enum status column_roles_warn(struct column_roles *c, struct error *err) MUST_USE;
 
 #endif

@@ -15,15 +15,15 @@
 #define WHAT "the check for dominant ids"
 
 enum {
-    /* The sample consists of many short stretches of rows, which meet a burst wherever it is. */
+    /* The sample consists of many short stretches of rows, so that it meets a burst of one id wherever that is. */
     N_STRETCHES = 512,
     STRETCH_ROWS = 512,
     SAMPLE_ROWS = N_STRETCHES * STRETCH_ROWS,
-    /* A dominant id has at least so many rows, and so many times those of an ordinary one. */
+    /* A dominant id has at least FEWEST_ROWS rows, and FACTOR times those of an ordinary id. */
     FEWEST_ROWS = 100,
     FACTOR = 5,
-    FREQUENT_ITEMS = 20, /* about as many items as fill a list */
-    MOST_WARNINGS = 5,   /* about users, in one check */
+    FREQUENT_ITEMS = 20, /* about as many items as fill a list of recommendations */
+    MOST_WARNINGS = 5,   /* the most warnings about users in one check */
     LONGEST_SHOWN = 200  /* bytes of an id in a warning */
 };
 /* The least share of all positive rows that a dominant item has. */
@@ -80,7 +80,7 @@ void dominant_ids_destroy(struct dominant_ids *d)
 
 /* ---- the sample ---- */
 
-/* Returns the page's column of these ids, or NULL if the page lacks it. */
+/* Returns the column of these user or item ids in a page of parsed rows, or NULL if the page lacks it. */
 static const struct column *column_of(const struct page *p, const struct id_counts *c)
 {
     size_t kept = c->column ? layout_kept(p->layout, c->column) : SIZE_MAX;

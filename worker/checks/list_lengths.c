@@ -43,8 +43,8 @@ static const struct counter_cfg *counter_of(const struct schema *s, size_t featu
     return schema_computes(s, column) ? counter_named(&s->settings->data, column) : NULL;
 }
 
-/* Returns the length at which a list is cut at its oldest end, or SIZE_MAX. Such a list stays aligned with a longer
- * one. */
+/* Returns the length beyond which a list feature loses its oldest entries, or SIZE_MAX. A list cut in that way stays
+ * aligned with a longer one. */
 static size_t harmless_limit(const struct schema *s, size_t feature, enum keep_side newest)
 {
     const struct feature_cfg *cfg = s->features[feature].cfg;

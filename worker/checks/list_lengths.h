@@ -13,7 +13,8 @@ enum status list_lengths_create(const struct schema *s, const struct graph *g, s
 void list_lengths_destroy(struct list_lengths *l);
 
 void list_lengths_add(struct list_lengths *l, const struct page_slice *rows);
-/* Logs a warning for each pair of lists that has differed so far, unless it has had one. */
+/* Logs a warning for each pair of parallel list features whose lengths have differed in some row. Each pair gets at
+ * most one. */
 void list_lengths_warn(struct list_lengths *l);
 
 #endif

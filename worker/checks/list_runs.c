@@ -10,10 +10,11 @@
 #define WHAT "the check of data.group"
 
 enum { LEAST_FOLLOWED_ROWS = 1000, LANES_OF_LONG_LIST = 4 };
-/* The limits for a warning. A few groups may come twice, and a log may have many lists of one item. */
+/* The limits for a warning. A few groups may come in two separate stretches of rows, and a log may have many lists
+ * of one item. */
 static const double MOST_RUNS_OF_GROUP = 1.5, LEAST_MEAN_LENGTH = 1.1;
 
-/* Counts of the runs of neighbouring rows with one group. Rows without a group belong to no run. */
+/* Counts of the stretches of adjacent rows with one data.group. Rows without a group belong to no stretch. */
 struct run_counts {
     size_t rows, grouped_rows, runs;
 };

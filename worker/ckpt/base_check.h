@@ -1,5 +1,5 @@
-/* Keeps increments off a damaged chain. A function that finds damage warns and zeroes *base, so
- * that the next checkpoint is a full one. `dir` is the run's folder of checkpoints. */
+/* Keeps incremental checkpoints from building on a damaged chain. A function that finds damage warns and zeroes
+ * *base, so that the next checkpoint is a full one. `dir` is the run's folder of checkpoints. */
 #ifndef MTPS_WORKER_CKPT_BASE_CHECK_H
 #define MTPS_WORKER_CKPT_BASE_CHECK_H
 
@@ -7,8 +7,8 @@
 
 #include "worker/ckpt/saver.h"
 
-/* Whether an increment may build on the base. Training waits for this, so rows are read only if a
- * file of the chain has changed. */
+/* Whether an incremental checkpoint may build on `base`. Training waits for this, so embedding rows are read only if
+ * a file of the chain has changed. */
 bool base_check_before_save(const char *dir, struct saver_base *base);
 /* Verifies the whole chain of checkpoints if that is due (common/base/os/recheck.h). It gives up on a large chain
  * once *stop is set. */

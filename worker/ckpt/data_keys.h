@@ -13,10 +13,10 @@ struct data_keys;
 enum status data_keys_create(const struct session *s, struct data_keys **out, struct error *err) MUST_USE;
 void data_keys_destroy(struct data_keys *k); /* accepts NULL */
 
-/* Adds the keys of these examples. The session's transport is told of the progress. */
+/* Adds the embedding keys that these examples look up. It reports progress to the session's transport meanwhile. */
 enum status data_keys_add(struct data_keys *k, struct dataset *data, struct range examples, struct error *err) MUST_USE;
 
-/* Adds those of at most `most` examples, in evenly spread stretches. */
+/* Adds the embedding keys of at most `most` examples, in evenly spread stretches. */
 enum status data_keys_add_sample(struct data_keys *k, struct dataset *data, uint64_t most, struct error *err) MUST_USE;
 
 struct key_use {

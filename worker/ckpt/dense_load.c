@@ -32,7 +32,8 @@ static enum status place(const struct model_tensor *t, const struct named_array 
     return ST_OK;
 }
 
-/* Loads a tensor's weights. They also stand for the raw weights, unless the slot of those follows. */
+/* Loads a tensor's weights for scoring. They also serve as the raw weights (not averaged), unless the checkpoint has
+ * those in a later array. */
 static enum status take_weights(struct dense_loading *l, size_t tensor, const struct named_array *a, struct error *err)
 {
     const struct model_tensor *t = &l->tensors[tensor];
@@ -47,7 +48,7 @@ static bool is_in_slot(const struct named_array *a, const char *slot)
     return strncmp(a->name, slot, n) == 0 && a->name[n] == '/';
 }
 
-/* The slots of a tensor that are loaded: those of its optimiser, or none for scoring. */
+/* Returns how many arrays of optimiser state are loaded for a tensor: those of its optimiser, or none for scoring. */
 static size_t count_slots(const struct dense *d, const struct model_tensor *t)
 {
     return d->n_slots ? dense_layout(d, t)->n_slots : 0;

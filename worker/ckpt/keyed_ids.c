@@ -10,7 +10,7 @@
 #include "data/feature/values/values.h"
 #include "model/assemble/tables.h"
 
-enum { MAX_COMPOSED = 4096 }; /* the most bytes of an id whose accents are composed */
+enum { MAX_COMPOSED = 4096 }; /* the most bytes of an id that gets Unicode composition of its accents */
 
 bool id_rule_key(struct id_rule rule, struct text id, uint64_t *out)
 {

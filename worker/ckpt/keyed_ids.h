@@ -5,11 +5,12 @@
 #include "common/base/containers/buffer.h"
 #include "data/feature/schema.h"
 
-/* Zeroed, it hashes each id as it is written. */
+/* How an embedding table's ids become its keys. A zeroed struct hashes each id as it is written. */
 struct id_rule {
     const struct values_cfg *values; /* NULL if the model is unknown */
     bool are_keys;                   /* the ids are their own keys (key: uint64) */
-    bool are_crossed;                /* an id only describes its key, and cannot be turned into it */
+    bool
+        are_crossed; /* the table is of a feature cross, so an id only describes its key, and cannot be turned into it */
 };
 /* Gives the key of an id. False if the id should be a number and is none. */
 bool id_rule_key(struct id_rule rule, struct text id, uint64_t *out);
@@ -18,10 +19,10 @@ enum status id_rule_read(struct id_rule rule, struct text id, uint64_t *out, str
 
 /* The schema's table whose keys a checkpoint's table has, such as NAME for wide/NAME, or else SIZE_MAX. */
 size_t id_rule_table(const struct schema *schema, const char *table);
-/* The rule of a checkpoint's table. `schema` may be NULL. */
+/* Returns how the ids of a checkpoint's table become keys. `schema` may be NULL. */
 struct id_rule id_rule_of(const struct schema *schema, const char *table);
 
-/* Zeroed, it is empty. */
+/* A list of ids with their keys. A zeroed struct is empty. */
 struct keyed_ids {
     struct buffer texts; /* of all ids, end to end */
     size_t *ends;        /* [n] offsets in texts */

@@ -22,7 +22,7 @@ struct keyed_rows {
     const char *name; /* borrowed */
     size_t dim;
     size_t n_rows;
-    struct keyed_place *places; /* [n_places] several keys may have one row */
+    struct keyed_place *places; /* [n_places] each key with its row's index; several keys may have one row */
     size_t n_places;
     bool has_count, has_last_step; /* whether the rows have a count and a last_step; if not, these are 0 */
     bool lacks_counts;             /* some row has a count of 0 */
@@ -38,7 +38,7 @@ struct keyed_rows {
 struct keyed_row *keyed_rows_add(struct keyed_rows *t, uint64_t key) MUST_USE;
 /* Gives a row a further key. False if memory is short. */
 bool keyed_rows_add_key(struct keyed_rows *t, struct keyed_place place) MUST_USE;
-/* Brings the places into (bucket, key) order. Equal keys keep their order. False if memory is short. */
+/* Sorts t->places into a checkpoint's (bucket, key) order. Equal keys keep their order. False if memory is short. */
 bool keyed_rows_sort(struct keyed_rows *t) MUST_USE;
 void keyed_rows_close(struct keyed_rows *t);
 
@@ -48,7 +48,7 @@ static inline struct keyed_row *keyed_rows_at(const struct keyed_rows *t, size_t
     return (void *)(t->chunks[row >> t->chunk_bits] + within * t->row_bytes);
 }
 
-/* Prefetches the row of a later place, for a caller who goes through the sorted places. */
+/* Prefetches the embedding row some entries after t->places[place], for a caller who goes through them in order. */
 ALWAYS_INLINE void keyed_rows_prefetch(const struct keyed_rows *t, size_t place)
 {
     enum { AHEAD = 12, LINE = 64 };

@@ -63,7 +63,8 @@ enum status spares_create(const struct session *session, const char *run_dir, st
     return ST_OK;
 }
 
-/* Removes the folder of copies. What cannot be removed now is swept by the next start. */
+/* Removes the folder with the copies of counter files. What cannot be removed now is removed when the run next
+ * starts. */
 static void remove_folder(struct spares *s)
 {
     if (!team_self(s->team) && *s->folder) {

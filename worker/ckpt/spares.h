@@ -15,16 +15,18 @@ struct spares;
 /* Collective. Prepares the copying. *out is NULL if the counters' states are small, or the job follows a log. */
 enum status spares_create(const struct session *session, const char *run_dir, struct spares **out,
                           struct error *err) MUST_USE;
-/* Stops the copying, and removes what no checkpoint has taken. */
+/* Stops the copying, and removes the copies of counter files that no checkpoint has used. */
 void spares_destroy(struct spares *s);
 
-/* Collective. Begins the copies that the next checkpoint will need. `unfinished` is as in struct ckpt_spares. */
+/* Collective. Begins to copy the counter files that the next checkpoint will need. `unfinished` is as in struct
+ * ckpt_spares. */
 enum status spares_begin(struct spares *s, uint64_t unfinished, struct error *err) MUST_USE;
-/* Whether this worker is still copying. */
+/* Whether this worker is still copying counter files for the next checkpoint. */
 bool spares_are_on_their_way(const struct spares *s);
-/* Collective. Waits for the copies of all workers. */
+/* Collective. Waits until all workers have copied their counter files. */
 enum status spares_end(struct spares *s, struct error *err) MUST_USE;
-/* At the leader: returns the folder of the copies, or NULL. It is valid until the next spares_begin(). */
+/* At the leader: returns the folder with the copies of counter files, or NULL. It is valid until the next
+ * spares_begin(). */
 const char *spares_folder(const struct spares *s);
 
 #endif

@@ -38,7 +38,7 @@ enum status table_dump_close(struct table_dump *d, enum status st, struct error 
     return row_file_close(d->file, st, err);
 }
 
-/* Adds all of a row but its id and key. */
+/* Writes a row's count, last step and weights: all columns but its id and key. */
 static enum status put_values(struct table_dump *d, uint64_t count, uint64_t last_step, const float *weights,
                               struct error *err)
 {
@@ -60,12 +60,12 @@ static enum status put_rows(void *dump, const struct ckpt_rows *rows, struct err
 
 /* ---- by id ---- */
 
-/* The keys of the ids are sorted, and then merged with those of the checkpoint. */
+/* The ids whose rows are dumped. Their keys are sorted, and then merged with those of the checkpoint. */
 struct chosen {
     struct table_dump *dump;
-    struct keyed_rows rows; /* a place for each id, and with keeps_order also a row */
+    struct keyed_rows rows; /* a key for each id, and with keeps_order also its embedding row */
     bool *found;            /* [n ids] with keeps_order */
-    size_t next;            /* of the places */
+    size_t next;            /* the next index in rows.places */
 };
 
 static enum status put_id(struct table_dump *d, size_t id, const struct keyed_row *uses, const float *weights,
@@ -76,7 +76,7 @@ static enum status put_id(struct table_dump *d, size_t id, const struct keyed_ro
     return put_values(d, uses->count, uses->last_step, weights, err);
 }
 
-/* The end of an id's text is fetched first, and some rows later the text itself. */
+/* Prefetches for ids that come soon: first the offset of an id's text, and some rows later the text itself. */
 ALWAYS_INLINE void prefetch_id(const struct chosen *c)
 {
     enum { AHEAD = 8 };

@@ -7,16 +7,17 @@
 #include "data/writer/row_file.h"
 #include "worker/ckpt/keyed_ids.h"
 
-/* Set the first five members, and zero the rest. It must not be moved while it is open. */
+/* Writes one embedding table of a checkpoint to a file. Set the first five members, and zero the rest. It must not
+ * be moved while it is open. */
 struct table_dump {
     struct ckpt *ckpt;
     size_t table;
-    const struct keyed_ids *ids; /* whose rows are written; NULL: all rows are */
-    bool has_keys;               /* beside the ids */
+    const struct keyed_ids *ids; /* the ids whose rows are written; NULL: all rows are */
+    bool has_keys;               /* a column of keys is written beside the ids */
     /* The rows have the order of the ids, and so must all be in memory. Otherwise they have that of the checkpoint. */
     bool keeps_order;
 
-    size_t n_rows; /* so far; an id without a row is left out */
+    size_t n_rows; /* rows written so far; an id without a row is left out */
     size_t dim;
     struct row_column columns[5];
     struct row_table layout;
@@ -24,7 +25,7 @@ struct table_dump {
     struct row_file *file;
 };
 
-/* Fails as row_file_open() does. */
+/* Opens the output file. Fails as row_file_open() does. */
 enum status table_dump_open(struct table_dump *d, struct row_form form, struct error *err) MUST_USE;
 enum status table_dump_write(struct table_dump *d, struct error *err) MUST_USE;
 /* Completes the file only if st is ST_OK, and returns the first failure. */

@@ -13,10 +13,10 @@
 #include "worker/client/client.h"
 
 enum status client_send_dense(struct client *c, const struct wire_step *m, struct error *err) MUST_USE;
-/* Sends the second half of a step: the embedding rows. What m points to stays borrowed until client_step_end() has
- * given its answer. */
+/* Sends the second half of a step's message: the embedding gradients and the keys to pull. What m points to stays
+ * borrowed until client_step_end() has given its answer. */
 enum status client_send_rows(struct client *c, const struct wire_step *m, struct error *err) MUST_USE;
-/* Waits until the servers have finished every step whose answer has been given. */
+/* Waits for the embedding rows of every step for which client_step_end() has returned. */
 enum status client_await_rows(struct client *c, struct error *err) MUST_USE;
 
 #endif

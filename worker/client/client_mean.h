@@ -9,7 +9,7 @@ enum status client_scoring_weights(struct client *c, float *params, struct error
 /* Set and read the running mean[P], and counts[P] of the updates that each weight has had. */
 enum status client_mean_put(struct client *c, const float *mean, const float *counts, struct error *err) MUST_USE;
 enum status client_mean_get(struct client *c, float *mean, float *counts, struct error *err) MUST_USE;
-/* Sets the limit of running_mean_add() for the following steps. */
+/* Sets the `limit` with which the servers call running_mean_add() on the dense weights in the following steps. */
 enum status client_mean_limit(struct client *c, uint64_t limit, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
-/* The leader's requests that move buckets between servers. ps/bucket_move.c describes
- * their fields. */
+/* The leader's requests that move buckets (hash ranges of keys) of embedding rows between servers. ps/bucket_move.c
+ * describes their fields. */
 #include <assert.h>
 
 #include "worker/client/client_impl.h"
@@ -60,7 +60,7 @@ enum status client_move(struct client *c, const size_t *boundaries, size_t piece
         wire_put_bytes(&c->calls[i].request, boundaries, (c->n_links + 1) * sizeof *boundaries);
         TRY(client_call(c, i, "confirmation of the new bucket ranges", &r, err));
     }
-    /* Each server is asked for pieces until it answers with an empty one. */
+    /* Each server is asked for the rows that must leave it, a piece at a time, until its reply is empty. */
     for (size_t i = 0; i < c->n_links;) {
         wire_begin(&c->calls[i].request, WIRE_MOVE_OUT);
         wire_put(&c->calls[i].request, piece_bytes);

@@ -3,7 +3,7 @@
 #include "common/net/transfer.h"
 #include "worker/client/client_impl.h"
 
-/* How far the pieces of one server have come. */
+/* The progress of one server's pieces of the dense parameters. */
 struct server_pieces {
     size_t piece_floats, n, n_asked, n_answered;
 };
@@ -20,7 +20,7 @@ struct transfer {
     struct error why;
 };
 
-/* Divides a server's dense parameters into pieces. A server without any gets one empty piece, which carries the
+/* Divides a server's dense parameters into pieces. A server without any gets one empty piece, which carries its step
  * counters. */
 static struct server_pieces plan_pieces(const struct transfer *t, size_t server)
 {
@@ -93,8 +93,8 @@ static size_t list_awaited(struct transfer *t, size_t first)
     return n;
 }
 
-/* Exchanges all pieces. Each reply makes room for the server's next piece. Servers whose replies are here take
- * turns. */
+/* Exchanges all pieces of the dense parameters. After each reply, that server gets its next piece. Servers whose
+ * replies have arrived take turns. */
 static enum status run(struct transfer *t, struct error *err)
 {
     struct client *c = t->client;

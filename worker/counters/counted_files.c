@@ -33,8 +33,8 @@ void counted_files_close(struct counted_files *c)
     *c = (struct counted_files){0};
 }
 
-/* Whether a run keeps a list of its counted files. A command may give other rows each time, and the events of old
- * rows may be gone although their files are not. */
+/* Whether a run keeps a list of the files that its counters have counted. It cannot if data.command may give other
+ * rows each time, or if an event log may have lost the events of old rows whose files remain. */
 static bool keeps_list(const struct data_cfg *data)
 {
     return counters_read_earlier_rows(data) && !data->train.command.n && !stand_in_may_lack_events(data);
@@ -57,8 +57,8 @@ static enum status read_list(struct comparison *c, struct ckpt *ckpt, struct err
     return arena_status(&c->arena, WHAT, err);
 }
 
-/* Fills in how a present file relates to the stored list. The hash of a large file is only of samples, so any write
- * to that file counts as a change. */
+/* Fills in how a file of data.train relates to the checkpoint's list of counted files. The hash of a large file is
+ * only of samples, so any write to that file counts as a change. */
 static void describe(struct file_facts *c, const struct classified_file *found, struct present_file *f)
 {
     const struct file_match m = found->match;
@@ -105,8 +105,8 @@ static enum status list_files(struct comparison *c, struct error *err)
     return ST_OK;
 }
 
-/* Converts the outcome bits of the stored list, which numbers the counters as the checkpoint's configuration does,
- * to the present numbers. */
+/* Renumbers a mask with one bit for each counter (counted_entry.outcomes), from the checkpoint's order of counters
+ * to the present one. */
 static uint32_t renumber(const struct data_cfg *now, const struct counter_fates *fates, uint32_t outcomes)
 {
     uint32_t bits = 0;
@@ -156,7 +156,8 @@ static enum status glance_at_file(struct comparison *c, struct present_file *f, 
     return ST_OK;
 }
 
-/* Reads the heads of the new and changed files, and all their rows where the decision may depend on them. */
+/* Reads the first rows of the new and changed files. Reads all their rows where that may decide whether old files
+ * are skipped or recounted. */
 static enum status glance_at_others(struct comparison *c, struct error *err)
 {
     bool is_any_gone = false;

@@ -8,8 +8,8 @@
 #include "worker/counters/file_changes.h"
 
 struct counted_files {
-    struct buffer stored;   /* for carried_set_counted(); empty if the run keeps no list */
-    struct buffer left_out; /* for left_out_set() */
+    struct buffer stored;   /* the list of counted files, for carried_set_counted(); empty if the run keeps none */
+    struct buffer left_out; /* the files that stay unread, for left_out_set() */
     bool starts_at_zero;
 };
 void counted_files_close(struct counted_files *c);
@@ -19,7 +19,7 @@ void counted_files_close(struct counted_files *c);
  * read are left for the training to report. */
 enum status counted_files_plan(const struct settings *s, struct ckpt *hot, bool keeps_settings,
                                struct counted_files *out, struct error *err) MUST_USE;
-/* Gives `left_out` for a resume: the files that the run has left out, unless they have changed since. */
+/* Fills out->left_out for a resume: the files that the run has left unread, unless they have changed since. */
 enum status counted_files_recall(const struct settings *s, struct ckpt *resumed, struct counted_files *out,
                                  struct error *err) MUST_USE;
 /* Returns how the run has decided to read its files. Without a list of counted files, none is known to be lost. `c`

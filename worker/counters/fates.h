@@ -6,7 +6,7 @@
 #include "data/counters/arithmetic/continued.h"
 
 struct counter_fates {
-    struct settings *then;  /* the checkpoint's settings, whose arena owns the rest */
+    struct settings *then;  /* the checkpoint's settings, whose arena also owns `v` */
     struct counter_fate *v; /* [now->data.n_counters] */
 };
 /* Matches the present counters with those of a checkpoint, whose state has been read. Close the result also after a

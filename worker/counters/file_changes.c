@@ -2,11 +2,12 @@
 
 #include <math.h>
 
-/* So few rows of a file may lie outside its period. */
+/* So few rows of a file may lie outside the span of time that it covers. */
 enum { STRAY_ONE_IN = 100 };
-/* Repairing a time zone moves a file by at most this, and a daily export moves further. */
+/* Repairing a time zone shifts a file's times by at most this. The next day's export is shifted further. */
 enum { ZONE_S = 15 * 3600, DAY_S = 24 * 3600 };
-/* Removing duplicates may shrink a period by this factor. Its late rows alone are fewer still. */
+/* Removing duplicates may shrink the files of a span of time by this factor. If only the span's late rows remain,
+ * they are fewer still. */
 enum { MOST_SHRINKING = 4 };
 
 static bool has_only_old_rows(const struct present_file *f)
@@ -14,9 +15,9 @@ static bool has_only_old_rows(const struct present_file *f)
     return f->is_read_whole && f->rows.n_later <= f->rows.n / STRAY_ONE_IN;
 }
 
-/* Whether a changed file still stands for its period. A rolling export, or today's file under yesterday's name,
- * begins later and has the new day's rows. A repaired day may begin with other rows too, but it keeps its period
- * among other files. */
+/* Whether a changed file still covers the span of time that it did when it was counted. A rolling export, or today's
+ * file under yesterday's name, begins later and has the new day's rows. A repaired day may begin with other rows
+ * too, but it keeps its span among the other files. */
 static bool keeps_period(const struct file_facts *c, const struct present_file *f)
 {
     const double latest_start = f->stored->head_last + ZONE_S;
@@ -24,7 +25,7 @@ static bool keeps_period(const struct file_facts *c, const struct present_file *
     if (c->n_unchanged && f->now.head_last <= c->latest &&
         f->rows.head_middle <= (c->n_new ? latest_start : f->stored->head_last))
         return true;
-    /* The head says little if the rows have another order. */
+    /* A file's first rows say little if its rows have been reordered. */
     return has_only_old_rows(f) && f->rows.first <= latest_start;
 }
 
@@ -43,8 +44,8 @@ static bool may_replace(const struct present_file *f)
     return !f->stored && has_only_old_rows(f);
 }
 
-/* Whether f is the vanished file with its times shifted. With its time zone repaired, the last period may reach
- * beyond the counted time. But it still begins within it. */
+/* Whether f is the vanished file `gone` with its times shifted. With its time zone repaired, the newest file may end
+ * after the last counted row. But it still begins before that row. */
 static bool is_shifted(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     return !f->stored && f->is_read_whole && f->now.head_last <= c->latest && f->rows.last <= c->latest + ZONE_S &&
@@ -60,16 +61,16 @@ static bool has_oldest_head(const struct file_facts *c)
     return 2 * n > GLANCE_HEAD_ROWS && c->origin < c->earliest_head_end && c->earliest_head_end < c->origin + DAY_S;
 }
 
-/* Whether f begins where the counted log began. The times prove nothing if all rows have one date, and little if the
- * log was a single file. */
+/* Whether f begins where the log that the last run counted began. The times prove nothing if all rows have one date,
+ * and little if the log was a single file. */
 static bool begins_log(const struct file_facts *c, const struct present_file *f, const struct counted_entry *gone)
 {
     if (c->n_stored < 2 || c->origin == c->latest) return f->now.head == gone->head;
     return f->rows.first == c->origin && (f->rows.head_middle <= gone->head_last + ZONE_S || has_oldest_head(c));
 }
 
-/* Whether other files replace a counted file that is gone. The list knows the time of one row of that file, which a
- * replacement must span. */
+/* Whether other files replace a counted file that is gone. The time of one row of that file is stored, and a
+ * replacement must span it. */
 static bool is_replaced(const struct file_facts *c, const struct counted_entry *gone, uint64_t *gone_bytes)
 {
     bool is_spanned = false, has_moved = false, has_start = false;

@@ -17,7 +17,7 @@
 struct counted_entry {
     uint64_t name, bytes, stamp; /* `name` is a hash of the path */
     uint64_t hash;               /* identifies the file's contents, as in struct learnt_file */
-    uint64_t head, n_head;       /* a hash of the first n_head rows, as in struct glance */
+    uint64_t head, n_head;       /* a hash of the file's first n_head rows, as in struct glance */
     double head_last;
     uint32_t is_left_out;
     uint32_t outcomes; /* a bit for each counter, as in struct glance_rows; a stored one may be 0 */
@@ -27,42 +27,44 @@ _Static_assert(sizeof(struct counted_entry) == 64, "checkpoints store it");
 struct present_file {
     const char *path;
     struct counted_entry now;
-    const struct counted_entry *stored; /* the entry of the same name, or NULL */
+    const struct counted_entry *stored; /* the last run's entry for a file of the same name, or NULL */
     bool is_unchanged;
     /* The members below are set only for new and changed files. */
-    bool keeps_head; /* the file begins with the same rows as the stored file did */
+    bool keeps_head; /* the file begins with the same rows as it did in the last run */
     bool is_read_whole;
     struct glance_rows rows;
 };
 
 struct file_facts {
     struct counted_entry *stored_entries;
-    bool *is_named; /* [n_stored] some present file has the stored file's name */
-    bool *is_kept;  /* [n_stored] some present file has the stored file's bytes, or that was empty */
+    bool *is_named; /* [n_stored] whether each file of the last run still has a file of its name */
+    bool *is_kept;  /* [n_stored] whether each file of the last run was empty, or some file still has its bytes */
     size_t n_stored;
     struct present_file *files;
     size_t n, n_unchanged, n_new;
     bool was_complete;
-    double origin, latest, folded; /* as in struct snapshot_times, over all counters */
-    double earliest_head_end;      /* the least head_last of the stored entries */
-    bool can_skip, can_recount;    /* from worker/counters/old_files.h */
+    double origin, latest, folded; /* the times of struct snapshot_times, over all counters */
+    double earliest_head_end;      /* the earliest head_last among the files of the last run */
+    bool can_skip,
+        can_recount; /* whether old files may stay unread, or be counted again (worker/counters/old_files.h) */
 };
 
 enum file_change {
     FILE_IS_NEW,
     FILE_IS_UNCHANGED,
-    FILE_IS_REWRITTEN, /* the file has changed, but still stands for the same period */
-    FILE_HAS_LOST_DATA /* it lacks rows or outcomes that still count */
+    FILE_IS_REWRITTEN, /* the file has changed, but still covers the same span of time */
+    FILE_HAS_LOST_DATA /* the file has lost rows or label columns that the counters still include */
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);
 
-/* Whether the old files may stay unread if the new ones, which must then be read whole, allow it. */
+/* Whether the files of the last run may stay unread, as far as they themselves tell. The new files must then be read
+ * whole, and allow it too. */
 bool file_changes_only_add(const struct file_facts *c);
 
 enum file_reading {
-    READ_NEW_FILES,     /* read only new files, and go on from the stored states */
+    READ_NEW_FILES,     /* read only new files, and go on from the checkpoint's counters */
     READ_ALL_FROM_ZERO, /* recount, which is exact whatever has changed */
-    READ_ALL_AND_MERGE  /* merge all rows with the stored states (data/counters/overlap.h) */
+    READ_ALL_AND_MERGE  /* merge all rows with the checkpoint's counters (data/counters/overlap.h) */
 };
 struct file_decision {
     enum file_reading reading;

@@ -28,9 +28,9 @@ struct inheriting {
     const struct settings *now;
     struct ckpt *ckpt;
     struct counter_fates fates;
-    struct carried *old; /* what the earlier run has carried over */
-    struct buffer after; /* snapshots of a followed job */
-    struct buffer past;  /* the result */
+    struct carried *old; /* the counters' states and erased ids that the earlier run stored */
+    struct buffer after; /* a followed job's counts, written as snapshots */
+    struct buffer past;  /* the snapshots that the new run starts from */
 };
 
 static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
@@ -74,7 +74,7 @@ static enum status write_groups(struct inheriting *g, const struct counter_cfg *
 }
 
 /* Writes a followed job's counts of counter i as a snapshot. The job may itself have had a hot start, and may not
- * have passed the rows of that yet. */
+ * yet have read beyond the rows that it inherited. */
 static enum status add_counts(struct inheriting *g, const struct followed_counts *counts, size_t i, struct error *err)
 {
     const struct counter_cfg *cfg = &g->fates.then->data.counters[i];
@@ -127,8 +127,8 @@ static enum status find_last_states(struct inheriting *g, struct text *out, stru
     return ST_OK;
 }
 
-/* Hands a counter's last snapshot on. If that has folded rows of its own run, a run that reads those again also
- * needs the snapshot that they went on from. */
+/* Hands a counter's last snapshot on to the new run. If that includes rows of its own run, a run that reads those
+ * rows again also needs the snapshot from before them. */
 static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg, struct text after)
 {
     const struct counter_snapshots last = counter_past_find(after, cfg);
@@ -142,7 +142,7 @@ static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg, s
     counter_past_hand_on(&last.v[0], heir, &g->past);
 }
 
-/* Raises *latest to the time of the latest row that the catalogue knows. */
+/* Raises *latest to the time of the latest row that the item catalogue was collected from. */
 static enum status find_latest_row(const struct inheriting *g, double *latest, struct error *err)
 {
     const struct named_array *a = ckpt_find_state(g->ckpt, CATALOGUE_ARRAY);
@@ -156,7 +156,8 @@ static enum status find_latest_row(const struct inheriting *g, double *latest, s
     return ST_OK;
 }
 
-/* Raises *latest to the time of the latest learnt row, which a model without counters and catalogue has too. */
+/* Raises *latest to the time of the latest row that the checkpoint has learnt. A model without counters and
+ * catalogue records that too. */
 static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct error *err)
 {
     struct learnt *record;
@@ -168,7 +169,8 @@ static enum status find_latest_learnt(struct ckpt *ckpt, double *latest, struct 
     return st;
 }
 
-/* Inherits the erased ids. The rows that are later than all of the earlier run's came after its erasures. */
+/* Inherits the earlier run's erased ids. Rows that are later than all rows of that run count as new, and not as
+ * erased. */
 static enum status inherit_erasures(const struct inheriting *g, double latest, struct carried *into, struct error *err)
 {
     struct erased_ids erased = g->old->erased;

@@ -8,7 +8,7 @@
 #include "data/raw/raw.h"
 #include "worker/state/train_state.h"
 
-/* The only origins from which an unchanged file can get other values. */
+/* The only origins of columns (census_origins()) that can give other values for an unchanged file. */
 enum { OF_JOINS = OF_SIDE_TABLE | OF_EVENTS };
 
 bool old_files_stay_learnt(const struct hot_start_cfg *h)
@@ -17,16 +17,16 @@ bool old_files_stay_learnt(const struct hot_start_cfg *h)
     return h->mode >= HOT_SPARSE_SHARED && !h->exclude.n && !h->n_perturb && !drops_rows;
 }
 
-/* Whether the settings let a run leave learnt files unread. Without the counters' states in the published version,
- * the comparison counts the files of data.train. */
+/* Whether the settings let a run leave learnt files unread. If the published version lacks the counters' states,
+ * comparing the new model with it needs all files of data.train to be counted. */
 static bool skips_learnt_rows(const struct settings *s)
 {
     const struct hot_start_cfg *h = &s->hot_start;
     return old_files_stay_learnt(h) && h->has_relearn && !h->relearn && !s->data.one_pass && s->publish.with_counters;
 }
 
-/* Returns the origin flags of an expression's columns. It gives all flags for newest(), whose limit moves, and which
- * only the splits can parse. */
+/* Returns the flags that say where an expression's columns come from. For newest() it gives all flags: that limit
+ * moves with the data, and only the filters of data splits can parse it. */
 static unsigned origins_of(const struct data_cfg *data, const struct raw_columns *all, const struct text_cfg *text)
 {
     struct expr *e;

@@ -7,8 +7,9 @@
 /* Whether a hot start keeps all that the checkpoint has learnt. Only then may it skip rows. */
 bool old_files_stay_learnt(const struct hot_start_cfg *h);
 
-/* Where the task's targets come from, as the flags of census_origins(). The targets are all that the checksums cover:
- * the label, `present`, the row's weight and the duration. With 0, the same bytes always give the same targets. */
+/* Returns where the task's targets come from, as the flags of census_origins(). The targets are what the checksums
+ * of learnt rows cover: the label, `present`, the row's weight and the duration. With 0, the same bytes of a file
+ * always give the same targets. */
 unsigned old_files_target_origins(const struct data_cfg *data, const struct raw_columns *all, const struct task_cfg *t);
 
 /* Leader. Tells whether the run would skip every row of the checkpoint's files as long as they are unchanged, and

@@ -52,8 +52,8 @@ enum status load_counters(struct run_parts *state, struct ckpt *from, struct err
 
 /* ---- erasing ---- */
 
-/* Returns the time up to which an erased id's rows are old. A followed job has read the rows up to its last pass.
- * The exports of a finished run may count any of its files, so for it no row is new yet. */
+/* Returns the time up to which an erased id's rows count as preceding the erasure. A followed job has read the rows
+ * up to its last pass. The exports of a finished run may count any of its files, so there all rows precede it. */
 static double old_until(const struct state_erasing *g)
 {
     size_t n;
@@ -63,8 +63,8 @@ static double old_until(const struct state_erasing *g)
     return journal_position_of(g->ckpt, &at) && isfinite(last) ? last : (double)INFINITY;
 }
 
-/* Copies the list of erased ids' old rows, without those of the ids in `own`, which are erased again. `own` is
- * overwritten. */
+/* Copies the list of rows that precede their id's erasure, without those of the ids in `own`, which are erased
+ * again. `own` is overwritten. */
 static enum status unlist(struct carried *c, uint64_t *own, size_t n_own, struct erased_ids *into, struct error *err)
 {
     const struct erased_ids *before = &c->erased;

@@ -1,5 +1,6 @@
-/* Decides on moves of lanes (choice.h). A step takes as long as its busiest worker, and some time for each subtree
- * that is sent. That time is learnt from the last move. So on a slow network, a move that has not paid is undone. */
+/* Decides on moves of lanes (choice.h). A step takes as long as its busiest worker, and some time for each gradient
+ * that is sent, one for each subtree of lanes (split.h). That time is learnt from the last move. So on a slow
+ * network, a move that has not paid is undone. */
 #include "worker/deal/choice.h"
 
 #include <assert.h>
@@ -12,9 +13,10 @@
 
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
-static const double MIN_GAIN = 0.05, CLEAR_GAIN = 0.25; /* the least gain in any window; in the shortest */
+static const double MIN_GAIN = 0.05,
+                    CLEAR_GAIN = 0.25; /* the share of a step that a move must save: always; with the fewest samples */
 static const double STANDARD_ERRORS = 3;
-static const double TIE = 0.01; /* if gains are this close, fewer subtrees win */
+static const double TIE = 0.01; /* if savings are this close, the assignment that sends fewer gradients wins */
 /* The work that stays with a host whatever its lanes, above all its server's, as a share of a
  * mean worker's lanes. An error here is mended by the next move. */
 static const double FIXED_WORK = 0.2;
@@ -26,12 +28,12 @@ struct sample {
 
 struct deal_choice {
     size_t n_lanes, n_workers;
-    struct sample samples[LONGEST_WINDOW]; /* taken with the present table of lanes, the newest first */
+    struct sample samples[LONGEST_WINDOW]; /* timings under the present assignment of lanes, the newest first */
     size_t n_samples;
-    bool is_warm;            /* the first sample of a table touches new memory, and is dropped */
-    uint64_t patience, calm; /* the factor of a sample's length; samples since it changed */
+    bool is_warm;            /* the first sample after a move of lanes touches new memory, and is dropped */
+    uint64_t patience, calm; /* the factor that lengthens timing samples; samples since it changed */
     double move_s, subtree_s;
-    double old_rest_s, added_subtrees; /* rest_s() before the last move; subtrees that it added */
+    double old_rest_s, added_subtrees; /* rest_s() before the last move of lanes; gradients to send that it added */
     /* Scratch. */
     double *lane_s, *doubt, *sorted; /* [n_workers] */
     size_t *most, *tried, *best;     /* [n_workers + 1] */
@@ -121,7 +123,7 @@ static double added_subtrees(const struct deal_choice *c, const size_t *now, con
     return (double)deal_subtrees(c->n_workers, next) - (double)deal_subtrees(c->n_workers, now);
 }
 
-/* What another table would have saved in a window, as shares of a step. */
+/* What another assignment of lanes would have saved in the newest timing samples, as shares of a step. */
 struct gain {
     double mean, error, newest;
     double seconds; /* the length of the window of samples */
@@ -154,8 +156,9 @@ static int compare_times(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Of many workers, one will seem fast in a short window, and would hold up all if it got lanes for
- * that. So a lead over the median counts only beyond 1 / window. Gives that median. */
+/* Measures each worker's time for a lane over the newest `window` samples, and returns the median. Of many workers,
+ * one will seem fast in a short window, and would hold up all if it got lanes for that. So a lead over the median
+ * counts only beyond 1 / window. */
 static double measure_lanes(struct deal_choice *c, size_t window, const size_t *now)
 {
     for (size_t w = 0; w < c->n_workers; w++) {
@@ -172,7 +175,7 @@ static double measure_lanes(struct deal_choice *c, size_t window, const size_t *
     return median;
 }
 
-/* Allows another lane to the worker that would finish it first. */
+/* Raises by one the most lanes allowed to the worker that would finish that extra lane first. */
 static void allow_lane(struct deal_choice *c)
 {
     size_t first = 0;
@@ -181,8 +184,8 @@ static void allow_lane(struct deal_choice *c)
     c->most[first]++;
 }
 
-/* Sets c->best to a table for c->lane_s, unless all gain less than `least`. The more spare lanes
- * the workers are allowed, the fewer subtrees a table has, and the less even it is. */
+/* Sets c->best to an assignment of lanes for the times c->lane_s, unless all save less than `least`. The more spare
+ * lanes the workers are allowed, the fewer gradients an assignment sends, and the less even it is. */
 static enum status try_tables(struct deal_choice *c, size_t window, const size_t *now, double least, struct gain *best,
                               struct error *err)
 {
@@ -202,8 +205,8 @@ static enum status try_tables(struct deal_choice *c, size_t window, const size_t
     return ST_OK;
 }
 
-/* Finds the best table of lanes. A slow host's server is slow too, and needs the time in which its worker waits. So
- * a much slower worker gets less than its share, if the others can take that at little cost. */
+/* Finds the best assignment of lanes to workers. A slow host's server is slow too, and needs the time in which its
+ * worker waits. So a much slower worker gets less than its share, if the others can take that at little cost. */
 static enum status find_best(struct deal_choice *c, size_t window, const size_t *now, struct gain *best,
                              struct error *err)
 {
@@ -245,8 +248,8 @@ static void move(struct deal_choice *c, size_t window, size_t *before, struct de
     if (c->patience < MOST_PATIENCE) c->patience *= 2;
 }
 
-/* Estimates the time that sending a subtree costs. Subtrees cannot cost more than the rest of a step, so the
- * estimate falls again with that rest. */
+/* Estimates the time of sending one more gradient (one for each subtree of lanes). Sending cannot take longer than
+ * the part of a step that is not computing, so the estimate falls again with that part. */
 static void price_subtrees(struct deal_choice *c, const size_t *now)
 {
     if (c->n_samples < SHORTEST_WINDOW) return;
@@ -268,11 +271,12 @@ enum status deal_choice_decide(struct deal_choice *c, uint64_t steps_left, size_
         out->gain = g.mean;
         move(c, window, before, out);
     }
-    /* The longest window must be able to repay a move with the least gain. */
+    /* Samples are long enough that even the smallest accepted saving repays a move of lanes within the longest
+     * window. */
     double sample_s = fmax(SAMPLE_S, c->move_s / (MIN_GAIN * LONGEST_WINDOW));
     out->sample_steps = c->patience * (uint64_t)ceil(sample_s / c->samples->step_s);
     if (out->sample_steps > 1) out->n_samples /= 2;
-    /* All workers wait for a decision, so it comes early only on a suspicion. */
+    /* All workers wait for a decision on moving lanes, so it comes early only if the samples suggest a move. */
     if (c->n_samples) {
         TRY(find_best(c, 1, before, &g, err));
         if (g.mean > CLEAR_GAIN) out->n_samples = SHORTEST_WINDOW - 1;

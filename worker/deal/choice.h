@@ -19,22 +19,22 @@
 
 #include "common/base/status.h"
 
-enum { DEAL_MOST_SAMPLES = 8 }; /* the most samples between two decisions */
+enum { DEAL_MOST_SAMPLES = 8 }; /* the most timing samples between two decisions on moving lanes */
 
 struct deal_choice;
-/* Creates the decision's state. There must be more lanes than workers. */
+/* Creates the state for deciding when lanes move between workers. There must be more lanes than workers. */
 enum status deal_choice_create(size_t n_lanes, size_t n_workers, struct deal_choice **out, struct error *err) MUST_USE;
 void deal_choice_destroy(struct deal_choice *c);
 
 /* Adds a sample: so many steps took `seconds`, of which worker w computed for busy_s[w]. */
 void deal_choice_add(struct deal_choice *c, uint64_t steps, double seconds, const double *busy_s);
-/* Notes what the last move has cost. Until then, a move counts as one step. */
+/* Notes the seconds that the last move of lanes has cost. Until then, a move is assumed to cost one step. */
 void deal_choice_moved(struct deal_choice *c, double seconds);
 
 struct deal_verdict {
-    double gain;   /* the share of a step that the new table should save; 0: no move */
+    double gain;   /* the share of a step's time that moving lanes should save; 0: no move */
     size_t worker; /* the worker whose lanes change most */
-    /* The next decision is due after so many samples of so many steps. */
+    /* The next decision is due after n_samples timing samples of sample_steps steps each. */
     uint64_t n_samples, sample_steps;
 };
 

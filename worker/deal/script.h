@@ -15,8 +15,8 @@
 
 #define DEAL_SCRIPT_VARIABLE "MTPS_LANE_SHARES"
 
-/* Gives shares[n_workers] at a step, and the step of the next list or UINT64_MAX. A malformed
- * text gives ST_USAGE at any step. */
+/* Reads from a value of MTPS_LANE_SHARES the workers' shares[n_workers] of the lanes at a step. *next is the step at
+ * which they change, or UINT64_MAX. A malformed text gives ST_USAGE at any step. */
 enum status deal_script_read(const char *text, uint64_t step, size_t n_workers, size_t *shares, uint64_t *next,
                              struct error *err) MUST_USE;
 

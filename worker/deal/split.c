@@ -8,8 +8,8 @@
 #include "common/net/wire.h"
 
 struct prefix {
-    uint32_t subtrees; /* the fewest subtrees of such a table */
-    uint32_t last;     /* the lanes of the prefix's last worker; 0: there is no such table */
+    uint32_t subtrees; /* the fewest gradients that the first workers send for these lanes */
+    uint32_t last;     /* the lanes of the last of these workers; 0: no such assignment exists */
 };
 
 size_t deal_groups(size_t n_lanes, size_t n_workers)
@@ -49,7 +49,7 @@ enum status deal_split(size_t n_lanes, size_t n_workers, const size_t *most, siz
     size_t row = n_lanes + 1, n = (n_workers + 1) * row;
     struct prefix *best = mem_zeroed(n, sizeof *best);
     if (!best) return mem_error(err, "the table of lanes", n * sizeof *best);
-    best->last = 1;   /* the empty table exists */
+    best->last = 1;   /* no workers with no lanes is a valid assignment */
     size_t later = 0; /* the most lanes that later workers can take */
     for (size_t w = 0; w < n_workers; w++) later += most[w];
     for (size_t w = 0; w < n_workers; w++) {

@@ -1,6 +1,6 @@
-/* Splits lanes into the ranges of workers. A worker sends one gradient for each whole subtree
- * of its range, so ranges with round borders cost less: lanes 8 to 15 are one subtree, and lanes
- * 9 to 17 are four. Tables are given as before[n_workers + 1], the first lane of each worker. */
+/* Splits lanes into the ranges of workers. A worker sends one gradient for each whole subtree of its range, so
+ * ranges with round borders cost less: lanes 8 to 15 are one subtree, and lanes 9 to 17 are four. An assignment of
+ * lanes is given as before[n_workers + 1], the first lane of each worker. */
 #ifndef MTPS_WORKER_DEAL_SPLIT_H
 #define MTPS_WORKER_DEAL_SPLIT_H
 
@@ -14,12 +14,13 @@ size_t deal_groups(size_t n_lanes, size_t n_workers);
 
 size_t deal_subtrees(size_t n_workers, const size_t *before);
 
-/* Finds the table with the fewest subtrees in which worker w has from 1 to most[w] lanes. Such a
- * table must exist. */
+/* Finds the assignment of lanes that sends the fewest gradients, among those in which worker w has from 1 to most[w]
+ * lanes. One must exist. before[] gets each worker's first lane. */
 enum status deal_split(size_t n_lanes, size_t n_workers, const size_t *most, size_t *before,
                        struct error *err) MUST_USE;
 
-/* Finds the table of lanes that a run begins with, which is for workers of equal speed. */
+/* Finds the assignment of lanes that a run begins with, which is for workers of equal speed. before[] gets each
+ * worker's first lane. */
 enum status deal_split_equally(size_t n_lanes, size_t n_workers, size_t *before, struct error *err) MUST_USE;
 
 #endif

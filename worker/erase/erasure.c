@@ -129,7 +129,7 @@ enum status erasure_check(const struct erasure_model *m, const char *column, str
     const struct data_cfg *data = &m->settings->data;
     bool keeps_any = erasure_has_table(m, column);
     for (size_t i = 0; i < data->n_counters; i++) keeps_any |= keeps_ids_of(&data->counters[i], column);
-    /* The catalogue has the users of its latest rows. */
+    /* The item catalogue also keeps user ids: those of the latest rows that it was collected from. */
     if (m->settings->retrieve && data->user.text) keeps_any |= !strcmp(data->user.text, column);
     if (keeps_any) {
         warn_of_remains(m, column);
@@ -141,7 +141,7 @@ enum status erasure_check(const struct erasure_model *m, const char *column, str
 
 /* ---- embedding rows ---- */
 
-/* How the ids are found in a table. Features that share it may differ in this. */
+/* How the keys of the erased ids are computed for one table. Features that share the table may differ in this. */
 struct table_keys {
     bool are_hashes, are_numbers;
 };
@@ -157,7 +157,7 @@ struct erasing {
 };
 
 /* Whether a stored table has the keys of the table `name`. The rows of NAME, the weights of wide/NAME and the ids
- * that wait for either have the same keys. */
+ * that wait for admission to either have the same keys. */
 static bool has_keys_of(const struct ckpt_table *table, const char *name)
 {
     const char *source = model_tables_source(table->name);

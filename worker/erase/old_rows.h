@@ -5,8 +5,8 @@
 #include "worker/erase/erasure.h"
 #include "worker/session/session.h"
 
-/* Collective. Makes s->train leave out the old rows of the erased ids that have embedding rows. It comes once the
- * number of epochs is known, because a finished run keeps the rows that it has learnt. */
+/* Collective. Makes s->train leave out the rows from before the erasure, for the erased ids that have embedding
+ * rows. Call it once the number of epochs is known, because a finished run keeps the rows that it has learnt. */
 enum status old_rows_skip(struct session *s, struct ckpt *resumed, struct error *err) MUST_USE;
 
 /* Counts the rows of a data set that have an id of this erasure. */

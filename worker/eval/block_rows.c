@@ -10,11 +10,11 @@
 static const char WHAT[] = "the embedding rows of a block";
 
 struct table_room {
-    struct row_misses misses; /* only with a cache */
+    struct row_misses misses; /* the keys that the cache lacks; only with a cache */
     size_t max_floats, max_keys, max_places;
 };
 
-/* What one thread owns. */
+/* One thread's keys and embedding rows, for its block of examples. */
 struct block {
     float **rows;               /* [n_tables] -> [keys, dim] */
     struct table_room *rooms;   /* [n_tables] */
@@ -135,12 +135,13 @@ static enum status make_room_to_merge(struct block_rows *r, struct error *err)
                                     .max_keys = r->max_keys,
                                     .n_slots = 1,
                                     .threads = r->spec.threads,
-                                    /* Tables with the same keys miss different ones. */
+                                    /* With a cache, tables cannot share a list of keys: those with the same keys
+                                     * have different cache misses. */
                                     .source = r->cache ? NULL : r->spec.source};
     return lanes_create(&spec, &r->merged, err);
 }
 
-/* How many of a block's n keys come before key `limit` of the pull. */
+/* Returns how many of a thread's n keys have an index below `limit` in the merged pull. */
 static size_t count_before(const uint32_t *in_pull, size_t n, size_t limit)
 {
     if (!in_pull) return limit;
@@ -160,7 +161,7 @@ static void copy_run(const struct block_rows *r, size_t thread, size_t table, st
     enum { AHEAD = 16 };
     const struct block *b = &r->blocks[thread];
     const size_t dim = r->spec.dim[table], n = b->wanted[table].n;
-    /* The places of the wanted keys. NULL means that key i has place i. */
+    /* Each wanted key's index in the merged pull. NULL means that key i has index i. */
     const uint32_t *in_pull = lanes_place(r->merged, 0, thread)[table];
     const uint32_t *in_block = b->rooms[table].misses.places;
     const size_t first = count_before(in_pull, n, run.keys.first);

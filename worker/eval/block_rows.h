@@ -15,7 +15,7 @@ struct block_rows_spec {
     struct threads *threads;
     size_t n_tables;
     const size_t *dim;    /* [n_tables] */
-    const size_t *source; /* as in lanes_spec */
+    const size_t *source; /* which tables share their keys, as in lanes_spec */
     size_t cache_bytes;   /* for caching embedding rows from other ranks (row_cache.h); may be 0 */
 };
 
@@ -23,12 +23,15 @@ struct block_rows;
 enum status block_rows_create(const struct block_rows_spec *spec, struct block_rows **out, struct error *err) MUST_USE;
 void block_rows_destroy(struct block_rows *r);
 
-/* A round has three steps, and each must end before the next begins. */
+/* A round of scoring fetches its embedding rows by the next three calls, and each stage must end before the next
+ * begins. */
 
-/* 1. Each thread that has a block gives its tables[n_tables], which stay borrowed for the round. */
+/* 1. Each thread that has a block of examples gives its keys in tables[n_tables], which stay borrowed until the
+ * round of scoring ends. */
 enum status block_rows_ask(struct block_rows *r, size_t thread, const struct batch_table *tables,
                            struct error *err) MUST_USE;
-/* 2. Pulls the rows of all blocks. The pool's owner calls this between two runs of its threads. */
+/* 2. Pulls the embedding rows that all threads have asked for. The thread that owns the thread pool calls this while
+ * the pool is idle. */
 enum status block_rows_pull(struct block_rows *r, struct error *err) MUST_USE;
 /* 3. Returns the embedding rows of a thread that has asked, as [n_tables] -> [keys, dim]. They are valid until it
  * asks again. */

@@ -18,8 +18,8 @@ static bool measures_time(const struct counter_cfg *counter)
     return counter->gives == COUNTER_AGE || counter->gives == COUNTER_SECONDS;
 }
 
-/* Adds the columns of a feature. A counter's time is one of them only if the counter measures
- * time. Otherwise the time, which merely orders the rows, would get the worth of all counters. */
+/* Adds the columns that a feature is computed from. A counter's time column is one of them only if the counter
+ * measures time. Otherwise the time, which merely orders the rows, would get the importance of all counters. */
 static enum status add_sources(struct column_sources *c, size_t feature, struct error *err)
 {
     const size_t first = c->n;
@@ -53,7 +53,7 @@ static enum status find_other_uses(struct column_groups *g, struct error *err)
     return ST_OK;
 }
 
-/* Counts each feature in the groups of its columns. With lists[columns.n], it also enters it there. */
+/* Counts the features that are computed from each column. With lists[columns.n], it also lists them there. */
 static enum status add_features(struct column_groups *g, size_t n_features, size_t **lists, struct error *err)
 {
     for (size_t f = 0; f < n_features; f++) {

@@ -7,24 +7,25 @@
 #include "data/feature/column_sources.h"
 #include "worker/eval/importance.h"
 
-/* A group's name is this prefix and the name of its column. */
+/* The group of features computed from one column is named by this prefix and the column's name. */
 #define COLUMN_GROUP_PREFIX "column:"
 
 struct column_groups {
     struct column_sources columns;
     struct importance_group *v; /* [columns.n] */
-    /* The columns that the features' counters read in any other way, and the time of a join
-     * with as_of. The model may need them although shuffling their groups costs nothing. */
+    /* The columns that the features' counters read without being computed from them, and the time of a join with
+     * as_of. The model may need these columns although shuffling shows no loss for them. */
     struct column_sources other_uses;
     struct arena arena;
 };
 
-/* Finds the groups of the schema's first n_features. Close the result also after a failure. */
+/* Groups the schema's first n_features by the columns that they are computed from. Close the result also after a
+ * failure. */
 enum status column_groups_find(const struct schema *s, size_t n_features, struct column_groups *out,
                                struct error *err) MUST_USE;
 void column_groups_close(struct column_groups *g);
 
-/* The group with this name, or NULL. */
+/* Returns the group of features with this name, or NULL. */
 const struct importance_group *column_groups_named(const struct column_groups *g, const char *name);
 
 #endif

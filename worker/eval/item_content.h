@@ -5,11 +5,11 @@
 
 #include "worker/eval/scorer.h"
 
-/* Features of the schema that the model reads. One that it lacks is SIZE_MAX. */
+/* The indices of the features that the metrics of new items need. One that the model does not read is SIZE_MAX. */
 struct item_content {
     size_t vector;  /* the content vector of the row's item */
-    size_t id;      /* the id of the same column, with trained embeddings */
-    size_t user;    /* the id of the column data.user */
+    size_t id;      /* the id feature of the vector's column, with trained embeddings */
+    size_t user;    /* the id feature of the column data.user */
     size_t history; /* the longest list of the user's side that reads the same vectors */
 };
 struct item_content item_content_find(const struct session *s);
@@ -17,8 +17,9 @@ struct item_content item_content_find(const struct session *s);
 /* Fetches one feature's embedding rows from the servers, batch by batch. */
 struct feature_rows {
     const struct scorer_spec *spec;
-    size_t place, table, dim; /* indexes among the id features and the model's tables; the width */
-    float *sums;              /* [SCORE_BLOCK, dim] of each example's embedding rows */
+    size_t place, table,
+        dim;     /* the feature's index among the id features; its table in the model; that table's width */
+    float *sums; /* [SCORE_BLOCK, dim] of each example's embedding rows */
     /* The members from here on are private. */
     struct batch_view view;
     struct wire_keys *wanted;
@@ -35,7 +36,8 @@ void feature_rows_close(struct feature_rows *f);
 /* Gives the next batch of a scan as the model sees it, or NULL at the end. */
 enum status feature_rows_next(struct feature_rows *f, struct scan *scan, const struct batch **out,
                               struct error *err) MUST_USE;
-/* Sets `sums` for the examples with is_wanted[example]. The batch has the model's tables. */
+/* Pulls the feature's embedding rows, and sets f->sums for the examples with is_wanted[example]. The batch must list
+ * its keys by the model's tables. */
 enum status feature_rows_pull(struct feature_rows *f, const struct batch *b, const bool *is_wanted,
                               struct error *err) MUST_USE;
 

@@ -23,13 +23,13 @@ enum {
     LEAST_JUDGED_LISTS = 30
 };
 
-/* The half-lives that are tried, which suit anything from news to items that last. */
+/* The half-lives that are tried for the items' label rates. They suit anything from news to items that last. */
 static const struct half_life {
     double seconds;
     const char *text;
 } half_lives[] = {{900, "15 min"}, {3600, "1 h"}, {21600, "6 h"}, {172800, "2 d"}, {2592000, "30 d"}};
 
-/* The exponentials of all half-lives fill one vector. */
+/* The decay factors of all half-lives fill one SIMD vector. */
 enum { N_HALF_LIVES = sizeof half_lives / sizeof *half_lives, PADDED = 8 };
 
 enum { POSITIVES, ROWS, N_SUMS };
@@ -93,8 +93,8 @@ static float *rates_of(const struct baseline *b, size_t half_life)
     return b->rates + half_life * b->shown.n_measured;
 }
 
-/* Computes the rates of the measured rows for one score. A row without an item gets the mean of all labels that it
- * knows. */
+/* Computes, for each test row, its item's recent rate of one score's label. A row without an item gets the mean of
+ * all labels known by its time. */
 static void compute_rates(struct baseline *b, size_t score)
 {
     const struct shown_row *rows = b->shown.rows, *unknown = rows;
@@ -116,7 +116,8 @@ static void compute_rates(struct baseline *b, size_t score)
 
 /* ---- metrics ---- */
 
-/* Adds the rates of one half-life to a metric. Whole groups are left out, so that about `most` rows remain. */
+/* Adds the items' label rates at one half-life to a metric, as scores. Whole groups of rows are left out, so that
+ * about `most` rows remain. */
 static enum status add_rates(const struct baseline *b, size_t score, size_t half_life, size_t most, struct metric *m,
                              struct error *err)
 {
@@ -131,7 +132,7 @@ static enum status add_rates(const struct baseline *b, size_t score, size_t half
             weights[i] = r->weights[at];
         }
         const float *rates = rates_of(b, half_life) + first;
-        /* The rates serve as logits too, which no metric of order needs. */
+        /* The label rates also fill in for the logits, which ranking metrics do not need. */
         TRY(metric_add(m, first, n, rates, rates, labels, weights, r->groups + first, err));
     }
     return ST_OK;
@@ -178,8 +179,8 @@ static enum status measure_task(struct baseline *b, size_t score, struct metric_
 
 /* ---- the warning ---- */
 
-/* Whether the model is two standard errors behind the baseline. Taking the two means as independent overstates that
- * error, since both orders tend to fail on the same lists. */
+/* Whether the model is two standard errors behind the baseline of the items' label rates. Taking the two means as
+ * independent overstates that error, since both tend to fail on the same lists. */
 static bool loses(const struct metric_result *m)
 {
     const struct metric_lists *own = &m->lists, *rate = &m->item_rate.lists;

@@ -11,9 +11,9 @@
 #include "model/metrics/metric.h"
 #include "worker/session/session.h"
 
-/* Compares the model with the baseline. Local, for the leader of a training. results[n_scores] are the model's on
- * data.eval, which messages call `what`. Sets their item_rate where the log allows it, and warns if the model loses.
- * A failure is only a warning. */
+/* Compares the model with the baseline that sorts items by their recent label rates. Not collective: the leader of a
+ * training calls it. results[n_scores] are the model's on data.eval, which messages call `what`. Sets their
+ * item_rate where the log allows it, and warns if the model loses. A failure is only a warning. */
 void item_rate_compare(const struct session *s, const char *what, struct metric_result *results);
 
 #endif

@@ -33,11 +33,12 @@ void named_scores_close(struct named_scores *s);
 /* Warns of the first text so far that is no number. Objects that share *has_warned give one warning in all. */
 void named_scores_warn(const struct named_scores *s, bool *has_warned);
 
-/* Writes terms[n, n_terms]. rows[n] are numbers in the data set, as in batch.row. */
+/* Writes terms[n, n_terms]: the parts of the scores' formulas that depend on the rows' columns. rows[n] are numbers
+ * in the data set, as in batch.row. */
 enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, size_t n, double *terms,
                                struct error *err) MUST_USE;
-/* Writes out[n, n_scores], with the configured parameters. tasks[n, stride] begins with the
- * scores of the tasks. */
+/* Computes the named scores out[n, n_scores] of rows[n], with the configured parameters. Each row of tasks[n,
+ * stride] begins with the scores of the tasks. */
 enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n, const float *tasks, size_t stride,
                             double *out, struct error *err) MUST_USE;
 /* For output: each row of values[n, stride] has settings->n_scores scores, behind which this

@@ -29,18 +29,20 @@ void new_items_rank(const struct scorer_spec *spec, struct metric_result *result
 struct new_items_queries {
     const struct scorer_spec *spec;
     const struct queries *queries;
-    const struct item_vectors *items; /* the current slice of the catalogue */
+    const struct item_vectors *items; /* the item vectors of the catalogue's current slice */
     const float *users;               /* [queries->n, items->width] */
     const bool *is_known;             /* [queries->n] */
 };
 
 enum { NEW_ITEMS_CLUSTERS = 1024 };
 
-/* Recalls at the first K. A zeroed struct is empty. */
+/* The recall of new items by the model and by the cosine baseline, at the first K of metrics.top_k. A zeroed struct
+ * is empty. */
 struct new_items_recall {
     struct user_mean model, cosine, lead;
-    /* The targets by item, as parts of their users' recalls. Many items share a cluster if there are more
-     * of them. The numbers are fixed-point, so that their sums do not depend on the workers. */
+    /* Each target item's contribution to its users' recalls, for the standard error over items. Items share an entry
+     * if there are more of them than entries. The numbers are fixed-point, so that their sums do not depend on the
+     * workers. */
     struct new_items_cluster {
         int64_t weight, lead;
     } clusters[NEW_ITEMS_CLUSTERS];
@@ -51,7 +53,8 @@ struct new_items_recall {
 struct new_items_search;
 enum status new_items_open(const struct new_items_queries *of, struct new_items_search **out,
                            struct error *err) MUST_USE;
-/* Searches of->items. The slices come in order, and begin at multiples of SCORE_BLOCK. */
+/* Searches the new items in of->items, the current slice of the catalogue. The slices come in order, and begin at
+ * multiples of SCORE_BLOCK. */
 enum status new_items_search_slice(struct new_items_search *s, struct error *err) MUST_USE;
 enum status new_items_add_users(struct new_items_search *s, struct new_items_recall *out, struct error *err) MUST_USE;
 void new_items_close(struct new_items_search *s);

@@ -1,6 +1,6 @@
-/* Measures ranking tasks on new items, in three passes: the test rows give the examples of new items and their
- * users, the training rows give those users' tastes, and the test rows are then scored by the model and by the
- * cosine. */
+/* Measures ranking tasks on new items, in three passes. The test rows give the examples of new items and their
+ * users. The training rows give the content vectors of the items that those users liked. The test rows are then
+ * scored by the model, and by the cosine with those vectors. */
 #include <math.h>
 #include <string.h>
 
@@ -25,13 +25,13 @@ struct comparison {
     struct metric_result *results;
     struct item_content content;
     struct feature_rows ids, vectors;
-    float *initial; /* an embedding row */
+    float *initial; /* scratch for an untrained embedding row */
     bool *is_new;   /* [test rows] */
     size_t n_read;
     struct key_set users;
-    float *tastes; /* [users, n_scores, dim] sums of vectors */
+    float *tastes; /* [users, n_scores, dim] sums of the content vectors of each user's liked items */
     bool has_tastes;
-    /* [SCORE_BLOCK, 2, n_scores] Each row's values for the model, and then for the cosine. */
+    /* [SCORE_BLOCK, 2, n_scores] Each row's values for the model, and then for the baseline of cosine similarity. */
     float *scores, *logits, *labels, *weights;
     struct metric *metric;
     struct arena arena;
@@ -219,7 +219,7 @@ static enum status compare(struct comparison *c, struct error *err)
 
 void new_items_rank(const struct scorer_spec *spec, struct metric_result *results)
 {
-    /* The diagnostics of `spec` have counted these rows already. */
+    /* Scores without the diagnostics of `spec`, which have counted these rows in the main evaluation. */
     const struct scorer_spec plain = {.session = spec->session,
                                       .data = spec->data,
                                       .client = spec->client,

@@ -11,18 +11,18 @@
 static const char WHAT[] = "the recall of new items";
 static const double CLUSTER_UNIT = 0x1p24;
 
-/* One way to rank the new items: by the model or by the cosine. */
+/* One way to rank the new items: by the model, or by the cosine similarity of content vectors. */
 struct ranker {
     size_t width;
     float *users;           /* [n_asked, width] */
     float *items, *bias;    /* [SCORE_BLOCK, width] the vectors and biases of the block's new items */
-    struct top_list *lists; /* [n_asked] with places in the catalogue, the best first */
+    struct top_list *lists; /* [n_asked] each query's best items, as positions in the catalogue */
 };
 enum { BY_MODEL, BY_COSINE, N_RANKERS };
 
 struct search_thread {
     struct top_items top;
-    uint32_t *seen; /* [most_seen] the catalogue places of seen items */
+    uint32_t *seen; /* [most_seen] the seen items' positions in the catalogue */
 };
 
 struct new_items_search {
@@ -34,8 +34,8 @@ struct new_items_search {
     struct ranker rankers[N_RANKERS];
     struct search_thread *threads;
     struct feature_rows history, vectors;
-    struct scan *scans[2]; /* of the rows of each side */
-    /* The block, and its new items. */
+    struct scan *scans[2]; /* scans of the rows of the user's side and of the item's */
+    /* The current range of catalogue positions, and the new items in it. */
     struct range block;
     bool is_new[SCORE_BLOCK];
     uint32_t places[SCORE_BLOCK], index_of[SCORE_BLOCK], n_new;
@@ -120,8 +120,7 @@ static enum status read_histories(struct new_items_search *s, struct error *err)
 
 /* ---- the search ---- */
 
-/* Inserts an item into a list of the best k. The blocks come in the order of their places, so a tie goes to the
- * earlier item. */
+/* Inserts an item into a list of the best k. Items come in catalogue order, so a tie goes to the earlier one. */
 static void insert(struct top_list *list, size_t k, struct scored_item item)
 {
     if (list->n == k && item.score <= list->v[k - 1].score) return;
@@ -220,7 +219,8 @@ static size_t n_found(const struct new_items_search *s, size_t query, const stru
     return n;
 }
 
-/* Adds the new targets of the query s->asked[i], whose user has so many in all. */
+/* Adds the target items of the query s->asked[i] that are new to out->clusters. Its user has n_targets of them in
+ * all queries. */
 static void add_to_clusters(const struct new_items_search *s, size_t i, double n_targets, struct new_items_recall *out)
 {
     const struct query *q = &s->of.queries->v[s->asked[i]];
@@ -319,9 +319,9 @@ void new_items_merge(struct new_items_recall *sum, const struct new_items_recall
     }
 }
 
-/* Returns the standard error of the model's lead over the cosine. The viewers of one item win or lose together, so
- * the error is also taken over items, and the larger one counts. A few items may agree by chance, so their spread
- * includes one more item whose lead is off by 1. */
+/* Returns the standard error of the model's lead in recall over the cosine baseline. The viewers of one item win or
+ * lose together, so the error is taken over items as well as over users, and the larger one counts. A few items may
+ * agree by chance, so their spread includes one more item whose lead is off by 1. */
 static double lead_error(const struct new_items_recall *sum)
 {
     const double of_users = user_mean_error(sum->lead), lead = user_mean_value(sum->lead);

@@ -27,14 +27,14 @@ enum { SLICE_BYTES = 8 << 20 }; /* the least bytes of vectors in a slice of the 
 
 enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
 
-/* The kinds of targets that are counted. */
+/* The kinds of target items that are counted. */
 enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_KINDS };
 
 struct totals {
     uint64_t users, rows;
     uint64_t not_finite; /* the workers that have met a number that is not finite */
     struct list_means means[N_RANKERS][MOST_TOP_K];
-    struct user_mean leads[N_RANKERS]; /* the model's lead over each ranker, at the first K */
+    struct user_mean leads[N_RANKERS]; /* the model's lead in recall over each way of ranking, at the first K */
     struct user_mean shares[N_TARGET_KINDS];
     struct new_items_recall new_items;
 };
@@ -43,7 +43,7 @@ struct recall_thread {
     struct top_items top;
     float *users;      /* [TOP_QUERIES, width] the users' vectors that are searched for */
     uint64_t *is_seen; /* a bit for each item; all clear between two queries */
-    uint32_t *seen;    /* [most_seen] the catalogue places of seen items */
+    uint32_t *seen;    /* [most_seen] the seen items' positions in the catalogue */
     bool *is_target;   /* [longest] */
 };
 
@@ -60,12 +60,12 @@ struct recall {
     float *users;
     struct scorer *scorer;
     struct new_items_search *new_items; /* or NULL */
-    struct scored_item *best;      /* [n_queries, longest] the best items of the earlier slices, if there are several */
-    uint32_t *n_best;              /* [n_queries] */
+    struct scored_item *best; /* [n_queries, longest] the best items so far, if the catalogue comes in several slices */
+    uint32_t *n_best;         /* [n_queries] */
     _Atomic uint32_t *best_ranks;  /* [N_RANKERS, n_items] an item's best rank in any list, from 0; or UINT32_MAX */
     const struct row_choice *rows; /* or NULL */
     bool *is_known;                /* [n_queries] */
-    uint32_t *orders[N_RANKERS];   /* [n_items] each ranker's order of catalogue places; the model has none */
+    uint32_t *orders[N_RANKERS];   /* [n_items] each baseline's order of the catalogue's items; the model has none */
     uint32_t *n_seen_targets;      /* [n_queries] */
     struct list_hits *hits;        /* [n_queries, N_RANKERS, top_k.n] */
     struct recall_thread *threads;
@@ -115,8 +115,8 @@ static enum status order_items(struct recall *r, const struct catalogue *c, enum
     return st;
 }
 
-/* The rows before data.eval that were not learnt; NULL if there are none, or if the lists are not for
- * data.eval. */
+/* Returns the catalogue of the rows that precede data.eval but were not learnt. NULL if there are none, or if the
+ * data being measured is not data.eval. */
 static const struct catalogue *earlier_rest(const struct scorer_spec *spec)
 {
     const struct session *s = spec->session;
@@ -149,8 +149,8 @@ static enum status make_tables(struct recall *r, struct error *err)
 }
 
 /* Returns the number of items in a slice of the catalogue. Each thread computes at least a block of it. Very many
- * queries get larger slices, because keeping their lists is only worth while if these are smaller than the vectors
- * of all items. */
+ * queries get larger slices: slicing must keep each query's best items, which pays only if those take less memory
+ * than the vectors of all items. */
 static size_t items_of_slice(size_t n_items, size_t width, size_t n_listed, size_t threads)
 {
     const size_t round = threads * SCORE_BLOCK;
@@ -214,7 +214,7 @@ static enum status make_threads(struct recall *r, struct error *err)
 
 /* ---- vectors ---- */
 
-/* Calls `use` while r->scorer computes this side. */
+/* Calls `use` while r->scorer computes the user's or the item's side of the model. */
 static enum status with_side(struct recall *r, enum model_side side,
                              enum status (*use)(struct recall *, struct error *), struct error *err)
 {
@@ -300,7 +300,8 @@ static void list_popular(const struct recall *r, enum ranker ranker, struct top_
         if (!top_list_excludes(list, order[i])) list->v[list->n++].place = order[i];
 }
 
-/* Records a query's hits for every ranker. `found` has the model's items for a known user, which are overwritten. */
+/* Records a query's hits for the model and each baseline. `found` has the model's best items for a known user, which
+ * are overwritten. */
 static void note_query(struct recall *r, struct recall_thread *t, size_t query, const struct top_list *found)
 {
     const struct query *q = &r->queries.v[query];
@@ -318,7 +319,7 @@ static void note_query(struct recall *r, struct recall_thread *t, size_t query, 
     for (size_t i = 0; i < n_seen; i++) t->is_seen[t->seen[i] / 64] = 0;
 }
 
-/* Makes the query the thread's n-th. */
+/* Sets up `query` as the n-th of those that this thread searches at once. */
 static void begin_query(const struct recall *r, struct recall_thread *t, size_t query, size_t n)
 {
     const size_t width = r->slice.width, n_seen = queries_seen(&r->queries, query, t->seen);
@@ -510,7 +511,8 @@ static bool are_lists_served(const struct scorer_spec *spec)
     catalogue_columns(spec->session->catalogue, &n_columns);
     bool counters_move = n_own_counters && seen_clock(&s->data);
     bool cells_move = n_columns > 1 && earlier_rest(spec);
-    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* a server leaves such items out */
+    bool has_unfit_items =
+        spec->session->items->n_bad_cells > 0; /* `mtps serve` leaves out items with unparsable cells */
     return !s->ranking.scores.n && !counters_move && !cells_move && !has_unfit_items;
 }
 

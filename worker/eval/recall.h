@@ -18,12 +18,12 @@
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"
 
-/* The recall of each user at the first K. A zeroed struct is empty. */
+/* The recall of each user at the first K of metrics.top_k. A zeroed struct is empty. */
 struct user_recalls {
     struct user_recall {
         uint64_t user; /* the user's hash, by which the entries are sorted */
         float model, popular;
-        float when_known; /* `model` on the queries in which the user is known, or NaN */
+        float when_known; /* the model's recall on the queries in which it knows the user, or NaN */
     } * v;
     size_t n, capacity;
     bool is_finite; /* all vectors and biases are finite */
@@ -35,8 +35,8 @@ void user_recalls_close(struct user_recalls *u);
 enum status recall_measure(const struct scorer_spec *spec, size_t task, uint64_t one_in, struct metric_result *out,
                            struct user_recalls *users, struct error *err) MUST_USE;
 
-/* Collective. Measures every retrieval task on all users, and puts task k into results[k]. With
- * `rows`, only those count. */
+/* Collective. Measures every retrieval task on all users, and puts task k into results[k]. With `rows`, only the
+ * chosen rows count. */
 enum status recall_measure_tasks(const struct scorer_spec *spec, const struct row_choice *rows,
                                  struct metric_result *results, struct error *err) MUST_USE;
 

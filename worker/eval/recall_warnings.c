@@ -6,22 +6,24 @@
 #include "common/base/log_cause.h"
 #include "data/feature/ranking/ranking.h"
 
-static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of seen and of new targets that give a warning */
-static const double LEAST_KEPT = 0.97;               /* share of the recall that ranking must keep */
-static const double NOISE = 2;                       /* a gap of up to so many standard errors may be chance */
+static const double MOST_SEEN = 0.2,
+                    MOST_NEW = 0.5;    /* a warning comes above these shares of target items that are seen, or new */
+static const double LEAST_KEPT = 0.97; /* the share of retrieval's recall that must remain after ranking */
+static const double NOISE = 2;         /* a gap of up to so many standard errors may be chance */
 
 static bool loses(struct metric_contest c)
 {
     return c.rival - c.feed > NOISE * c.error;
 }
 
-/* Whether the feed's score weighs counts against the model. */
+/* Whether the feed's named score blends counters with the model's scores. */
 static bool is_blended(const struct settings *s)
 {
     return s->retrieve->candidates.n && s->ranking.params.n;
 }
 
-/* Whether the usual lists lose to the users' own items, and also to the lists with repeats. */
+/* Whether the recommendations lose to a list of the user's own past items, and also to recommendations that may
+ * repeat seen items. */
 static bool needs_repeats(const struct metric_retrieval *r)
 {
     const struct metric_contest again = r->repeats.buy_again;
@@ -61,7 +63,7 @@ static bool default_score_reads(const struct settings *s, size_t first)
 
 static void warn_of_ranking(const struct settings *s, size_t k, double alone, double served, const char *what)
 {
-    /* A score with another behaviour is meant to trade this recall for that behaviour's. */
+    /* A default score that reads another behaviour's task is meant to trade the goal's recall for that behaviour's. */
     if (default_score_reads(s, s->n_ranking_tasks + 1)) return;
     bool reads = default_score_reads(s, s->n_ranking_tasks);
     log_line(LOG_WARN, "eval",
@@ -86,14 +88,14 @@ static void warn_if_lost(const struct settings *s, struct metric_contest c, stru
                            : "docs/serve/retrieval.md says what helps");
 }
 
-/* Warns if the feed's lists lose to the model alone or to the popular items. Only the workers have each user's
- * recall of the popular lists. So the standard error of the task's own lead over them replaces that of the feed's,
- * unless the served recall itself is less certain. */
+/* Warns if the served recommendations lose to the model alone or to the popular items. Only the workers have each
+ * user's recall of the popular items, so the standard error of the served lead over them is unknown. That of the
+ * retrieval task's own lead replaces it, unless the served recall itself is less certain. */
 static void warn_of_feed(const struct settings *s, const struct metric_result *m, const char *what)
 {
     const struct metric_retrieval *r = &m->retrieval;
     double alone = m->top[0].recall, served = r->served[0].recall;
-    /* The model alone says nothing about lists that a named score orders. */
+    /* If a named score orders the served lists, the recall of the model alone says nothing about them. */
     if (isnan(served) && s->ranking.scores.n) return;
     double feed = isnan(served) ? alone : served;
     struct contest_words words = {s->ranking.scores.n ? "the feed's lists" : "the model's lists", "the model alone"};

@@ -14,10 +14,11 @@ enum status session_share_calibration(struct session *s, struct error *err) MUST
 /* Warns if the configuration asks for a calibration, but the session has none. */
 void session_warn_uncalibrated(const struct session *s, const char *checkpoint);
 
-/* The key of feature `by` in a row of a batch that has the model's tables (batch_view_set);
- * 0 if `by` is SIZE_MAX. */
+/* Returns a row's calibration segment: its key in feature `by`, or 0 if `by` is SIZE_MAX. The batch must list its
+ * keys by the model's tables (batch_view_set). */
 uint64_t session_segment(const struct session *s, size_t by, const struct batch *b, size_t row);
-/* Calibrates logits[b->n_rows, n_tasks] of a batch that has the model's tables, if there is a calibration. */
+/* Calibrates logits[b->n_rows, n_tasks], if there is a calibration. The batch must list its keys by the model's
+ * tables. */
 void session_calibrate(const struct session *s, const struct batch *b, float *logits);
 
 #endif

@@ -1,4 +1,5 @@
-/* Stores, loads, inherits and shares a session's factors. Only the leader keeps their sums up to date. */
+/* Stores, loads, inherits and shares the factors that correct the predictions of regression tasks. Only the leader
+ * keeps the sums behind them up to date. */
 #include "worker/calibrate/applied/session_factors.h"
 
 #include <string.h>
@@ -23,7 +24,7 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Reads the factors of a checkpoint, which may be NULL. */
+/* Reads the regression tasks' correction factors from a checkpoint, which may be NULL. */
 static enum status read_factors(const struct settings *s, struct ckpt *ckpt, struct factors **out, struct error *err)
 {
     const struct fit_source from = {find_state, ckpt};
@@ -56,14 +57,14 @@ enum status session_share_factors(struct session *s, struct error *err)
 
 /* ---- as a part of the state ---- */
 
-/* The stored sums of so many tasks, or NULL. */
+/* Returns the checkpoint's sums of labels and predictions for n_tasks tasks, or NULL. */
 static const struct factor_sums *stored_sums(struct ckpt *ckpt, size_t n_tasks)
 {
     const struct named_array *a = ckpt_find_state(ckpt, SUMS_ARRAY);
     return a && a->type == DTYPE_F64 && a->rows == n_tasks && a->cols == SUMS_OF_TASK ? a->data : NULL;
 }
 
-/* Gives the session a copy of these sums, or with NULL empty ones. */
+/* Gives the session a copy of these sums of labels and predictions, or empty ones for NULL. */
 static enum status begin_sums(struct session *s, const struct factor_sums *sums, struct error *err)
 {
     const size_t n = s->spec.settings->n_tasks;
@@ -83,8 +84,8 @@ enum status store_factors(const struct run_parts *state, struct state_arrays *ou
     return ST_OK;
 }
 
-/* Loads the factors and their sums for a resume. A run that has an end measures them only if it began so. A followed
- * job has no end, so it always measures. */
+/* Loads the regression tasks' correction factors and their sums for a resume. A finite run goes on measuring them
+ * only if it did so from its start. A followed job has no end, so it always measures. */
 enum status load_factors(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -93,7 +94,8 @@ enum status load_factors(struct run_parts *state, struct ckpt *from, struct erro
     return has_amount(s->spec.settings) && (sums || session_follows(s)) ? begin_sums(s, sums, err) : ST_OK;
 }
 
-/* Takes over a task's factor, or its lack of one, from an earlier run. Its sums go on too, unless its labels differ. */
+/* Takes over a regression task's correction factor, or its lack of one, from an earlier run. The sums behind the
+ * factor go on too, unless the task's labels differ between the runs. */
 static void inherit_task(struct session *s, size_t task, const struct factors *old, const struct factor_sums *sums)
 {
     const struct hot_task *t = old ? &s->changes->tasks[task] : NULL;
