@@ -53,7 +53,7 @@ enum file_change {
     FILE_IS_NEW,
     FILE_IS_UNCHANGED,
     FILE_IS_REWRITTEN, /* the file has changed, but still covers the same span of time */
-    FILE_HAS_LOST_DATA /* the file has lost rows or label columns that the counters still include */
+    FILE_HAS_LOST_DATA /* the file has lost rows or outcome columns that the counters still include */
 };
 enum file_change file_changes_classify(const struct file_facts *c, const struct present_file *f);
 

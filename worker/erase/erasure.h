@@ -34,7 +34,7 @@ struct erasure {
     const char *column;
     const uint64_t *hashes; /* [n] of the ids to erase, as erased_sort() leaves them */
     size_t n;
-    uint64_t mark; /* from 1 to INT64_MAX */
+    uint64_t mark; /* identifies the erasure in checkpoints; from 1 to INT64_MAX */
 };
 /* Writes the checkpoint at `path` without the ids, as a full one, into the run directory. It
  * replaces the checkpoint of that step there, so none may build on that. The caller holds the lock. */

@@ -25,8 +25,8 @@ static enum status list_slice(void *listing, const struct page_slice *s, UNUSED 
     return ST_OK;
 }
 
-/* Collective. Finds the entries of the erased ids' rows. Rows that this run skips count too, since a later one may
- * learn them. */
+/* Collective. Lists the rows of the erased ids in l->entries. Rows that this run skips count too, since a later one
+ * may learn them. */
 static enum status find_entries(const struct dataset *d, struct listing *l, struct error *err)
 {
     const struct team *team = d->spec.team;

@@ -19,7 +19,7 @@ struct slot {
     float row[];
 };
 
-/* The slots that all tables of one width share, so those with many ids get most of them. */
+/* The cache slots that all tables of one width share, so tables with many ids get most of them. */
 struct pool {
     unsigned char *slots;
     size_t n_slots, stride;
@@ -97,7 +97,7 @@ static struct slot *slot_of(const struct cached_table *t, uint64_t key)
     return (struct slot *)(void *)(t->pool.slots + index * t->pool.stride);
 }
 
-/* Finds the slots of the first keys, and returns their number. */
+/* Finds the cache slots of the first keys, at most GROUP, and returns their number. */
 static size_t locate_group(const struct cached_table *t, const uint64_t *keys, size_t n, struct slot *slots[GROUP])
 {
     n = smaller(n, GROUP);
@@ -109,12 +109,12 @@ static size_t locate_group(const struct cached_table *t, const uint64_t *keys, s
     return n;
 }
 
-/* Copies the cached rows and lists the misses. Hits and misses alternate at random, so both take the same path. The
- * pull overwrites the wrong rows that this copies. */
+/* Copies the cached rows and lists the misses. Hits and misses alternate at random, so both take the same path
+ * without a branch. A miss copies a wrong row, which the pull then overwrites. */
 void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked, float *rows,
                     struct row_misses *misses)
 {
-    const struct cached_table t = c->tables[table]; /* a copy, which no store can change */
+    const struct cached_table t = c->tables[table]; /* a local copy, so the compiler need not reload it after stores */
     struct row_misses m = {0, misses->keys, misses->places};
     struct slot *slots[GROUP];
     for (size_t i = 0; i < asked.n;) {

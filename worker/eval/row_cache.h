@@ -33,8 +33,8 @@ struct row_misses {
     uint32_t *places; /* each missed key's index among the asked keys */
 };
 
-/* The first copies the cached rows into rows[asked keys, dim], and lists the misses. The second stores the missed
- * rows from that array. */
+/* row_cache_find() copies the cached embedding rows into rows[asked keys, dim], and lists the misses. Once those are
+ * pulled into that array, row_cache_keep() stores them. */
 void row_cache_find(const struct row_cache *c, size_t table, struct wire_keys asked, float *rows,
                     struct row_misses *misses);
 void row_cache_keep(struct row_cache *c, size_t table, const struct row_misses *misses, const float *rows);

@@ -1,4 +1,5 @@
-/* Scores with the weights that steps read, which train.average_weights otherwise hides (scorer.c). */
+/* Scores with the current weights of training, where train.average_weights would otherwise give their running mean
+ * (scorer.c). */
 #ifndef MTPS_WORKER_EVAL_SCORER_RAW_H
 #define MTPS_WORKER_EVAL_SCORER_RAW_H
 

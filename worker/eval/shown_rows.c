@@ -1,5 +1,5 @@
-/* Reads the shown rows (shown_rows.h). Labels and weights come from batches, as in an evaluation. Times and items
- * come from the pages. */
+/* Reads the item, time and labels of rows (shown_rows.h). Labels and weights come from batches, as in an evaluation.
+ * Times and items come from the pages of parsed rows. */
 #include "worker/eval/shown_rows.h"
 
 #include <assert.h>
@@ -24,7 +24,7 @@ enum { SURVEYED_ROWS = 32768, LONGEST_LIST_SECONDS = 3600 };
 struct visit {
     const struct batch *batch;
     const struct page *page;
-    size_t row, cell; /* the row's index in the batch, and in the page */
+    size_t row, cell; /* the row's index in the batch, and in its page of parsed rows */
     double time;      /* the row's time, or NaN */
 };
 
@@ -91,7 +91,7 @@ static uint64_t key_of(const struct visit *v, struct shown_item item)
 struct survey {
     struct shown_columns columns;
     struct key_set groups;
-    double first_times[SURVEYED_ROWS]; /* of each group */
+    double first_times[SURVEYED_ROWS]; /* the time of each group's first row */
     size_t n_rows, n_far;              /* a far row is long before or after its group's first */
     struct key_set values[SHOWN_MOST_ITEMS], in_groups[SHOWN_MOST_ITEMS];
 };

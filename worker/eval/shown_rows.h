@@ -7,7 +7,7 @@
 #include "data/prepared/rows/shown_columns.h"
 #include "worker/session/session.h"
 
-/* The most rows of data.eval, and the most that are read of each other data set. */
+/* The most rows that are read of data.eval, and of each of the training and validation data. */
 enum { SHOWN_MOST_MEASURED = 5000000, SHOWN_MOST_EARLIER = 2000000 };
 
 struct shown_row {
@@ -27,10 +27,10 @@ struct shown_rows {
     struct arena arena;
 };
 
-/* Finds the time and the item from the first rows of data.eval. out->item.column is NULL if one of
- * them is missing, or if the groups are no lists. Close `out` also after a failure. */
+/* Finds the columns of the time and of the item, from the first rows of data.eval. out->item.column is NULL if one
+ * of them is missing, or if the groups are not lists of items shown together. Close `out` also after a failure. */
 enum status shown_rows_open(const struct session *s, struct shown_rows *out, struct error *err) MUST_USE;
-/* Reads the rows, once an item is found. */
+/* Reads each row's item, time and labels, once shown_rows_open() has found the item's column. */
 enum status shown_rows_read(const struct session *s, struct shown_rows *r, struct error *err) MUST_USE;
 void shown_rows_close(struct shown_rows *r);
 

@@ -1,7 +1,7 @@
-/* Finds the best K of all items for many queries at once, by matrix products. Items at the same
- * score are ordered by their places, and one whose score is NaN is never taken.
+/* Finds the best K of all items for many queries at once, by matrix products. Items at the same score are ordered by
+ * their positions in the catalogue, and one whose score is NaN is never taken.
  *
- * The server's scan (common/math/scan) reads all items for each query, which is slower for many queries. */
+ * The scan of `mtps serve` (common/math/scan) reads all items for each query, which is slower for many queries. */
 #ifndef MTPS_WORKER_EVAL_TOP_ITEMS_H
 #define MTPS_WORKER_EVAL_TOP_ITEMS_H
 
@@ -16,7 +16,7 @@ struct item_vectors {
     size_t n, width;
     const float *vectors, *bias;
     const float *packed; /* the transposed vectors after gemm_pack(), or NULL */
-    size_t first;        /* item i is listed with the place first + i */
+    size_t first;        /* item i has the position first + i in the catalogue */
 };
 
 enum { TOP_QUERIES = 96 };
@@ -42,7 +42,7 @@ static inline bool top_list_excludes(const struct top_list *l, uint32_t place)
     return l->excluded[place / 64] >> place % 64 & 1;
 }
 
-/* One thread's memory. */
+/* One thread's memory for finding the best k items of several queries. */
 struct top_items {
     size_t k, n_words; /* items of a list; words of its `excluded` bits */
     struct top_list lists[TOP_QUERIES];
@@ -53,12 +53,12 @@ struct top_items {
 enum status top_items_open(size_t k, size_t n_items, struct top_items *out, struct error *err) MUST_USE;
 void top_items_close(struct top_items *t);
 
-/* Gives the list of query q, which excludes nothing yet. */
+/* Starts the list of best items for query q, which excludes no item yet. */
 struct top_list *top_items_begin(struct top_items *t, size_t q);
-/* Continues a begun list from best[n], which a search of earlier places has given. */
+/* Continues a begun list of best items from best[n], the result of searching earlier items of the catalogue. */
 void top_list_resume(struct top_list *l, const struct scored_item *best, size_t n);
-/* Fills the lists of n queries, at most TOP_QUERIES, the best item first. The caller has begun
- * each of them. */
+/* Finds the best items of n queries, at most TOP_QUERIES, and lists the best first. The caller has called
+ * top_items_begin() for each query. */
 void top_items_find(struct top_items *t, const struct item_vectors *items, const float *queries, size_t n);
 
 #endif

@@ -15,7 +15,7 @@
 #include "data/feature/vector_tables.h"
 
 enum { MIN_IDS = 20 }; /* fewer ids are too small a sample */
-enum { GROUP = 256 };  /* ids whose first values are drawn together */
+enum { GROUP = 256 };  /* ids for which the first initial weight is drawn in one call */
 
 struct unseen {
     const struct session *session;
@@ -72,7 +72,7 @@ static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
     uint64_t keys[GROUP];
     float firsts[GROUP];
     for (size_t i = 0; i < ids->n_distinct; i++) {
-        /* The first value tells nearly every trained row from its initial one. */
+        /* Comparing the first weight tells nearly every trained embedding row from its initial one. */
         if (i % GROUP == 0) {
             const size_t n = smaller(GROUP, ids->n_distinct - i);
             for (size_t k = 0; k < n; k++) keys[k] = b->tables[t].keys[ids->row[i + k]];

@@ -48,7 +48,8 @@ static uint64_t hash_pairs(const struct pairs_cfg *pairs, uint64_t hash)
     return hash;
 }
 
-/* Hashes the keys that make the lists of a retrieval task. Nothing else that is compared reads them. */
+/* Hashes the settings that shape a retrieval task's recommendations. Without such a task, nothing that is compared
+ * with the served version reads them. */
 uint64_t contest_hash_ranking(const struct settings *s)
 {
     if (!s->retrieve) return 0;
@@ -68,8 +69,9 @@ static enum status hash_current_tables(struct follow_run *f, uint64_t *out, stru
     return st;
 }
 
-/* Whether this job has made the served version. A job owns the versions that its journal has recorded. A later one
- * with its id comes from a copy of the run directory. Before versions named their job, neither side had an id. */
+/* Whether this job has made the served version. A job owns the versions that its journal has recorded. A later
+ * version with this job's id comes from a copy of the run directory. In old formats, neither the version nor the
+ * journal has a job id. */
 static bool is_own(const struct served_version *served, const struct version_record *last)
 {
     if (!last || served->is_exported) return false;
@@ -85,8 +87,8 @@ static bool is_other_job(const struct served_version *served, const struct versi
     return served->number && !is_being_replaced && !is_own(served, last);
 }
 
-/* The newest comparison with this version, unless a rollback has changed the model since. A
- * replay writes the job's own versions with other ids, so those are told by the journal. */
+/* Returns the journal's newest comparison of the model with this served version, unless a rollback has changed the
+ * model since. A replay writes the job's own versions with new ids, so the journal is used to recognise those. */
 static const struct contest_record *last_comparison(const struct follow_run *f, const struct served_version *served)
 {
     const struct journal_record *r = journal_last(f->journal, RECORD_CONTEST);
@@ -113,7 +115,7 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
     if (own && ranking && own->ranking && ranking != own->ranking) out->change = "since the named scores changed, ";
     if (own && side_tables && side_tables != own->side_tables) out->change = "since a side table changed, ";
     if (out->is_other_job) out->change = "in the new model, ";
-    /* A model that has learnt from a wrong table stays suspect after the table's repair. */
+    /* A model that has learnt from a wrong side table stays suspect after the table's repair. */
     if (compared && !compared->matches) {
         out->is_open = true;
         out->why = compared->why;
@@ -127,16 +129,16 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 
 /* ---- scoring ---- */
 
-/* The rows on which the models are compared. */
+/* The rows on which the model and the served version are compared. */
 struct trial_rows {
     struct file_entries files;
     const struct followed_counts *counts; /* NULL: counters start from zero */
     bool has_same_tables;                 /* both models get the same side tables */
 };
 
-/* Chooses the rows of a pass on which the models are compared. Counters that start from zero would favour a model
- * from the log's first days. A new pass still has the true values of its last delivery, so that is taken if it has
- * at least half of the rows. */
+/* Chooses the rows of a pass on which the model is compared with the served version. Counters that start from zero
+ * would favour a model from the log's first days. For a new pass, the counters' true values are still known for its
+ * last delivery, so only that is taken if it has at least half of the rows. */
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
@@ -151,8 +153,8 @@ static struct trial_rows rows_of_pass(const struct follow_run *f, const struct f
                                .counts = join_state_counts(f->stage->log.joins)};
 }
 
-/* Scores the rows with the model and with the served version. It takes the files that begin in
- * their pass, or else the one that the pass continues. */
+/* Scores the rows with the model and with the served version. It reads the files that begin within the pass. If
+ * there are none, it reads the file that the pass continues. */
 static enum status score_pass(struct follow_run *f, const struct version_tables *tables, struct trial_rows rows,
                               struct arena *arena, struct paired_scores *tasks, struct error *err)
 {
@@ -214,18 +216,20 @@ static struct task_evidence losses_of(const struct session *s, size_t task, cons
 
 struct round {
     struct contest contest;
-    const struct contest_record *earlier; /* an earlier comparison that the model has lost, or NULL */
-    bool is_held;                         /* a pass has harmed the model */
+    const struct contest_record
+        *earlier;                 /* an earlier comparison that the model has lost to the served version, or NULL */
+    bool is_held;                 /* a pass has harmed the model */
     bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
     bool is_fresh;                /* the served version has not learnt the rows */
     struct paired_scores *scores; /* [n_tasks] */
-    struct paired_scores *same_tables; /* [n_tasks] of the second comparison, or NULL */
+    struct paired_scores *same_tables; /* [n_tasks] the scores when both models get the same side tables, or NULL */
     struct judged_row *rows;
     struct contest_record outcome;
     char why[2 * VERDICT_TEXT];
 };
 
-/* The losses of a task over the comparisons that the model has lost so far; zero without any. */
+/* Returns a task's losses, summed over the comparisons that the model has lost to the served version so far; zero
+ * without any. */
 static struct loss_pair earlier_losses(const struct round *r, const char *task)
 {
     for (size_t i = 0; r->earlier && i < r->earlier->tasks.n; i++)
@@ -233,8 +237,8 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
     return (struct loss_pair){0};
 }
 
-/* Whether the model is not clearly worse when both have the same side tables. A newer table would otherwise flatter
- * it. */
+/* Whether the model is not clearly worse than the served version when both have the same side tables. A newer table
+ * would otherwise flatter it. */
 static bool matches_with_same_tables(const struct follow_run *f, const struct round *r, size_t task, bool must_prove,
                                      char *why, size_t size)
 {
@@ -248,9 +252,10 @@ static bool matches_with_same_tables(const struct follow_run *f, const struct ro
     return false;
 }
 
-/* Decides the outcome of a comparison. A new job and a model that was harmed or has lost must prove themselves. Any
- * other change has the benefit of the doubt, as have tasks with few labels. Rows that the served version may have
- * learnt flatter it, so they can decide for the model, but are not held against it later. */
+/* Decides whether the model may replace the served version. A new job, and a model that a pass has harmed or that
+ * has lost before, must prove themselves. Any other change has the benefit of the doubt, as have tasks with few
+ * labels. Rows that the served version may have learnt flatter it, so they can decide for the model, but are not
+ * held against it later. */
 static void judge_round(const struct follow_run *f, struct round *r)
 {
     const struct settings *s = f->settings;
@@ -277,7 +282,7 @@ static void judge_round(const struct follow_run *f, struct round *r)
         if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    /* A job that has replaced all its tasks is exempt, because it can never be compared with its own
+    /* A job that has replaced all its tasks needs no proof, because it can never be compared with its own served
      * version. */
     if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
@@ -292,8 +297,8 @@ static enum status allocate_round(const struct follow_run *f, struct round *r, s
     return arena_status(arena, "rows to compare", err);
 }
 
-/* Scores both models a second time, with the same side tables. The served version may not fit today's tables, and
- * the first comparison then stands alone. */
+/* Scores the model and the served version a second time, with the same side tables. The served version may not fit
+ * today's tables, and the first comparison then stands alone. */
 static enum status score_with_same_tables(struct follow_run *f, const struct version_tables *tables,
                                           struct trial_rows rows, struct round *r, struct arena *arena,
                                           struct error *err)
@@ -309,8 +314,8 @@ static enum status score_with_same_tables(struct follow_run *f, const struct ver
     return st == ST_PEER ? st : ST_OK;
 }
 
-/* Scores both models on the pass, and records the outcome. If they cannot be compared, a new job
- * and a model that has lost before go on waiting, and any other model passes. */
+/* Scores the model and the served version on the pass, and records the outcome. If they cannot be compared, a new
+ * job and a model that has lost before stay unpublished, and any other model is accepted. */
 static enum status compare_on_pass(struct follow_run *f, const struct follow_pass *p, struct round *r,
                                    struct arena *arena, struct error *err)
 {
@@ -342,8 +347,9 @@ static bool has_record_after(const struct follow_run *f, enum record_kind kind, 
     return last && last->n > n;
 }
 
-/* Finds out whether a comparison may be needed, without waiting for the version that is being written. None is if
- * the last contest_read() found none, and the side tables are those of the last version. */
+/* Finds out whether the model may need a comparison with the served version, without waiting for the version that is
+ * being written. It needs none if the last contest_read() said so, and the side tables are those of the last
+ * version. */
 static enum status may_be_open(struct follow_run *f, bool *out, struct error *err)
 {
     uint64_t side_tables;
@@ -365,8 +371,8 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p, s
     if (!r.contest.is_open && !(is_doubted && r.contest.served->number)) return ST_OK;
     r.is_held = review->is_held;
     bool is_other_job = r.contest.is_other_job;
-    /* A replayed pass is not compared again if the journal has gone on to a comparison, or to a
-     * version that is not contested by another job's. */
+    /* A replayed pass is not compared again if the journal has a later comparison. A later version of this job
+     * suffices too, unless another job's version is being served. */
     bool is_decided = has_record_after(f, RECORD_CONTEST, p->record->n) ||
                       (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));
     if (p->replayed && is_decided) return ST_OK;

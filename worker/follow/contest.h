@@ -1,8 +1,7 @@
-/* Compares the model with the served version where the guard cannot. The guard compares the model
- * after a pass with the one before it. That is the served version, unless the model has been held
- * back or hot-started, has other side tables or named scores, or is another job's. Then both are
- * scored as a server would score them, on the raw rows of each pass before it is learnt, until the
- * model matches. The journal keeps the evidence and the outcome.
+/* Compares the model with the served version where the guard cannot. The guard compares the model after a pass with
+ * the one before it. That is the served version, unless the model has been held back or hot-started, has other side
+ * tables or named scores, or is another job's. Then both are scored as `mtps serve` would score them, on the raw
+ * rows of each pass before it is learnt, until the model is as good. The journal keeps the evidence and the outcome.
  *
  * All this is for a leader that publishes. */
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
@@ -12,30 +11,30 @@
 
 /* Returns a request to publish the model as it is now, with these side tables, which it borrows. */
 struct publish_request contest_candidate(const struct follow_run *f, const struct version_tables *tables);
-/* Returns the hash of these tables, which a version's record has as `side_tables`. */
+/* Returns the hash of these side tables, which a version's journal record has as `side_tables`. */
 uint64_t contest_hash_tables(const struct follow_run *f, const struct version_tables *tables);
-/* Returns the hash of the ranking settings, which a version's record has as `ranking`. */
+/* Returns the hash of the ranking settings, which a version's journal record has as `ranking`. */
 uint64_t contest_hash_ranking(const struct settings *s);
 
-/* How the model stands against the served version. Valid until the next record or version. */
+/* How the model stands against the served version. Valid until the next journal record or published version. */
 struct contest {
     const struct served_version *served;
     uint64_t side_tables; /* a hash of the model's side tables; 0: its versions have none */
     bool is_other_job;    /* another job has made the served version */
-    bool is_open;         /* the model has yet to match the served version */
-    const char *why;      /* the reason why the contest is open */
-    const char *change;   /* how the model differs, as the beginning of a sentence; or "" */
+    bool is_open;         /* the model has yet to prove as good as the served version */
+    const char *why;      /* why the model must still be compared with the served version */
+    const char *change;   /* how the model differs from the served version, as the beginning of a sentence; or "" */
 };
 /* Finds how the model stands against the served version. It waits for the version that is being written. */
 enum status contest_read(struct follow_run *f, struct contest *out, struct error *err) MUST_USE;
 
-/* Scores the rows of the pass that is learnt next, if the contest is open or the guard doubts the
- * model. It must precede stage_count_pass(). */
+/* Scores the next pass with the model and with the served version, if the model has yet to prove as good or the
+ * guard doubts it. It must precede stage_count_pass(). */
 enum status contest_compare(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
-/* Whether the served model is about as good with other side tables, on the rows of the pass
- * that it has learnt last. If not, or if that cannot be found out, `why` says so. Nothing is
- * recorded: the next pass that has these tables is compared anew. */
+/* Tells whether the served model is about as good with these side tables as with its own, on the rows of the pass
+ * that it has learnt last. If not, or if that cannot be found out, `why` says so. Nothing is recorded: the next pass
+ * that has these tables is compared anew. */
 enum status contest_try_tables(struct follow_run *f, const struct version_tables *tables, bool *matches,
                                struct error *why, struct error *err) MUST_USE;
 

@@ -11,8 +11,8 @@
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/follow/joins/side_watch.h"
 
-/* The copies that are kept for a replay. They are limited by their number, since a table may change any number of
- * times between two checkpoints. */
+/* How many copies of side tables are kept for a replay. They are limited by their number, since a table may change
+ * any number of times between two checkpoints. */
 enum { KEPT_COPIES = 8 };
 
 struct table_watch {
@@ -55,8 +55,8 @@ static struct copy copy_of(const struct follow_run *f, const struct early_table 
     return copy;
 }
 
-/* Copies the paths into the arena, because a comparison asks the ledger for its tables again, which frees the earlier
- * paths. */
+/* Copies the paths into the arena, because a comparison with the served version lists the side tables again, which
+ * frees the old paths. */
 static void keep_paths(struct list_cfg *files, struct arena *arena)
 {
     const char **kept;
@@ -102,9 +102,9 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     return arena_status(arena, "side tables to publish", err);
 }
 
-/* Whether an early table still replaces the learnt one. A pass that began to wait before the table changed still has
- * the files that the early table has replaced, and must not bring them back. Any other state of the files is one
- * that a pass has seen since, or one that a rollback has returned to. */
+/* Whether a side table that was published ahead of training is still newer than the one that the last pass has
+ * learnt. A pass that began to wait before the table changed still has the table's old files, and must not bring
+ * them back. Any other state of the files is one that a pass has seen since, or one that a rollback has returned to. */
 static bool still_holds(const struct follow_run *f, const struct early_table *table, const struct join_cfg *join)
 {
     const struct side_version *learnt = learnt_version(f, join);
@@ -152,9 +152,9 @@ static enum status open_watch(struct follow_run *f, struct early_tables early, s
     return ST_OK;
 }
 
-/* The version that a new one is checked against. Files that a pass has seen are never
- * taken here, because that pass may have been set aside or rolled back for them. A table
- * that is cut off is told from the larger of that pass's version and the served one. */
+/* Returns the contents of a side table that its changed files are checked against. Files that a pass has seen are
+ * never published from here, because that pass may have been set aside or rolled back for them. A truncated table is
+ * detected against the larger of that pass's table and the served one. */
 static struct side_version baseline_of(const struct follow_run *f, const struct join_cfg *join,
                                        const struct side_version *served)
 {
@@ -238,7 +238,8 @@ enum status early_tables_restore(const struct follow_run *f, struct early_tables
     return ST_OK;
 }
 
-/* Adds the hashes of a version's early tables and of their copies to the sets. False when memory is short. */
+/* Adds to the sets the hashes of the side tables that a version has published ahead of training, and those of their
+ * copies. False when memory is short. */
 static bool add_copies(struct text_set *tables, struct text_set *folders, const struct journal_record *version)
 {
     const struct early_tables early = version->version.early;
@@ -249,8 +250,8 @@ static bool add_copies(struct text_set *tables, struct text_set *folders, const 
     return true;
 }
 
-/* Deletes old copies. The last version is asked for apart, since a trimmed journal keeps it only in a snapshot.
- * After a failure nothing is deleted, and the next call makes up for it. */
+/* Deletes old copies of side tables. The last version is looked up separately, since a trimmed journal keeps it only
+ * in its snapshot. After a failure nothing is deleted, and the next call makes up for it. */
 void early_tables_prune(const struct follow_run *f)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);

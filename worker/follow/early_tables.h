@@ -18,27 +18,28 @@
 struct version_tables {
     struct early_tables early;
     struct data_cfg data; /* data settings whose joins name the copies of all side tables */
-    uint64_t hash;        /* of the tables' contents, by side_watch_name() */
-    bool takes_uploads;   /* some table can gain files */
+    uint64_t hash;        /* a hash of the tables' contents, by side_watch_name() */
+    bool takes_uploads;   /* some side table can grow by further files */
 };
 
-/* These two give a version's side tables, in the arena. The first is for a new version: it has those early tables of
- * the last one that still hold. The second has exactly the given ones, whose copies must exist. */
+/* These two give a version's side tables, in the arena. A side table is *early* if it is published before any pass
+ * was joined with it. The first function is for a new version, and keeps those early tables of the last version that
+ * no learnt pass has superseded. The second uses exactly the given ones, whose copies must exist. */
 enum status early_tables_current(struct follow_run *f, struct arena *arena, struct version_tables *out,
                                  struct error *err) MUST_USE;
 enum status early_tables_apply(struct follow_run *f, struct early_tables early, struct arena *arena,
                                struct version_tables *out, struct error *err) MUST_USE;
 
-/* Looks at the files of the side tables, and checks each state once as the joiner would.
- * If one has new contents that pass, *changed is set and *tables, which comes from
- * early_tables_current(), has it. Only with `waits` does it wait for follow.settle. */
+/* Looks for changed files of the side tables, and validates each change once, as the joins of a pass would. If a
+ * table has new, valid contents, *changed is set and *tables, which comes from early_tables_current(), gets them.
+ * Only with `waits` does it wait for follow.settle. */
 enum status early_tables_look(struct follow_run *f, bool waits, struct arena *arena, struct version_tables *tables,
                               bool *changed, struct error *err) MUST_USE;
 
-/* Makes the copies of a recorded version again where they are missing. ST_NOINPUT if
- * neither the replayed run nor the originals have their contents. */
+/* Restores the missing copies of the side tables that a recorded version has published ahead of training. ST_NOINPUT
+ * if neither the replayed run nor the original files have their contents. */
 enum status early_tables_restore(const struct follow_run *f, struct early_tables early, struct error *err) MUST_USE;
-/* Deletes all copies but those of the newest versions. */
+/* Deletes the copies of side tables in RUN_DIR/early, except those of the newest versions. */
 void early_tables_prune(const struct follow_run *f);
 
 void early_tables_close(struct follow_run *f);

@@ -1,5 +1,5 @@
-/* The timeline is dense for recent times and sparse for old ones. It therefore stays small, and
- * suits any period, also one that is configured later. */
+/* The timeline, which says when steps were trained, is dense for recent times and sparse for old ones. It therefore
+ * stays small, and suits any evict.unseen, also one that is configured later. */
 #include "worker/follow/expiry.h"
 
 #include <math.h>
@@ -9,7 +9,7 @@
 
 enum {
     TURNS_PER_PERIOD = 16,
-    RESOLUTION = 32 /* marks that are merged lie within 1 / RESOLUTION of their age */
+    RESOLUTION = 32 /* entries of the timeline are merged only if they lie within 1 / RESOLUTION of their age */
 };
 
 size_t timeline_bytes(const struct timeline *t)
@@ -26,8 +26,8 @@ bool timeline_read(struct timeline *t, const void *bytes, size_t n)
     return fits;
 }
 
-/* Removes marks, and more of them the older they are. The steps of a removed mark get the time of the
- * next one, which only delays eviction. */
+/* Removes (step, time) entries from the timeline, and more of them the older they are. The steps of a removed entry
+ * get the time of the next one, which only delays eviction. */
 static void thin_out(struct timeline *t)
 {
     double now = t->marks[t->n - 1].time;
@@ -48,8 +48,7 @@ double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows
     double before = t->n ? t->marks[t->n - 1].time : (double)NAN;
     time = fmax(time, before);
     if (t->n == EXPIRY_MARKS) thin_out(t);
-    /* At the same time as before, or in a full timeline, the last mark moves on
-     * instead. */
+    /* If the time has not changed, or the timeline is full, its last entry is updated instead of adding one. */
     if (time != before && t->n < EXPIRY_MARKS) t->n++;
     t->marks[t->n - 1] = (struct time_mark){step, time};
     return before;
@@ -61,8 +60,8 @@ struct wire_expiry expiry_of(const struct timeline *t, double before, double per
     if (isnan(before) || !(period > 0)) return e;
     double now = t->marks[t->n - 1].time;
     for (size_t i = 0; i < t->n && t->marks[i].time < now - period; i++) e.min_step = t->marks[i].step;
-    /* The buckets are swept in turn, TURNS_PER_PERIOD times in a period. Those whose turn
-     * fell between `before` and now are due. */
+    /* The hash buckets of keys are scanned for expired rows in turn, TURNS_PER_PERIOD times in each evict.unseen.
+     * Those whose turn fell between `before` and now are due. */
     double per_bucket = period / TURNS_PER_PERIOD / N_BUCKETS;
     double from = floor(before / per_bucket), to = floor(now / per_bucket);
     if (!e.min_step) return e;

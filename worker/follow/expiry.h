@@ -30,12 +30,13 @@ size_t timeline_bytes(const struct timeline *t);
 /* Reads a stored timeline. False, with an empty timeline, if the bytes are not one. */
 bool timeline_read(struct timeline *t, const void *bytes, size_t n);
 
-/* Notes that a pass ended before `step`, which counts like the last_step of rows. Time never goes
- * back. Returns the previous time, or NaN if there was none. A time of NaN changes nothing and
- * returns NaN, so that the pass counts as a part of the next one. */
+/* Notes that a pass ended before `step`, which counts like the last_step of embedding rows. Time never goes back.
+ * Returns the previous time, or NaN if there was none. A time of NaN changes nothing and returns NaN, so that the
+ * pass counts as a part of the next one. */
 double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
 
-/* What a table with this period, in seconds, evicts after the time has moved on from `before`. */
+/* Returns which embedding rows to evict now that the time has moved on from `before`, for a table whose evict.unseen
+ * is `period` seconds. */
 struct wire_expiry expiry_of(const struct timeline *t, double before, double period);
 
 #endif

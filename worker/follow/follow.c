@@ -1,5 +1,5 @@
-/* Executes the leader's orders (orders.c) on every worker. All workers make the same collective
- * calls in the same order, so a branch around one may depend only on what an order has told all. */
+/* Executes on every worker the leader's orders of what to do next (orders.c). All workers make the same collective
+ * calls in the same order, so a branch around such a call may depend only on what the leader has told all. */
 #include <assert.h>
 #include <inttypes.h>
 #include <malloc.h>
@@ -120,8 +120,7 @@ static enum status evict_rows(struct follow_run *f, struct error *err)
     return team_agree(f->spec->session->team, st, err);
 }
 
-/* Shows the guard the scores of the step that has just been computed, with its place in the
- * pass. */
+/* Shows the guard the scores of the step that has just been computed, with that step's index in the pass. */
 static enum status observe_step(void *follow_run, UNUSED struct error *err)
 {
     struct follow_run *f = follow_run;
@@ -184,8 +183,8 @@ static enum status count_pass(struct follow_run *f, struct error *err)
     return leads(&f->run) ? stage_count_pass(f->stage, err) : ST_OK;
 }
 
-/* Trains on a pass. The model is compared with the served version first, since the counters and the calibration show
- * it the pass's labels. */
+/* Trains on a pass. The model is compared with the served version first, before the counters and the calibration
+ * reveal the pass's labels to it. */
 static enum status learn_pass(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(!p->aside);
@@ -195,7 +194,7 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     TRY(team_agree(f->spec->session->team, st == ST_OK ? count_pass(f, err) : st, err));
     TRY(held_vectors_take_back(f, err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
-    /* A model that has learnt nothing says nothing about a pass. */
+    /* A model that has learnt nothing cannot help to judge a pass. */
     bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
     if (!is_blank) TRY(measure_skew(f, p, false, err));
     TRY(row_checks_run(f->spec->session, p->data, err));
@@ -244,9 +243,9 @@ static enum status add_flags(void *run, UNUSED size_t worker, const struct messa
     return ST_OK;
 }
 
-/* Does the leader's chores between two orders: it ends a checkpoint that is written, deletes old
- * passes, and reports. While the job waits it asks the servers too, which finds one that is lost,
- * and shows them that the job lives. */
+/* Does the leader's housekeeping between passes: it completes a checkpoint that has been written, deletes old
+ * passes, and reports. While the job waits it also queries the servers, which detects a lost one, and shows them
+ * that the job lives. */
 static enum status do_chores(struct follow_run *f, bool waited, struct error *err)
 {
     struct train_run *r = &f->run;
@@ -264,7 +263,7 @@ static enum status do_chores(struct follow_run *f, bool waited, struct error *er
     return versions_idle(f, err);
 }
 
-/* Replaces the last order by the next. */
+/* Replaces *o by the leader's next instruction to the workers. */
 static enum status next_order(struct follow_run *f, struct order *o, struct error *err)
 {
     const struct crew *crew = f->spec->crew;
@@ -277,14 +276,14 @@ static enum status next_order(struct follow_run *f, struct order *o, struct erro
     }
     TRY(crew_tell(crew, o, sizeof *o, "the next pass", err));
     if (leads(&f->run)) return ST_OK;
-    /* The pointers in the received order lead into the leader's memory, so they are cleared. */
+    /* The pointers in the instruction received from the leader lead into the leader's memory, so they are cleared. */
     o->pass.record = NULL;
     o->pass.bytes = (struct buffer){0};
     o->pass.contest = o->pass.review = o->pass.version = NULL;
     return ST_OK;
 }
 
-/* Carries out the leader's orders until one ends the stage, which *end tells. A stage ends with a
+/* Carries out the leader's instructions until one ends the stage (stage.h); *end gets its kind. A stage ends with a
  * checkpoint, except before a rollback. */
 static enum status obey_orders(struct follow_run *f, enum order_kind *end, struct error *err)
 {
@@ -339,7 +338,8 @@ static enum status open_parts(struct follow_run *f, struct error *err)
     const struct run_spec *run = f->spec;
     const struct scorer_spec scorer = scorer_of(f, NULL);
     TRY(run_open(&f->run, err));
-    /* The checkpoint of a replayed run is none of this run's, and nothing may build on it. */
+    /* A checkpoint borrowed from the run that is being replayed is not this run's, so no incremental checkpoint may
+     * build on it. */
     if (leads(&f->run) && f->stage->borrowed) {
         f->run.base = (struct saver_base){0};
         f->run.last_commit = UINT64_MAX;

@@ -15,7 +15,7 @@
 #define FOLLOW_TICK_S 0.5
 
 struct follow_spec {
-    const struct run_spec *run; /* its session has no data, or the stage's first pass */
+    const struct run_spec *run; /* its session has no data, or the first pass to be learnt */
     /* Only the leader has the members below. */
     const struct follow_request *request;
     struct stage *stage;
@@ -23,8 +23,9 @@ struct follow_spec {
     struct prometheus *prometheus;
 };
 
-/* Runs one stage. Returns ST_STOPPED on a request to stop, after a checkpoint. Otherwise *again says whether another
- * stage follows, and if not, the leader has *result (a new reference). */
+/* Runs one stage of a followed job: the passes that have one configuration and one number of lanes. Returns
+ * ST_STOPPED on a request to stop, after a checkpoint. Otherwise *again says whether another stage follows, and if
+ * not, the leader has *result (a new reference). */
 enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **result, struct error *err) MUST_USE;
 
 /* Collective. Makes a pass the session's training data, from this step on. It borrows the bytes of

@@ -1,4 +1,4 @@
-/* The state of a stage at one worker, which the files of this folder share. */
+/* A worker's state during one stage of a followed job (stage.h), which the files of this folder share. */
 #ifndef MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
 #define MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
 
@@ -12,15 +12,16 @@ struct follow_pass {
     double time;            /* the time of the pass's journal record, in Unix seconds */
     double modified;        /* when its newest file was written, in Unix seconds */
     struct backlog backlog; /* the files that wait after it */
-    bool replayed;          /* the journal already had the pass when the stage began */
+    bool replayed;          /* the pass is repeated from the journal, and not new */
     bool accepted;          /* the pass was set aside or rolled back, and is trained on after all */
     bool aside;
     struct dataset *data;          /* the session's training data; a replayed pass may have no rows */
     struct journal_record *record; /* the pass's journal record, at the leader; free with mem_free() */
     struct buffer bytes;           /* at the leader, the bytes of a new pass's file */
-    /* At the leader, for a replayed pass: the newest records about it, or NULL. */
+    /* At the leader, for a replayed pass: the journal's newest records of its comparison with the served version, of
+     * the guard's review and of its version. Each may be NULL. */
     const struct journal_record *contest, *review, *version;
-    size_t first_version; /* the index of the first version after it, as in its pass_event */
+    size_t first_version; /* the index of the first version after this pass, as in its pass_event */
 };
 
 /* What the leader tells the workers to do next. */
@@ -31,7 +32,7 @@ struct order {
         ORDER_CAUGHT_UP, /* the job has reached the journal's end */
         ORDER_CHECKPOINT,
         ORDER_ROLL_BACK,
-        /* The remaining orders end the stage with a checkpoint. */
+        /* The remaining kinds end the stage (stage.h) with a checkpoint. */
         ORDER_NEXT_STAGE,
         ORDER_FINISH,
         ORDER_STOP
@@ -46,7 +47,7 @@ struct follow_run {
     struct verdicts *verdicts;
     struct renewal *renewal;    /* renews the calibration; or NULL */
     struct train_run run;       /* run.state has the step */
-    uint32_t asked;             /* wire_flags of any rank that are still to be served */
+    uint32_t asked;             /* requests (wire_flags) from any rank that are still to be served */
     uint64_t passes;            /* the passes since the last checkpoint */
     bool first_taken;           /* the stage has had a pass */
     struct store_spares spares; /* the last pass's memory, while passes follow at once */
@@ -59,21 +60,21 @@ struct follow_run {
     struct buffer pass_bytes;     /* the bytes that the session's training data borrows, or empty */
     struct versions {
         uint64_t pass;             /* the stage's newest pass that was trained on, or 0 */
-        uint64_t tried;            /* the version that the stage has last asked for, or 0 */
+        uint64_t tried;            /* the version that this stage has last tried to publish, or 0 */
         bool has_failed;           /* the newest version could not be written */
         bool is_last_try;          /* the job is finishing */
-        double retry_at, retry_s;  /* the next try, by clock_seconds(), and the pause before it */
-        bool is_uncontested;       /* the last contest_read() found no need for a comparison */
+        double retry_at, retry_s;  /* when to retry a failed version, by clock_seconds(), and the pause before that */
+        bool is_uncontested;       /* the last contest_read() found no need to compare with the served version */
         bool has_same_model;       /* the next version has the model of the last one */
         struct table_watch *watch; /* the state of early_tables.c, or NULL */
         double look_at;            /* when to check the side tables next, by clock_seconds() */
     } versions;
     bool caught_up, is_idle, has_new_files, retention_due;
-    size_t n_accepts_tried;     /* of the earlier passes that the newest one accepts */
-    char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
+    size_t n_accepts_tried;     /* how many of the set-aside passes that the guard has just accepted were tried */
+    char granted[NAME_MAX + 1]; /* the user's request that the next journal record answers, or "" */
 };
 
-/* Chooses the next order (orders.c), at the leader. It waits for at most FOLLOW_TICK_S. */
+/* At the leader: chooses what the workers do next (orders.c). It waits for at most FOLLOW_TICK_S. */
 enum status order_next(struct follow_run *f, struct order *out, struct error *err) MUST_USE;
 /* Tells the mirror if the journal has grown. */
 void order_update_mirror(struct follow_run *f);

@@ -12,7 +12,8 @@
 
 #define WHAT "the files of vectors"
 
-/* The copies of one side table. There are none if the servers' rows are not known. */
+/* The files of one side table whose vectors the servers hold, as the job's copies of them. There are none if the
+ * servers' rows are not known. */
 struct held_files {
     struct list_cfg paths;
     struct text_set names; /* by copies_name() */
@@ -84,8 +85,8 @@ static enum status remove_vectors(const struct vector_fill *fill, struct error *
     return ST_OK;
 }
 
-/* Tells whether every centred table has its mean. The first vectors fix that for good, so only a pass may bring
- * them. */
+/* Tells whether every table of vectors that is centred has its mean. The first vectors fix that mean for good, so
+ * only a learnt pass may bring them. */
 static enum status has_all_means(const struct vector_fill *fill, struct arena *arena, bool *out, struct error *err)
 {
     static const uint64_t mean_key = VECTOR_MEAN_KEY;
@@ -106,8 +107,8 @@ static enum status has_all_means(const struct vector_fill *fill, struct arena *a
     return ST_OK;
 }
 
-/* Changes the servers' vectors from the files `held` to `next`. `whole` has all files of `next`. The copies of those
- * that go may have been deleted. */
+/* Changes the servers' vectors from those of the files `held` to those of `next`. `whole` has all files of `next`.
+ * The job's copies of the files that are dropped may have been deleted. */
 static enum status change_files(const struct vector_fill *whole, const struct held_files *held, struct held_files *next,
                                 struct error *err)
 {
@@ -128,8 +129,8 @@ static enum status change_files(const struct vector_fill *whole, const struct he
     return vectors_put(whole, &counts, err);
 }
 
-/* Puts the vectors of join j on the servers. The files have passed their trial, and the journal has them. So a new
- * encoder, which only a hot start or many small changes can bring here, must not stop the job. */
+/* Puts the vectors of join j on the servers. The files have been validated, and the journal has them. So vectors
+ * from a new encoder, which only a hot start or many small changes can bring here, must not stop the job. */
 static enum status set_join(struct follow_run *f, const struct data_cfg *tables, size_t j, bool learns,
                             struct error *err)
 {
@@ -142,7 +143,7 @@ static enum status set_join(struct follow_run *f, const struct data_cfg *tables,
                                      .is_whole = true,
                                      .new_encoder = &new_encoder};
     bool may_change = true;
-    /* The copies are lost, and the originals have had no trial. */
+    /* The job's copies of the side table are lost, and the original files have not been validated. */
     if (!fill.files->source.as_listed && !learns) return ST_OK;
     enum status st = learns ? ST_OK : has_all_means(&fill, &next.arena, &may_change, err);
     if (st == ST_OK && may_change) st = note_files(&fill.files->source.files, &next, err);

@@ -11,13 +11,14 @@
 
 #include "worker/follow/follow_run.h"
 
-/* Sets up f->vectors, at the leader, before the stage's first pass. */
+/* Sets up f->vectors, which tracks the servers' tables of vectors. The leader calls it before the first pass of a
+ * stage. */
 enum status held_vectors_open(struct follow_run *f, struct error *err) MUST_USE;
-/* Collective. Sets the vectors for the pass that is about to be learnt. */
+/* Collective. Gives the servers' tables of vectors the side tables of the pass that is about to be learnt. */
 enum status held_vectors_learn(struct follow_run *f, struct error *err) MUST_USE;
-/* At the leader. Puts the vectors of a version's side tables on the servers. */
+/* At the leader. Puts the vectors of a version's side tables on the servers, until held_vectors_take_back(). */
 enum status held_vectors_borrow(struct follow_run *f, const struct data_cfg *tables, struct error *err) MUST_USE;
-/* Collective. Restores the learnt vectors after held_vectors_borrow(). */
+/* Collective. Gives the servers the vectors of the newest learnt pass again, after held_vectors_borrow(). */
 enum status held_vectors_take_back(struct follow_run *f, struct error *err) MUST_USE;
 void held_vectors_close(struct follow_run *f);
 

@@ -17,8 +17,8 @@
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
 
-/* Reads the stored clock, unless it has the other kind of times. Where none is stored, the timeline says what time
- * it is. */
+/* Reads the log's clock from a checkpoint, unless its times are the journal's where the rows' are wanted, or the
+ * reverse. If none is stored, the timeline of steps gives the time. */
 static struct log_clock read_clock(struct text bytes, const struct timeline *t, bool by_rows)
 {
     struct stored_clock stored = {.by_rows = t->by_rows};
@@ -57,7 +57,8 @@ enum status load_log(struct run_parts *state, struct ckpt *from, struct error *e
     return open_joins(settings, from, &clock, &out->joins, err);
 }
 
-/* Begins an empty state, since the log of another run is not this one. Its counts arrive with the part "counters". */
+/* Begins an empty log_state for a hot start, since the earlier run's log is not this one. Its counters are inherited
+ * separately, by the part "counters" of the run's state. */
 enum status inherit_log(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     return load_log(state, NULL, err);
@@ -98,7 +99,8 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
-/* Evicts the expired rows. While the present is not known, a pass counts as a part of the next one. */
+/* Evicts the expired embedding rows. While the log's current time is not known, a pass counts as a part of the next
+ * one. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err)
 {
@@ -139,7 +141,8 @@ static enum status count_lists(struct log_state *s, const struct data_cfg *data,
     return ST_OK;
 }
 
-/* Renews the statistics of the side tables' lists if the files have changed. The name of a copy tells its contents. */
+/* Renews the statistics of the side tables' list columns if the files have changed. The job's copies of these files
+ * are named by their contents. */
 static enum status update_lists(struct log_state *s, struct session *session, struct error *err)
 {
     const struct data_cfg *data;
@@ -177,7 +180,7 @@ static enum status store_joins(struct join_state *joins, struct state_arrays *ou
     struct stored_joins stored;
     TRY(join_state_save(joins, &stored, err));
     copy_bytes(out, JOIN_STATE_ARRAY, stored.state.s, stored.state.n);
-    /* The counts are too large to copy, and later passes leave these bytes as they are. */
+    /* The counters' states are too large to copy, so they are borrowed. Later passes leave these bytes as they are. */
     const struct named_array counts = state_bytes(JOIN_COUNTS_ARRAY, stored.counts.s, stored.counts.n);
     if (counts.rows) state_arrays_lend(out, &counts, 1);
     return ST_OK;
@@ -215,7 +218,7 @@ enum status erase_log(struct state_erasing *e, struct error *err)
     struct join_state *joins = NULL;
     struct carried *past;
     if (!stored.state.n || !counters_read_earlier_rows(&e->settings->data)) return ST_OK;
-    /* The counts are opened as the job has left them, with what a hot start had brought. */
+    /* The counters' states are opened as the job has left them, including those that a hot start had inherited. */
     TRY(carried_create(&e->settings->data, &e->arrays.arena, &past, err));
     TRY(carried_read(past, e->ckpt, err));
     carried_follow(past);

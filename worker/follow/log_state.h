@@ -18,8 +18,8 @@ struct log_state {
         uint64_t by_rows; /* the times are those of the rows, not of the journal */
         struct log_clock clock;
     } saved_clock;
-    struct ckpt_erasure erasure; /* the newest erasure, which each checkpoint passes on */
-    struct buffer counted_files; /* the side tables that `lists` describes */
+    struct ckpt_erasure erasure; /* the newest erasure of ids, which each checkpoint passes on */
+    struct buffer counted_files; /* the side tables' files whose statistics `lists` holds */
     struct arena lists;
     struct buffer joined_files; /* the side tables that the catalogue has read (pass_items.h) */
 };
@@ -27,18 +27,19 @@ struct log_state {
 /* Frees the state, which state_start() opens. Call it also if that has failed. */
 void log_state_close(struct log_state *s);
 
-/* Reports if the time of the current pass is far from the clock, or has made it jump. */
+/* Reports if the time of the current pass is far from the log's clock, or has made that clock jump. */
 void log_state_report_time(const struct log_state *s, uint64_t pass);
-/* Evicts the rows whose time is up, after the current pass has been trained on. `step` counts like their last_step. */
+/* Evicts the embedding rows whose time is up, after the current pass has been trained on. `step` counts like their
+ * last_step. */
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* Returns the step before which all steps lie further back than the period, in seconds. Call it after
- * log_state_evict(). It is 0 while the present is not known, and without a period. */
+/* Returns the step before which all steps were trained more than `period` seconds ago. Call it after
+ * log_state_evict(). It is 0 while the log's current time is not known, and without a period. */
 uint64_t log_state_expired(const struct log_state *s, double period);
 
-/* Before a checkpoint, and with none on its way: gives the session the statistics of the current
- * side tables' lists, and drops the snapshots that the counters no longer need. */
+/* Gives the session the statistics of the list columns in the current side tables, and drops the snapshots that the
+ * counters no longer need. Call it before a checkpoint, while none is being written. */
 enum status log_state_update_session(struct log_state *s, struct session *session, struct error *err) MUST_USE;
 
 #endif

@@ -16,7 +16,7 @@
 
 /* ---- passes ---- */
 
-/* Makes the order to train on the pass of this record, and takes the record over. */
+/* Makes the instruction to train on the pass of this journal record, and takes ownership of the record. */
 static void order_pass(struct follow_run *f, struct journal_record *record, struct order *out)
 {
     const struct file_entries files = record->pass.files;
@@ -38,8 +38,8 @@ void order_update_mirror(struct follow_run *f)
     f->mirrored = journal_end(f->journal);
 }
 
-/* Appends a record to the journal, which only the job that holds the lock may do. A granted request is answered once
- * its record is there. */
+/* Appends a record to the journal, which only the job that holds the lock may do. A user's request that was granted
+ * is answered once its record is there. */
 static enum status add_record(struct follow_run *f, const struct journal_record *record, struct error *err)
 {
     if (!lock_is_ours(f->spec->lock))
@@ -80,19 +80,20 @@ enum status order_record(struct follow_run *f, const struct follow_pass *p, stru
     return ST_OK;
 }
 
-/* Gives the intake's next item. The stage may have taken its first one already. */
+/* Gives the next item from the thread that prepares passes. The first one may have been fetched already, to build
+ * the model. */
 static enum status next_item(struct follow_run *f, struct intake_item *out, struct error *err)
 {
     *out = f->stage->first_item;
     f->stage->first_item = (struct intake_item){0};
     if (out->kind != INTAKE_NOTHING) return ST_OK;
     enum status st = intake_next(f->stage->intake, FOLLOW_TICK_S, out, err);
-    /* A signal has ended the wait for a store or a command. The next order stops the job,
+    /* A signal has ended the wait for an object store or a command. The next call of order_next() stops the job,
      * with a checkpoint. */
     return st == ST_STOPPED && signals_stopping() ? ST_OK : st;
 }
 
-/* Orders the journal's next pass once the intake has restored its rows. A pass that was rolled
+/* Tells the workers to repeat the journal's next pass, once its rows have been restored. A pass that was rolled
  * back, or whose rows are missing, is only noted. */
 static enum status order_recorded(struct follow_run *f, struct order *out, struct error *err)
 {
@@ -118,7 +119,7 @@ static enum status order_recorded(struct follow_run *f, struct order *out, struc
     return ST_OK;
 }
 
-/* Orders what the intake has next. A record that is no pass goes straight to the journal. */
+/* Tells the workers to take the next newly prepared pass. A record that is no pass goes straight to the journal. */
 static enum status order_new(struct follow_run *f, struct order *out, struct error *err)
 {
     struct intake_item item;
@@ -139,7 +140,7 @@ static enum status order_new(struct follow_run *f, struct order *out, struct err
 
 /* ---- accepts and rollbacks ---- */
 
-/* Orders a pass that was set aside to be learnt after all. */
+/* Tells the workers to learn a pass that was set aside, after all. */
 static enum status order_accepted(struct follow_run *f, uint64_t pass, bool by_user, struct order *out,
                                   struct error *why)
 {
@@ -149,7 +150,7 @@ static enum status order_accepted(struct follow_run *f, uint64_t pass, bool by_u
     return ST_OK;
 }
 
-/* The next of the earlier passes that the guard has accepted with the newest one, or 0. */
+/* Returns the next set-aside pass that the guard has accepted along with the newest pass, or 0. */
 static uint64_t next_guard_accept(struct follow_run *f)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_PASS);
@@ -157,7 +158,8 @@ static uint64_t next_guard_accept(struct follow_run *f)
     return last->pass.accepts.v[f->n_accepts_tried++];
 }
 
-/* Orders a pass that the guard has accepted. ST_USAGE only says that it has been learnt or rolled back meanwhile. */
+/* Tells the workers to learn a set-aside pass that the guard has accepted. ST_USAGE only says that it has been
+ * learnt or rolled back meanwhile. */
 static void order_guard_accept(struct follow_run *f, uint64_t pass, struct order *out)
 {
     struct error why;
@@ -187,7 +189,7 @@ static enum status serve_forget(struct follow_run *f, const struct request *requ
     return st;
 }
 
-/* Serves a request. One that is granted is answered later, when the journal has it. */
+/* Serves a user's request (requests.h). One that is granted is answered later, when the journal has it. */
 static enum status serve_request(struct follow_run *f, const struct request *request, struct order *out,
                                  struct error *err)
 {
@@ -210,7 +212,7 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     return add_record(f, &record, err);
 }
 
-/* Answers once the version that is being written is there and the mirror is up to date, or with the
+/* Answers a `sync` request once the version that is being written is there and the mirror is up to date, or with the
  * reason why not. */
 static enum status serve_sync(const struct follow_run *f, const char *name, struct error *err)
 {
@@ -238,13 +240,14 @@ static bool is_checkpoint_due(const struct follow_run *f)
     if (has_no_checkpoint) return true;
     if (f->asked & WIRE_CHECKPOINT) return true;
     if (f->passes >= f->settings->follow.checkpoint_passes) return true;
-    /* A period of steps usually ends within a pass, and counts at its end. */
+    /* An interval of checkpoints in steps usually ends within a pass, and the checkpoint is due at the end of that
+     * pass. */
     if (every->steps && step / every->steps > r->last_commit / every->steps) return true;
     return every->seconds > 0 && clock_seconds() - r->last_commit_s >= every->seconds;
 }
 
-/* Chooses the order after the journal's end: the passes that the guard has accepted come before
- * requests, and these before new files. */
+/* Chooses what to do once the journal has been replayed. Set-aside passes that the guard has accepted come before
+ * the user's requests, and these before new files. */
 static enum status order_live(struct follow_run *f, struct order *out, struct error *err)
 {
     assert(f->caught_up);
@@ -261,15 +264,15 @@ static enum status order_live(struct follow_run *f, struct order *out, struct er
     return ST_OK;
 }
 
-/* Chooses the order during a replay. A rollback does not wait for the journal's end, since it may be the way past a
- * pass on which the job fails. */
+/* Chooses what to do during a replay of the journal. A rollback does not wait for the journal's end, since it may be
+ * the way past a pass on which the job fails. */
 static enum status order_replayed(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct request request = request_next(f->spec->run_dir);
     return request.kind == REQUEST_ROLLBACK ? serve_request(f, &request, out, err) : order_recorded(f, out, err);
 }
 
-/* Chooses the order for a job that has done train.max_steps. It learns no more, but must still erase ids, and
+/* Chooses what to do in a job that has done train.max_steps. It learns no more, but must still erase ids, and
  * publish the model without them. */
 static enum status order_last(struct follow_run *f, struct order *out, struct error *err)
 {
@@ -295,7 +298,7 @@ enum status order_next(struct follow_run *f, struct order *out, struct error *er
     const struct stage *s = f->stage;
     bool replays = s->next < s->start.end;
     *out = (struct order){.kind = ORDER_WAIT};
-    /* A new model has no position in the journal before its first pass. */
+    /* A new model has no position in the journal before its first pass, so that pass comes before anything else. */
     if (s->first_item.kind != INTAKE_NOTHING) {
         f->caught_up = !replays;
         return replays ? order_recorded(f, out, err) : order_new(f, out, err);

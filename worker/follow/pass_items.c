@@ -1,5 +1,6 @@
-/* Updates the catalogue and the histories (pass_items.h). After each pass, every item has the cells that the current
- * side tables give it. Reading the tables again therefore changes nothing, and a stage may begin with that. */
+/* Updates the catalogue and the histories (pass_items.h). After each pass, every item has the column values that the
+ * current side tables give it. Reading the tables again therefore changes nothing, so the job may do that whenever
+ * it restarts from a checkpoint. */
 #include "worker/follow/pass_items.h"
 
 #include <string.h>
@@ -19,8 +20,8 @@ static uint64_t current_step(const struct follow_run *f)
 
 /* ---- before a pass ---- */
 
-/* At the leader. Finds the current side tables, and whether the catalogue must read them. The name of a copy tells
- * its contents. A pass that is accepted later may have been joined with older tables. */
+/* At the leader. Finds the current side tables, and whether the catalogue must read them. The job's copies of them
+ * are named by their contents. A pass that is accepted later may have been joined with older tables. */
 static enum status find_tables(struct follow_run *f, const struct follow_pass *p, const struct data_cfg **data,
                                bool *is_due, struct error *err)
 {
@@ -99,8 +100,8 @@ static bool has_only_old_rows(void *least_step, const struct catalogue *c, size_
     return catalogue_has_rows(c, place) && is_old(least_step, c, place);
 }
 
-/* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being
- * drawn as a negative does not keep it. With `both`, the side table brings its own back as new items. */
+/* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being drawn as a
+ * negative does not keep it. With `both`, removed items that the side table has come back as new items. */
 static enum status remove_old_items(struct follow_run *f, struct error *err)
 {
     struct session *s = f->spec->session;
@@ -116,8 +117,8 @@ static enum status remove_old_items(struct follow_run *f, struct error *err)
     return team_agree(s->team, st, err);
 }
 
-/* The seconds after which an idle group leaves the histories, or 0 if it never does. What a user has
- * seen must stay for as long as an embedding row or a list with times may describe that user. */
+/* Returns the seconds after which the history of an idle user or other group is dropped, or 0 if it never is. What a
+ * user has seen must stay for as long as an embedding row or a list with times may describe that user. */
 static double history_period(const struct settings *s)
 {
     double period = 0;

@@ -6,11 +6,11 @@
 
 #include "worker/follow/follow_run.h"
 
-/* Before a pass is learnt: takes up its items and its side tables, so that they are among its
- * negatives. */
+/* Before a pass is learnt: adds its items and those of its side tables to the catalogue, so that they can be drawn
+ * as its negatives. */
 enum status pass_items_before(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
-/* After a pass's review: adds its rows to the histories, so that a row has seen only earlier passes, as a request
- * has. Old items and groups then leave. */
+/* After the guard has reviewed a learnt pass: adds its rows to the users' histories. A row thus sees only earlier
+ * passes, as a request does. Expired items and histories are then removed. */
 enum status pass_items_after(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 
 #endif

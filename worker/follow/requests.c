@@ -1,5 +1,5 @@
-/* Reads and answers the requests in a run directory, and turns them into records. A request is
- * checked before the journal gets it, since the journal must stay playable. */
+/* Reads and answers the requests in a run directory, and turns them into records of the journal. A request is
+ * checked before the journal gets it, since the journal must stay fit for a replay. */
 #include "worker/follow/requests.h"
 
 #include <inttypes.h>
@@ -216,7 +216,7 @@ static enum status make_rollback(const struct history *h, struct rollback_record
     return error_set(err, ST_USAGE, "the model has not learnt from passes %" PRIu64 " to %" PRIu64, r->first, r->last);
 }
 
-/* The position of the newest checkpoint that no rollback undoes; 0 if there is none. */
+/* Finds the journal position of the newest checkpoint that no rollback undoes; 0 if there is none. */
 static enum status find_restart(const char *run_dir, const struct history *h, uint64_t *out, struct error *err)
 {
     struct kept_checkpoint *kept;
@@ -237,8 +237,8 @@ static enum status check_files(struct file_entries files, struct error *err)
     return ST_OK;
 }
 
-/* Checks that the passes after `restart` can be repeated. One whose prepared rows are gone needs its raw files, and
- * the side tables and events of all passes up to it. */
+/* Checks that the passes after the journal position `restart` can be repeated. One whose prepared rows are gone
+ * needs its raw files, and the side tables and events of all passes up to it. */
 static enum status check_repeatable(const char *run_dir, const struct history *h, uint64_t restart, struct error *err)
 {
     bool needs_joins = false;

@@ -27,7 +27,7 @@ struct request {
         REQUEST_NONE
     } kind;
     uint64_t pass, last;
-    struct erasure_record erasure; /* request_next() leaves it empty */
+    struct erasure_record erasure; /* the ids to erase; request_next() leaves it empty */
     char name[NAME_MAX + 1];       /* the name of the request's file */
 };
 struct request_answer {
@@ -40,15 +40,16 @@ struct request request_next(const char *run_dir);
 /* Writes the answer to a request. `why` is NULL if it was granted. */
 enum status request_answer(const char *run_dir, const char *name, const struct error *why, struct error *err) MUST_USE;
 
-/* Makes the `accept` record of a pass that was set aside, or with `dropped_too` rolled back,
- * and sees to its file (mem_free). Any failure is a refusal. */
+/* Makes the journal's `accept` record for a pass that was set aside, or with `dropped_too` rolled back, and makes
+ * sure that its prepared rows exist. Free *record with mem_free(). Any failure refuses the request. */
 enum status request_accept(const struct schema *schema, uint64_t pass, bool dropped_too, struct journal_record **record,
                            struct error *err) MUST_USE;
-/* Makes a `rollback` record, if the passes after an earlier checkpoint can all be repeated.
- * Any failure is a refusal. */
+/* Makes the journal's `rollback` record, if the passes after an earlier checkpoint can all be repeated. Any failure
+ * refuses the request. */
 enum status request_rollback(const char *run_dir, const struct request *request, struct rollback_record *out,
                              struct error *err) MUST_USE;
-/* Makes the `erasure` record of a request to forget (mem_free). Any failure is a refusal. */
+/* Makes the journal's `erasure` record for a request to erase ids. Free *record with mem_free(). Any failure refuses
+ * the request. */
 enum status request_erasure(const char *run_dir, const struct request *request, struct journal_record **record,
                             struct error *err) MUST_USE;
 

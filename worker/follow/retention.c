@@ -18,12 +18,12 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "deleting old passes", sizeof(struct key_set));
 }
 
-/* Finds the passes whose rows must stay. A pass is needed if its record comes after `covered`, or if it is one of
- * the newest that were left out, which may still be accepted. More of those are kept while the guard has not
- * decided.
+/* Finds the passes whose prepared rows must stay. A pass is needed if its journal record comes after `covered`. So
+ * is one of the newest that were set aside or rolled back, which may still be accepted. More of those are kept while
+ * the guard has not decided.
  *
- * The passes that a learnt one accepts are all learnt before the next new one. So they are decided once two new
- * passes have been learnt after them. */
+ * If the guard accepts set-aside passes along with a new one, they are all learnt before the next new pass. So they
+ * are decided once two new passes have been learnt after them. */
 static enum status find_needed(const struct history *h, uint64_t covered, struct key_set *needed, struct error *err)
 {
     size_t left_out = 0, learnt_since = 0;

@@ -1,6 +1,6 @@
-/* Plans a stage of a followed job: gathers the facts for start_decide(), does what it says, and
- * starts the intake. A stage goes through the history's events from start.first to start.end, in
- * order, and `next` is always the first that it has not reached. */
+/* Plans a stage of a followed job (stage.h): gathers the facts for start_decide(), does what it says, and starts the
+ * thread that prepares passes. A stage goes through the journal's events from start.first to start.end, in order,
+ * and `next` is always the first that it has not reached. */
 #include "worker/follow/stage.h"
 
 #include <assert.h>
@@ -51,8 +51,8 @@ static enum status parse_config(const char *config, const struct settings *wante
     return st;
 }
 
-/* The recorded configuration decides all that shapes the model, including the format on the wire.
- * Where and how the job runs is taken from the one that the user wants now. */
+/* The recorded configuration decides all that shapes the model, including the message precision. Where and how the
+ * job runs is taken from the configuration that the user wants now. */
 enum status stage_settings(const char *config, const struct settings *wanted, struct settings **out, struct error *err)
 {
     TRY(parse_config(config, wanted, out, err));
@@ -100,16 +100,17 @@ static const char *changed_shape(const struct settings *a, const struct settings
 }
 
 struct differences {
-    char *text; /* the differences other than in the lanes (mem_free); NULL if none */
+    char *text; /* how the two configurations differ, other than in the lanes (mem_free); NULL if not */
     bool only_shape;
     bool loses_tables; /* a hot start would load no embedding table */
-    bool loses_all;    /* only one model is `lr`, so it would load no dense tensor either */
+    bool loses_all;    /* just one of the two models is `lr`, so a hot start would load no dense tensor either */
     struct needed_resize resize;
-    /* If only the spelling of files differs, this has "KEY: PATTERNS" as the run spells them. Else it is empty. */
+    /* If the configurations differ only in how they spell the same files, this has "KEY: PATTERNS" as the run spells
+     * them. Else it is empty. */
     char old_spelling[320];
 };
 
-/* Lists the source's old patterns, and returns true, if the new ones only spell them differently. */
+/* Lists a data source's old file patterns, and returns true, if the new ones only spell them differently. */
 static bool list_respelt(const char *key, const struct source_cfg *then, const struct source_cfg *now,
                          struct buffer *out)
 {
@@ -121,7 +122,8 @@ static bool list_respelt(const char *key, const struct source_cfg *then, const s
     return true;
 }
 
-/* Fills out->old_spelling if respelt sources account for all `n_differences`. */
+/* Fills out->old_spelling if all `n_differences` between the configurations are only other spellings of the same
+ * files. */
 static void find_old_spelling(const struct data_cfg *then, const struct data_cfg *now, size_t n_differences,
                               struct differences *out)
 {
@@ -192,8 +194,8 @@ static enum status checkpoint_config(const char *path, char **out, struct error 
     return *out ? ST_OK : no_memory(err);
 }
 
-/* How the user's configuration differs from the run's newest. A journal that has lost that
- * one has a checkpoint of it. */
+/* Finds how the user's configuration differs from the run's newest. If the journal no longer has that configuration,
+ * the checkpoint does. */
 static enum status compare_newest(const struct history *h, const char *checkpoint, const struct settings *now,
                                   struct differences *out, struct error *err)
 {
@@ -209,16 +211,16 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
 
 /* ---- replay ---- */
 
-/* Gives all passes of a copied journal the user's configuration. */
+/* The state for giving all passes of a copied journal the user's configuration. */
 struct rewriting {
     const struct follow_request *request;
     char *config; /* the configuration to write; NULL: the records stay as they are */
     bool configured;
 };
 
-/* Adapts a record to a replay with another configuration, and returns whether it is kept. What
- * was decided about the other model is dropped. The first pass gets the new configuration, and
- * each pass gets lanes that divide the new batch size. The model is new, so it is built by today's rules. */
+/* Adapts a journal record to a replay with another configuration, and returns whether it is kept. Decisions about
+ * the replayed run's model are dropped. The first pass gets the new configuration, and each pass gets lanes that
+ * divide the new batch size. The model is new, so it is built by this release's rules. */
 static bool rewrite_record(void *rewriting, struct journal_record *record)
 {
     struct rewriting *w = rewriting;
@@ -314,7 +316,7 @@ struct planning {
     struct stage *stage;
     struct start_facts facts;
     char folder[PATH_MAX];          /* of the checkpoints */
-    struct differences differences; /* from the run's configuration */
+    struct differences differences; /* how the user's configuration differs from the run's */
 };
 
 static void warn_skipped(UNUSED void *arg, const char *text)
@@ -389,13 +391,13 @@ static enum status compare_config(struct planning *p, struct error *err)
         p->facts.config = CONFIG_SAME;
     else
         p->facts.config = is_the_undone_one ? CONFIG_UNDONE : CONFIG_CHANGED;
-    /* Another shape needs no permission, unless a rollback has undone it. */
+    /* Other batch settings need no hot_start from the user, unless a rollback has undone that very change. */
     p->facts.hot_start = wanted->hot_start.given || (p->differences.only_shape && !is_the_undone_one);
     mem_free(from_undone.text);
     return ST_OK;
 }
 
-/* The first erasure that the stage's checkpoint lacks, or NULL. */
+/* Finds the journal's first erasure of ids that the starting checkpoint lacks, or NULL. */
 static enum status find_erasure(const struct stage *s, const struct journal_record **out, struct error *err)
 {
     struct ckpt *c;
@@ -424,8 +426,8 @@ static enum status erase(struct planning *p, const struct journal_record *record
     return take_own_checkpoint(p, err);
 }
 
-/* Decides until the state begins a stage or ends the job. Each of the states that change the
- * facts removes its own cause, so it occurs only once, or once for each erasure. */
+/* Calls start_decide() until its outcome begins a stage or ends the job. Any other outcome is carried out, which
+ * removes its cause. So each occurs only once, or once for each erasure. */
 static enum status decide_start(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -454,7 +456,7 @@ static enum status decide_start(struct planning *p, struct error *err)
     }
 }
 
-/* Gives the error of a state that ends the job. */
+/* Gives the error for an outcome of start_decide() that ends the job. */
 static enum status check_refusal(const struct planning *p, struct error *err)
 {
     const char *run_dir = p->request->settings->run_dir;
@@ -489,7 +491,7 @@ static enum status check_refusal(const struct planning *p, struct error *err)
     }
 }
 
-/* Tells the user and the intake what becomes of a changed configuration. */
+/* Tells the user, and the thread that prepares passes, what becomes of a changed configuration. */
 static void announce_change(const struct planning *p)
 {
     struct postponed_change *c = p->request->change;
@@ -626,8 +628,9 @@ enum status stage_count_pass(struct stage *s, struct error *err)
     return join_state_count(s->log.joins, err);
 }
 
-/* Tells the intake of the stage's passes. It restores the rows of those that may be trained on, and follows the
- * joins of all. Passes before the stage's first are not trained on, but their joins may have changed. */
+/* Tells the thread that prepares passes which recorded passes the stage has. That thread restores the rows of those
+ * that may be trained on, and repeats the joins of all. Passes before the stage's first are not trained on, but
+ * their joins may have changed. */
 static enum status hand_out_passes(struct stage *s, struct intake_spec *spec, struct error *err)
 {
     struct pass_record *recorded, *later;

@@ -16,14 +16,14 @@
 struct follow_request {
     const struct settings *settings;
     size_t lanes;
-    bool lanes_auto; /* `lanes` applies only to a new job, or to one with too few */
+    bool lanes_auto; /* `lanes` applies only to a new job, or to one with fewer lanes than workers */
     size_t n_workers;
     const char *build;                  /* identifies the build of this program */
     const char *replay;                 /* the run directory whose journal is replayed, or NULL */
-    struct postponed_change *change;    /* a change of the configuration that waits from stage to stage */
+    struct postponed_change *change;    /* a postponed change of the configuration, which outlives a stage */
     bool follows;                       /* new files are wanted after the journal's end */
-    bool requests_only;                 /* the job ends once it has served the requests */
-    struct first_file_check first_file; /* for a run that has learnt nothing */
+    bool requests_only;                 /* the job ends once it has served the user's requests (requests.h) */
+    struct first_file_check first_file; /* checks the first file, in a run that has learnt nothing */
 };
 
 /* Opens the run's journal. For a replay, a run without one gets a copy. */
@@ -31,13 +31,13 @@ enum status stage_open_journal(const struct follow_request *r, struct journal **
 
 struct stage {
     struct start start;
-    char *checkpoint; /* the path of the one that it starts from, or NULL */
+    char *checkpoint; /* the path of the checkpoint that the stage starts from, or NULL */
     bool borrowed;    /* the checkpoint is that of the replayed run */
     char *config;     /* the stage's configuration as text; NULL: the user's */
     bool changes;     /* the user's configuration is to become the run's */
     struct history history;
     struct journal_position at; /* the journal position of the model as it is now */
-    size_t next;                /* the first event of the history that the model has not had */
+    size_t next;                /* the first event in `history` that the model has not reached */
     struct arena arena;
 
     /* The members below are valid from stage_start() on. */
@@ -48,40 +48,41 @@ struct stage {
     /* If the stage builds the model: the pass that gives the statistics, once stage_await() has it. */
     uint64_t first_pass;
     struct intake_item first_item;
-    struct held_rows held; /* the rows that waited at the last stage_idle_reason() */
+    struct held_rows held; /* the rows that were waiting for a pass at the last stage_idle_reason() */
 };
 
-/* Plans the next stage, and deletes the checkpoints that a rollback has undone. ST_MISMATCH if the configuration has
- * changed without a hot start. Close the stage also after a failure. */
+/* Plans the next stage, a stretch of passes with one configuration and one number of lanes. Deletes the checkpoints
+ * that a rollback has undone. ST_MISMATCH if the configuration has changed without a hot start. Close the stage also
+ * after a failure. */
 enum status stage_plan(const struct follow_request *r, struct stage *out, struct error *err) MUST_USE;
 void stage_close(struct stage *s);
 
-/* Makes the settings of a stage with a configuration of its own. Where and how the job runs
- * stays as the user says. Any rank may call this. */
+/* Makes settings from a recorded configuration, for a stage that does not use the user's. Where and how the job runs
+ * stays as `wanted` says. Any rank may call this. */
 enum status stage_settings(const char *config, const struct settings *wanted, struct settings **out,
                            struct error *err) MUST_USE;
 
-/* The columns of a pass record, or of a stage (raw_columns_close). ST_DATA if they are none. */
+/* Parses the input columns as a pass's journal record or a stage lists them. Close *out with raw_columns_close().
+ * ST_DATA if the texts are no columns. */
 enum status stage_columns(struct text_list texts, struct raw_columns *out, struct error *err) MUST_USE;
 
 /* Starts the intake, which turns arriving files into passes. */
 enum status stage_start(struct stage *s, const struct follow_request *r, const struct settings *settings,
                         struct state_origin origin, const struct journal *journal, size_t threads,
                         struct error *err) MUST_USE;
-/* Waits up to so long for what the model is built from. *ready: s->columns is there, and
- * the file of s->first_pass; or s->first_item is INTAKE_END. */
+/* Waits up to `seconds` for the first pass, which the model is built from. *ready means that s->columns and the file
+ * of s->first_pass are there, or that no pass will come (s->first_item is INTAKE_END). */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds, bool *ready,
                         struct error *err) MUST_USE;
-/* Tells the joins of a pass that has been judged. If it is trained on, the counters lack it and the
- * intake waits until stage_count_pass(). */
+/* Tells the joins and counters about a pass that the guard has judged. If it is trained on, the counters leave it
+ * out, and the preparing of passes waits, until stage_count_pass(). */
 enum status stage_note_pass(struct stage *s, const struct journal_record *record, bool trained,
                             struct error *err) MUST_USE;
 enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
 /* Whether a stage that awaits its first pass should end, so that the earlier configuration can
  * serve a request (requests.h). */
 bool stage_yields(const struct stage *s, const char *run_dir);
-/* Says why an idle stage has rows but no pass, or gives "". Returns whether that has changed
- * since the last call. */
+/* Says why an idle job has rows but no pass yet, or gives "". Returns whether that has changed since the last call. */
 bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);

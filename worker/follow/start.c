@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-/* Whether the journal can be learnt from scratch. */
+/* Whether the journal still has its beginning, so that a model can be learnt from it from scratch. */
 static bool has_beginning(const struct history *h)
 {
     return h->n_events ? h->events[0].configures : h->first_record <= 1;
@@ -20,8 +20,9 @@ static bool has_gap(const struct start_facts *f)
     return h->first_record > f->position + 1 || f->position > end;
 }
 
-/* Whether the user's configuration is allowed. A change needs a hot start, and new files to take effect with. The
- * same command as before a rollback is no change by the user, although the rollback has undone its configuration. */
+/* Whether the user's configuration is allowed. A change needs a hot start, and new files to take effect with.
+ * Repeating the command from before a rollback is no change by the user, although the rollback has undone its
+ * configuration. */
 static bool is_config_allowed(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return true;
@@ -29,8 +30,8 @@ static bool is_config_allowed(const struct start_facts *f)
 }
 
 /* Whether a changed configuration must wait. A new model does not exist before its first pass, which may be far off.
- * So the earlier one goes on whenever something needs a model now: a request, the version after a rollback, or files
- * that lack the new columns. Without a hot start it goes on for good. */
+ * So the earlier model goes on whenever one is needed now: for a user's request, for the version after a rollback,
+ * or for files that lack the new columns. Without a hot start it goes on for good. */
 static bool must_postpone(const struct start_facts *f)
 {
     if (f->config == CONFIG_SAME) return false;
@@ -38,9 +39,9 @@ static bool must_postpone(const struct start_facts *f)
     return serves_request || f->rolled_back || f->postponed || !f->hot_start;
 }
 
-/* The lanes of new passes. A postponed change keeps those of its earlier configuration, which new
- * ones may not fit. Lanes that the user leaves open never shrink, and grow only for more workers,
- * so that a lost host does not change the model. */
+/* Returns the number of lanes for new passes. A postponed change of configuration keeps the earlier number, since
+ * the new one may not fit. If the user leaves the number open, it never shrinks, and grows only for more workers, so
+ * that a lost host does not change the model. */
 static size_t new_pass_lanes(const struct start_facts *f)
 {
     const struct pass_event *v = f->history->events;
@@ -93,7 +94,7 @@ static struct start repeat_recorded(const struct start_facts *f, struct start s,
 }
 
 /* Plans a stage for new files, once no recorded pass changes the model any more. A model that is built anew skips
- * the other passes. */
+ * the remaining recorded passes. */
 static struct start go_on_to_new_files(const struct start_facts *f, struct start s)
 {
     const struct history *h = f->history;

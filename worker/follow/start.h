@@ -16,7 +16,7 @@ struct start_facts {
         CHECKPOINT_UNFOLLOWED /* the checkpoint was not trained with --follow */
     } checkpoint;
     uint64_t position;
-    uint64_t erasure; /* the first `erasure` record that the checkpoint lacks; 0: none */
+    uint64_t erasure; /* the journal's first erasure of ids that the checkpoint lacks; 0: none */
 
     /* The user's configuration, compared with the run's newest. */
     enum config_change {
@@ -25,21 +25,21 @@ struct start_facts {
         CONFIG_UNDONE /* the user's configuration is one that a rollback has undone */
     } config;
     bool hot_start;   /* a hot start allows a change of the configuration */
-    bool postponed;   /* the change waits for a file with its columns */
-    bool rolled_back; /* since this process last decided, a rollback has undone a change */
+    bool postponed;   /* the changed configuration waits for a file with its columns */
+    bool rolled_back; /* since this process last decided, a rollback has undone a change of configuration */
 
     bool follows;     /* new files are wanted after the journal's end */
     bool can_replay;  /* a replayed run may have a checkpoint */
-    bool has_request; /* a request waits, or the job runs only for requests */
+    bool has_request; /* a user's request waits, or the job runs only to serve requests */
 
     size_t lanes, batch_size;
-    bool lanes_auto;  /* `lanes` applies only to a new job, or to one with too few */
+    bool lanes_auto;  /* `lanes` applies only to a new job, or to one with fewer lanes than workers */
     size_t n_workers; /* 0 unless the last process stopped in good order */
 };
 
-/* The outcomes of the decision. The first state whose rule holds is taken. */
+/* What a followed job does when it starts, or between two stages. The first outcome whose rule holds is taken. */
 enum start_state {
-    /* States that change the facts, after which the decision is made again. */
+    /* Outcomes that change the start_facts, after which start_decide() is called again. */
 
     /* A checkpoint has learnt from passes that were rolled back, and must be deleted. */
     START_ROLL_BACK,
@@ -48,7 +48,7 @@ enum start_state {
     /* The checkpoint has all passes before an erasure, and must be rewritten without its ids. */
     START_ERASE,
 
-    /* States that end the job. */
+    /* Outcomes that end the job. */
 
     /* The checkpoint belongs to a run that did not follow a log. */
     START_REFUSE_UNFOLLOWED,
@@ -59,7 +59,7 @@ enum start_state {
     /* There is no pass to repeat, no model, and no new file is wanted. */
     START_REFUSE_IDLE,
 
-    /* States that begin a stage. */
+    /* Outcomes that begin to train. */
 
     /* The next recorded pass began a configuration, whose model is built as it was then. */
     START_REBUILD,
@@ -67,7 +67,7 @@ enum start_state {
     START_REPEAT,
     /* Nothing has been learnt, so the first new pass builds the model. */
     START_NEW_RUN,
-    /* The configuration has changed, but the earlier one must go on for now. */
+    /* The configuration has changed, but training must go on with the earlier one for now. */
     START_POSTPONE,
     /* The configuration has changed, so the next new pass builds a model by a hot start. */
     START_RECONFIGURE,
@@ -77,16 +77,20 @@ enum start_state {
     START_RESUME
 };
 
-/* The decision. The members after `state` are set only if it begins a stage. */
+/* What start_decide() has decided. The members after `state` are set only if training begins. */
 struct start {
     enum start_state state;
     bool builds_model; /* the model is built: from scratch, or by a hot start if there is a checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
     bool postpones;        /* the user's configuration has to wait */
-    bool precedes_erasure; /* the stage goes no further than the next erasure */
+    bool precedes_erasure; /* the stage stops at the journal's next erasure of ids */
     size_t lanes;
-    size_t first, end;                                       /* the history's events that the stage goes through */
-    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* what comes after those events */
+    size_t first, end; /* the range of the journal's events that the stage goes through */
+    enum {
+        THEN_FOLLOW,
+        THEN_NEXT_STAGE,
+        THEN_FINISH
+    } then; /* what follows once the recorded events have been repeated */
 };
 
 struct start start_decide(const struct start_facts *f);

@@ -20,7 +20,7 @@ struct verdicts {
     struct pass_report *report;
 };
 
-/* Creates the guard. Every worker has one, but only the leader's has a past and a report. */
+/* Creates the guard. Every worker has one, but only the leader's remembers earlier passes and has a report. */
 static enum status open_guard(struct follow_run *f, struct scorer_spec scorer, struct error *err)
 {
     const struct run_spec *run = f->spec;
@@ -121,7 +121,8 @@ static enum spelling spelling_in_pass(void *new_pass, const char *column)
     return spelling;
 }
 
-/* Returns who decides on a pass. The guard decides only on a new one; of any other it is told what has been decided. */
+/* Returns who decides whether a pass is learnt. The guard decides only on a new pass; for any other it is told what
+ * has been decided. */
 static enum guard_order guard_order_of(const struct follow_pass *p)
 {
     if (p->accepted) return GUARD_ACCEPTED;
@@ -171,10 +172,9 @@ const struct review *verdicts_review(const struct verdicts *g)
     return guard_latest(g->guard);
 }
 
-/* Records the review of the model after a pass if it has findings that the journal lacks, or if
- * it contradicts the journal. A replay finds a record missing if the job was killed before
- * writing it. A review contradicts the journal after a rollback, because the model then differs
- * from the one that the record was about. */
+/* Records the guard's review of the model after a pass, if it has findings that the journal lacks, or if it
+ * contradicts the journal. A replay finds a record missing if the job was killed before writing it. A review
+ * contradicts the journal after a rollback, because the model then differs from the one that the record was about. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p, struct error *err)
 {
     assert(leads(&f->run));

@@ -27,7 +27,8 @@ static enum version_decision decide_on_poor_model(enum guard_mode mode)
 enum version_decision version_decide(struct version_facts facts)
 {
     enum version_decision if_poor = decide_on_poor_model(facts.mode);
-    /* The journal's decisions hold, but were not made about another job's version. */
+    /* A version that the journal has recorded is published, unless another job's version is served: the record did
+     * not consider that one. */
     if (facts.is_recorded && !facts.serves_other_job) return VERSION_RECORDED;
     if (facts.is_past) return VERSION_NONE;
     /* After a rollback the model is older on purpose, so it need not match the served version. It must
@@ -67,13 +68,13 @@ static bool is_outdated(const struct follow_run *f)
     return is_undone(f) || versions_lack_erasure(f);
 }
 
-/* Waits for the version that is being written, and corrects its record if that is wrong. */
+/* Waits for the version that is being written, and corrects its journal record if the outcome differs. */
 static enum status await_version(struct follow_run *f, struct error *err)
 {
     const struct version_record *last = last_version(f);
     assert(f->spec->publisher);
     f->versions.has_failed = publisher_wait(f->spec->publisher, NULL) != ST_OK;
-    /* The outcome says nothing of a version that this process has not tried to write. */
+    /* The outcome of the last write says nothing about a version that this process has not tried to write. */
     bool is_about_last = last && last->number == f->versions.tried && !is_outdated(f);
     if (!is_about_last) return ST_OK;
     if (last->failed == f->versions.has_failed) return ST_OK;
@@ -102,8 +103,8 @@ static enum status publish(struct follow_run *f, const struct version_record *v,
     return publisher_publish(f->spec->publisher, &request, err);
 }
 
-/* Writes a recorded version. A number never gets other side tables than its record names. If these are lost, the
- * version is left out. */
+/* Writes a version that the journal has recorded. A version number never gets other side tables than its record
+ * names. If these are lost, the version is left out. */
 static enum status write_version(struct follow_run *f, const struct version_record *v, struct error *err)
 {
     struct error why;
@@ -220,9 +221,9 @@ static bool has_learnt_dropped_passes(const struct follow_run *f)
     return history_undoes(&f->stage->history, (struct journal_position){n, n});
 }
 
-/* Gathers the facts for version_decide(), and does what it says. `recorded` is the journal's
- * version of this moment, or NULL. It is void if a rollback has changed the steps since.
- * `replayed` is the pass that has led here if it is a replayed one, and otherwise NULL. */
+/* Gathers the facts for version_decide(), and does what it says. `recorded` is the version that the journal has at
+ * this point, or NULL. It is ignored if a rollback has changed the steps since. `replayed` is the pass just learnt
+ * if it is a replayed one, and otherwise NULL. */
 static enum status offer_version(struct follow_run *f, const struct version_record *recorded,
                                  const struct follow_pass *replayed, struct error *err)
 {
@@ -250,8 +251,8 @@ static enum status offer_version(struct follow_run *f, const struct version_reco
 
 /* ---- side tables without a pass ---- */
 
-/* Whether the model is that of the last version, which alone is published again. One that has learnt more since was
- * held back, and a change of a table is no reason to release it. */
+/* Whether the model is that of the last version. Only that model is published again with changed side tables. One
+ * that has learnt more since was held back, and a changed side table is no reason to release it. */
 static bool is_model_published(const struct follow_run *f)
 {
     const struct version_record *last = last_version(f);
@@ -276,7 +277,8 @@ static enum status offer_tables(struct follow_run *f, const struct version_table
     TRY(contest_read(f, &contest, err));
     if (contest.is_open || contest.is_other_job) return ST_OK;
     uint64_t served = contest.served->number;
-    /* A few new keys leave the values of all other keys as they are. */
+    /* A side table that only gains a few keys leaves the values of all other keys as they are, so it needs no
+     * comparison. */
     bool only_extends = contest_hash_tables(f, tables) == contest.side_tables;
     if (mode != GUARD_MODE_OFF && !only_extends) TRY(contest_try_tables(f, tables, &matches, &why, err));
     if (!matches && mode == GUARD_MODE_ENFORCE) {

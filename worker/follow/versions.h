@@ -15,11 +15,11 @@
 /* What is known about the model as it is now, and about the version that is being served. */
 struct version_facts {
     enum guard_mode mode; /* the setting guard.models */
-    bool is_recorded;     /* the journal has given this very model a number */
+    bool is_recorded;     /* the journal has given this very model a version number */
     bool is_past;         /* the model's pass is being replayed */
     bool is_fit;          /* the guard's review finds the model as good as the job's last version */
     bool is_sound;        /* the guard's review finds the model usable at all */
-    bool loses;           /* the model must match the served version (contest.h), and has not */
+    bool loses;           /* the model has yet to prove as good as the served version (contest.h) */
     bool serves_other_job;
     bool serves_dropped_passes; /* the served version has learnt passes that a rollback has undone */
 };
@@ -40,13 +40,14 @@ bool versions_lack_erasure(const struct follow_run *f);
  * offering it for publishing. */
 enum status versions_before_pass(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
 enum status versions_after_pass(struct follow_run *f, const struct follow_pass *p, struct error *err) MUST_USE;
-/* At the journal's end: offers the model if the folder lacks it, as after a rollback. */
+/* Once the journal has been replayed: offers the model for publishing if the folder of versions lacks it, as after a
+ * rollback. */
 enum status versions_caught_up(struct follow_run *f, struct error *err) MUST_USE;
 /* Between passes: from time to time, tries again to write a version that has failed, and
  * publishes the served model with side tables that have changed (early_tables.h). */
 enum status versions_idle(struct follow_run *f, struct error *err) MUST_USE;
-/* Waits for the last version of a stage. If the job `finishes` with it, a version that still cannot be written is an
- * error, and the side tables are checked for changes once more. */
+/* Waits for the last version to be written when a stage of the job ends. If the job `finishes` too, a version that
+ * still cannot be written is an error, and the side tables are checked for changes once more. */
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err) MUST_USE;
 void versions_close(struct follow_run *f);
 

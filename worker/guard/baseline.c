@@ -1,5 +1,6 @@
-/* Keeps a track for each rule and subject: its usual values, and the run of periods that have
- * broken it. The values of a run stay apart from the usual ones until the change is accepted. */
+/* Keeps a *track* for each rule and each feature or task: the usual values of its measurement, and the *run* of
+ * consecutive periods that have broken the rule. The values of a run stay apart from the usual ones until the change
+ * is accepted. */
 #include "worker/guard/baseline.h"
 
 #include <assert.h>
@@ -16,11 +17,11 @@ enum { TURNOVER_PATIENCE = 2 };
 /* The history of one measurement. */
 struct track {
     uint64_t broken; /* bit i: the rule was broken i periods ago */
-    uint64_t run;    /* the periods in a row that have broken the rule in this direction */
+    uint64_t run;    /* how many consecutive periods have broken the rule in this direction */
     int32_t direction;
     int32_t approved; /* the direction of a change that the user has accepted, or 0 */
     struct series usual;
-    struct series changed; /* the points of the periods that `run` counts */
+    struct series changed; /* the measured values of the consecutive periods that have broken the rule */
 };
 _Static_assert(sizeof(struct track) == 24 + 2 * sizeof(struct series),
                "tracks are stored as they are, so they must have no padding");
@@ -32,7 +33,8 @@ void baseline_close(struct baseline *base)
     *base = (struct baseline){0};
 }
 
-/* Finds the track of a rule and subject; NULL if there has been no such reading. */
+/* Finds the history of a rule's measurement for the feature or task with the hash `subject`; NULL if it was never
+ * measured. */
 static struct track *find_track(const struct baseline *base, enum rule rule, uint64_t subject)
 {
     uint32_t i = key_set_find(&base->keys, rule_key(rule, subject));
@@ -76,8 +78,8 @@ const struct series *baseline_history(const struct baseline *base, const struct 
     return t ? &t->usual : &none;
 }
 
-/* Checks reading i against the usual values of its track. It also gives the track, which is made
- * if it is new, and is valid until the next call. */
+/* Checks measurement i of a pass against its usual values. *track gets the measurement's history, which is made if
+ * it is new, and is valid until the next call. */
 static enum status check_reading(struct baseline *base, const struct readings *r, size_t i, struct track **track,
                                  struct finding *out, struct error *err)
 {
@@ -116,9 +118,9 @@ enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, str
 
 /* ---- judging ---- */
 
-/* Extends, begins or ends the track's run. A pass that keeps a rule ends its run, unless the rule
- * is that for new ids: those of a new partition become known only by being learnt, while the
- * other partitions go on. */
+/* Extends, begins or ends the streak of periods that have broken a rule. A pass that keeps the rule ends the streak,
+ * unless it is the rule for new ids: those of a new partition of the log become known only by being learnt, while
+ * the other partitions go on. */
 static void note_finding(struct track *t, enum rule rule, struct finding f, struct point p)
 {
     bool is_alike = f.direction == t->direction || rule == RULE_KNOWN;
@@ -133,12 +135,13 @@ static void note_finding(struct track *t, enum rule rule, struct finding f, stru
     series_add(&t->changed, p);
 }
 
-/* For each rule, the longest run that the current pass has ended so far. */
+/* For each rule, the longest streak of periods breaking it that the current pass has ended so far. */
 struct repairs {
     uint64_t run[N_RULES];
 };
 
-/* Whether the run may be the effect of a fault that is over, as a flood changes the label rate. */
+/* Whether a streak of periods that broke this rule may be the effect of another fault that is over. A flood of one
+ * id, for example, changes the label rate. */
 static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, const struct track *t)
 {
     for (size_t cause = 0; cause < (size_t)rule; cause++)
@@ -146,9 +149,9 @@ static bool is_cause_repaired(const struct repairs *repairs, enum rule rule, con
     return false;
 }
 
-/* Gives the finding that counts for a reading which keeps its rule while a run is open. A fault
- * that has become a little milder, or that noise hides in one pass, is not over, so the run goes
- * on unless its cause is repaired or the reading is back at the usual values. */
+/* Gives the finding for a measurement that keeps its rule after a streak of periods that broke it. A fault that has
+ * become a little milder, or that noise hides in one pass, is not over. So the streak goes on unless its cause is
+ * repaired or the measurement is back at the usual values. */
 static struct finding continue_run(const struct track *t, const struct reading *r, struct finding f,
                                    struct repairs *repairs)
 {
@@ -159,8 +162,8 @@ static struct finding continue_run(const struct track *t, const struct reading *
     return f;
 }
 
-/* Returns the finding that counts for an explained reading, which breaks no rule. A model that is out of date may
- * take several passes to catch up, so the level that it had is forgotten. */
+/* Returns the finding for a measurement that an ordinary change of the log explains, and that so breaks no rule. A
+ * model that is out of date may take several passes to catch up, so the measurement's usual level is forgotten. */
 static struct finding excuse_explained(struct track *t, const struct reading *r, struct finding f)
 {
     if (!r->is_explained || !f.direction) return f;
@@ -175,8 +178,8 @@ static bool is_lasting(const struct track *t, const struct reading *r, size_t pa
     return t->approved || (has_outlasted_patience && rule_may_last(r));
 }
 
-/* Lets RULE_SIGNAL start anew after a leak. A model that has learnt some of the leak does badly on the sound rows
- * after its repair, so its scores then say nothing against them. */
+/* Forgets the usual values of RULE_SIGNAL after a label leak. A model that has learnt some of the leak does badly on
+ * the sound rows after its repair, so its scores then say nothing against them. */
 static void excuse_repair(struct baseline *base, const struct reading *r, const struct track *t)
 {
     if ((r->rule == RULE_LEAK || r->rule == RULE_TOO_GOOD) && t->direction)
@@ -190,8 +193,7 @@ struct broken {
     struct finding finding;
 };
 
-/* Counts a finding. The one that is explained is that of the earliest rule, since causes come
- * before their effects among the rules. */
+/* Counts a broken rule. The verdict describes the first one in enum rule, where causes come before their effects. */
 static void add_broken(struct broken *b, const struct reading *r, struct finding f)
 {
     if (b->n++ && b->first->rule <= r->rule) return;
@@ -199,8 +201,8 @@ static void add_broken(struct broken *b, const struct reading *r, struct finding
     b->finding = f;
 }
 
-/* Whether a reading of the model's quality only follows from unknown ids. The scores cannot match the labels of ids
- * that the model has not learnt. */
+/* Whether a poor measurement of the model's quality only follows from unknown ids. The scores cannot match the
+ * labels of ids that the model has not learnt. */
 static bool is_effect_of(const struct broken *cause, const struct reading *r)
 {
     return rule_needs_model(r->rule) && cause->n && cause->first->rule == RULE_KNOWN;
@@ -214,8 +216,8 @@ static void explain_findings(const struct broken *b, struct verdict *v)
     if (b->n > 1) snprintf(v->why + n, sizeof v->why - n, " (and %zu more finding%s)", b->n - 1, b->n > 2 ? "s" : "");
 }
 
-/* The periods of the runs that end now, as in track.broken, unless they broke other rules, too.
- * A rule that is broken in half of them is a side effect of the change. */
+/* Returns the periods that broke only the rules whose change is now accepted, as bits like those of track.broken.
+ * Another rule that is broken in half of these periods counts as a side effect of the change. */
 static uint64_t cleared_periods(const struct baseline *base)
 {
     uint64_t runs = 0, others = 0;
@@ -251,16 +253,16 @@ void baseline_add_aside(struct baseline *base, struct aside_pass pass)
     base->aside[base->n_aside++] = pass;
 }
 
-/* Takes the readings of a pass that is learnt as usual values. A rule that it still breaks has
- * changed for good, so the points of the run replace the usual ones. The passes that were set
- * aside are forgotten once no run could clear them. */
+/* Adds the measurements of a learnt pass to the usual values. A rule that the pass still breaks has changed for
+ * good, so the values since the change replace the usual ones. The passes that were set aside are forgotten once no
+ * pending change could get them accepted. */
 static void add_sound_pass(struct baseline *base, const struct readings *r, bool changed)
 {
     bool has_run = false;
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
         assert(t); /* check_reading() has made the track */
-        /* A turnover joins the usual values, so that the next one is known to be ordinary. */
+        /* A complete replacement of the ids joins the usual values, so that the next one is known to be ordinary. */
         if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
@@ -290,8 +292,8 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
         bool lasts = is_lasting(t, own, patience) || is_effect_of(&lasting, own);
         if (f.direction) add_broken(lasts ? &lasting : &fresh, own, f);
     }
-    /* One fresh finding sets the pass aside. If all findings have lasted, the data has changed, and
- * the pass is learnt. A suspicion is only reported. */
+    /* One newly broken rule sets the pass aside. If all broken rules have been so for long enough, the data has
+     * changed, and the pass is learnt. A suspicion is only reported. */
     *out = (struct verdict){.aside = fresh.n > 0, .changed = lasting.n && !fresh.n};
     const struct broken *worst = &suspect;
     if (lasting.n) worst = &lasting;

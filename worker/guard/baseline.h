@@ -22,10 +22,10 @@ enum { BASELINE_ASIDE = 1024, VERDICT_TEXT = 512 };
 
 struct baseline {
     struct key_set keys;
-    struct track *tracks; /* [keys.n] one for each rule and subject */
+    struct track *tracks; /* [keys.n] the history of each rule's measurement, for each feature or task */
     size_t capacity;
     uint64_t turn; /* the number of the current period */
-    /* The passes that were set aside since no run was open, oldest first. */
+    /* The passes that were set aside since the last time when all rules held, oldest first. */
     struct aside_pass {
         uint64_t pass, turn, checksum;
     } aside[BASELINE_ASIDE];
@@ -43,31 +43,33 @@ struct verdict {
     bool aside;
     bool changed;           /* a lasting change is accepted with this pass */
     const char *rule;       /* the name of the first broken rule, or NULL */
-    char why[VERDICT_TEXT]; /* that rule's finding, or "" */
+    char why[VERDICT_TEXT]; /* the explanation of how that rule is broken, or "" */
     /* If `changed` is set: the passes that were set aside only because of the lasting change, oldest first. */
     uint64_t cleared[BASELINE_ASIDE];
     size_t n_cleared;
-    struct text_list new_ids; /* as in a pass_record; the guard owns the list */
+    struct text_list new_ids; /* the features whose unknown ids look like new users or items; the guard owns the list */
 };
 
 /* Begins a new period. Call it before the period's first pass. */
 void baseline_begin_period(struct baseline *base);
-/* What a reading of the next pass would break, unless it is explained. */
+/* Returns whether a measurement of the next pass would break its rule, if no ordinary change of the log explains it. */
 struct finding baseline_check(const struct baseline *base, const struct reading *r, size_t n_tasks);
-/* Whether a reading breaks its rule, or the previous one did. */
+/* Whether a measurement of a pass breaks its rule, or the previous pass's did. */
 bool baseline_is_broken(const struct baseline *base, const struct reading *r, size_t n_tasks);
-/* The values that the reading had in the sound passes. It may have none. */
+/* Returns the values that this measurement had in the sound passes. It may have none. */
 const struct series *baseline_history(const struct baseline *base, const struct reading *r);
-/* Judges the next pass, and adds it. With patience 0, only the user accepts a change. */
+/* Judges the next pass by its measurements, and adds it to the baseline. A change becomes the norm after `patience`
+ * periods; with 0, only if the user accepts it. */
 enum status baseline_judge(struct baseline *base, uint64_t pass, const struct readings *r, size_t patience,
                            struct verdict *out, struct error *err) MUST_USE;
-/* Notes that the user has accepted an earlier pass with these readings. */
+/* Notes that the user has accepted a set-aside pass, which had these measurements. */
 enum status baseline_approve(struct baseline *base, const struct readings *r, struct error *err) MUST_USE;
 
-/* Lets a rule start anew after a change of the model, unless the last pass has broken it. */
+/* Forgets a rule's usual values for one feature or task after a change of the model, unless the last pass has broken
+ * the rule. */
 void baseline_forget(struct baseline *base, enum rule rule, uint64_t subject);
 
-/* Gives the subject `to` a copy of each track that `from` has. */
+/* Copies the histories of all measurements from one feature or task to another. Both are given by their hashes. */
 enum status baseline_copy(struct baseline *base, uint64_t from, uint64_t to, struct error *err) MUST_USE;
 
 void baseline_pack(const struct baseline *base, struct buffer *out);

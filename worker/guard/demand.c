@@ -7,7 +7,8 @@
 #include "common/base/order.h"
 #include "common/base/smaller.h"
 
-/* The demand has moved if fewer than this share of the expected pairs are left. */
+/* Other items have become popular if fewer than this share of the expected pairs of rows with the same item are
+ * left. */
 static const double LEAST_KEPT = 0.6;
 
 void demand_add(struct demand *d, uint64_t item)

@@ -18,7 +18,7 @@ struct demand {
 };
 
 void demand_add(struct demand *d, uint64_t item);
-/* Adds the rows that `more` has kept. */
+/* Adds the items of the recent rows in `more`. */
 void demand_add_all(struct demand *d, const struct demand *more);
 
 /* Whether the rows of `a` favour items that those of `b` do not: two rows, one from each, clearly

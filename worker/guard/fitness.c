@@ -4,11 +4,14 @@
 #include <math.h>
 #include <stdio.h>
 
-static const double RECENT_ROWS = 8192; /* rows that a record remembers */
-/* A leap is this many times the usual movement, and this many times the tolerance. */
+static const double RECENT_ROWS = 8192; /* the recent rows that a task's remembered losses cover */
+/* A pass's change of the scores needs proof if it is this many times the usual change, and this many times the
+ * tolerance. */
 static const double LEAP = 5;
-enum { LEAST_UNLEARNT = 100 }; /* the fewest unlearnt rows that can vouch for a leap */
-enum { LEAST_TO_WIN = 1000 };  /* from so many rows on, a lower loss needs no margin */
+enum {
+    LEAST_UNLEARNT = 100
+}; /* the fewest rows, scored before being learnt, that can vouch for a large change of scores */
+enum { LEAST_TO_WIN = 1000 }; /* from so many rows on, a loss below the served version's needs no margin for noise */
 
 /* ---- comparisons ---- */
 
@@ -81,8 +84,8 @@ static double movement_of(const struct task_evidence *e)
     return e->learnt.other > 0 ? e->movement / e->learnt.other : 0;
 }
 
-/* Whether the scores have moved far more than usual, without enough unlearnt rows to vouch for them. A held model is
- * judged by its recovery instead. */
+/* Whether the pass has changed the scores far more than usual, with too few rows scored before their update to vouch
+ * for that. A model that is held back is judged by its recovery instead. */
 static bool is_unproven_leap(const struct task_record *r, const struct task_evidence *e, double tolerance)
 {
     bool is_measurable = r->movement > 0 && e->learnt.rows >= LEAST_UNLEARNT;
@@ -100,9 +103,9 @@ static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
     return fmax(tolerance, lead * (1 + tolerance) - 1);
 }
 
-/* Whether a held or hot-started model was as good as the served version before the pass. If there
- * was none to compare with, it must not be clearly worse than a constant. The most popular items are
- * no such standard, since a useful model may stay below them for good. */
+/* Whether a held-back or hot-started model was as good as the served version before the pass. If there was none to
+ * compare with, it must not be clearly worse than a constant. A retrieval task need not match the most popular
+ * items, since a useful model may stay below them for good. */
 static bool has_recovered(const struct task_evidence *e, struct standing standing, double tolerance, char *why,
                           size_t size)
 {
@@ -117,8 +120,8 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
-/* Updates a task's state and its usual movement. Only a fit model adds to what is usual, since it is the one that is
- * served. A new task stays new until it is fit. */
+/* Updates a task's state, and how much a pass usually changes its scores. Only a fit model adds to what is usual,
+ * since it is the one that is served. A new task stays new until it is fit. */
 static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
 {
     if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);

@@ -34,24 +34,24 @@ enum task_state {
 /* What is known about one task. It is plain data; a zeroed struct is a new task. */
 struct task_record {
     uint16_t state;
-    uint16_t is_unsound;    /* task_is_sound() has said no to the latest model */
+    uint16_t is_unsound;    /* task_is_sound() has found the latest model unusable for this task */
     uint32_t unused;        /* padding that keeps the layout which checkpoints have */
-    struct loss_pair skill; /* of a new task, on recent rows */
-    double movement;        /* relative to the loss, in recent passes */
+    struct loss_pair skill; /* a new task's loss and that of a constant, on recent rows */
+    double movement;        /* how far recent passes have moved the scores, relative to the loss */
 };
 
-/* Resets the record of a task whose labels have a new meaning. The task stays served if it was. */
+/* Resets what the guard knows of a task whose labels have a new meaning. The task stays served if it was. */
 void task_record_forget(struct task_record *r);
 
 /* How the model before the pass has fared against the served version. It is zeroed if they were
  * not compared. */
 struct standing {
-    bool has_lost;           /* in any task */
-    struct loss_pair losses; /* of this task; model : served version */
+    bool has_lost;           /* the model has lost to the served version in some task */
+    struct loss_pair losses; /* this task's losses by the model and by the served version */
 };
 
-/* Updates the record, and returns whether the task's scores are fit to be served. If they are not,
- * `why` continues "task NAME ...", or is left as it is if only the standing is against them. The
+/* Returns whether the task's scores are fit to be served, and updates *r. If they are not, `why` continues "task
+ * NAME ...". It is left as it is if only the comparison with the served version (`standing`) is against them. The
  * loss may exceed that of the served version by the share `tolerance`. */
 bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct standing standing, double tolerance,
                  char *why, size_t size);
@@ -59,8 +59,8 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, struct st
 /* Whether the task is clearly worse after the pass than before it. */
 bool task_is_harmed(const struct task_evidence *e, double tolerance);
 
-/* Adds the losses of a model and of the served one to those on `recent` rows, and returns
- * whether the model matches it. Unless it `needs_proof`, only a clear difference counts. */
+/* Adds `more` losses of a model and of the served one to those on `recent` rows, and returns whether the model is as
+ * good as the served one. Unless it `needs_proof`, only a clear difference counts against it. */
 bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall, bool needs_proof,
                   double tolerance, char *why, size_t size);
 

@@ -94,7 +94,7 @@ void guard_pack(const struct guard *g, struct buffer *out)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
 
-/* Reads the names of the offered scores, which fill the rest of the stored state. */
+/* Reads which named scores the last fit model had. Their names fill the rest of the guard's stored state. */
 static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
@@ -114,9 +114,9 @@ static struct task_cfg stored_task(const struct guard *g, size_t k, const struct
     return task;
 }
 
-/* Gives a stored record to the task that had its name. Clients rely on a served task's name, so a
- * task whose definition has changed stays served, with an empty record. After a hot start, a
- * trusted task is doubted. */
+/* Reads what the guard had stored about one task, and gives it to the task that had that name. Clients rely on a
+ * served task's name, so a task whose definition has changed stays served, with an empty history. After a hot start,
+ * a trusted task is doubted. */
 static void unpack_record(struct guard *g, struct unpacker *u, const struct settings *then)
 {
     const char *name = unpack_string(u);
@@ -149,8 +149,8 @@ static enum status unpack_ids(struct guard *g, uint64_t version, struct unpacker
     return ST_OK;
 }
 
-/* Restores what is known of earlier passes. A hot start forgets the history of repeats and of
- * leaks: other features may repeat more often, and they or another model may explain the labels
+/* Restores what is known of earlier passes. A hot start forgets the usual levels of duplicate rows and of label
+ * leaks: with other features, rows may repeat more often, and those features or another model may explain the labels
  * better. */
 static enum status unpack_passes(struct guard *g, uint64_t version, struct unpacker *u, const struct settings *then,
                                  struct error *err)
@@ -242,9 +242,9 @@ static void explain_repeat(struct pass_overlap o, struct verdict *v)
                  percent, o.first, o.last);
 }
 
-/* Finds the verdict on a pass. A certain repeat is the verdict at once: rows that come again are no observation of
- * the log, so they can confirm no change. Otherwise the baseline judges. A minor repeat or missing rows are only
- * reported, since they do not spoil the other rows. */
+/* Finds the verdict on a pass. A pass that certainly repeats learnt rows gets its verdict at once: such rows are no
+ * new observation of the log, so they can confirm no change. Any other is judged against the earlier passes. A few
+ * repeated or missing rows are only reported, since they do not spoil the other rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass, const struct census *census,
                                 const struct pass_origin *from, const struct pass_files *files, enum guard_order order,
                                 struct verdict *v, struct error *err)
@@ -280,8 +280,8 @@ static enum status find_verdict(struct guard *g, uint64_t pass, const struct cen
     return ST_OK;
 }
 
-/* The leader measures the pass and finds its verdict, which sets it aside only if the guard
- * enforces and has to decide. Only a pass that is learnt goes into the record. */
+/* The leader measures the pass and finds its verdict, which sets it aside only if the guard enforces and has to
+ * decide. Only a pass that is learnt is added to the record of learnt rows. */
 static enum status judge_pass(struct guard *g, uint64_t pass, const struct pass_origin *from,
                               const struct pass_files *files, enum guard_order order, struct verdict *v,
                               struct error *err)

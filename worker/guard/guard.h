@@ -39,8 +39,8 @@ enum guard_order {
 
 /* What the raw files of a pass show. */
 struct pass_files {
-    /* How a column's ids are spelt, compared with the pass that was learnt last. It is NULL for a
-     * recorded pass, whose record has `new_ids`. */
+    /* Tells how a column's ids are spelt, compared with the pass that was learnt last. It is NULL for a replayed
+     * pass, whose journal record has the result in `new_ids`. */
     enum spelling (*spelling)(void *arg, const char *column);
     void *arg;
     struct text_list new_ids;
@@ -49,7 +49,7 @@ struct pass_files {
 
 /* Collective. Judges whether a pass is sound. Every worker gets out->aside, and the leader the rest. A pass may have
  * a `why` without being set aside. Only the leader needs `from` and `files`. The data is that of pass_file_open(),
- * and stays borrowed until the review. */
+ * and stays borrowed until guard_review(). */
 enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data, const struct pass_origin *from,
                         const struct pass_files *files, enum guard_order order, struct verdict *out,
                         struct error *err) MUST_USE;
@@ -61,7 +61,7 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
 struct review {
     const struct metric_result *metrics; /* [n_tasks] of the rows before they were learnt */
     bool fit;
-    bool sound; /* every served task is sound, which is enough after a rollback */
+    bool sound; /* every served task is usable at all, which is enough to publish after a rollback */
     /* Either of these two flags asks for a comparison with the served version on the next pass. */
     bool is_held;               /* a served task has been harmed, and has not recovered */
     bool is_changed;            /* a hot start has changed the model */
@@ -74,7 +74,8 @@ struct review {
 /* Collective. Judges whether the model is fit to be served, after the last step of a pass. The leader gives the
  * comparison of the model before the pass with the served version, or NULL if there was none. */
 enum status guard_review(struct guard *g, const struct contest_record *contest, struct error *err) MUST_USE;
-/* At the leader: the latest review. After a restore it lacks the metrics, the texts and `released`. */
+/* At the leader: returns the result of the latest guard_review(). After guard_unpack() it lacks the metrics, the
+ * texts and `released`. */
 const struct review *guard_latest(const struct guard *g);
 
 #endif

@@ -18,13 +18,14 @@ struct guard {
     struct pass_groups groups;
     struct metric_result *metrics;
     struct retrieval_check retrieval;
-    struct buffer late_rows; /* this worker's rows, each an index in the sample and then n_tasks logits */
+    struct buffer
+        late_rows; /* this worker's scores from the pass's second half: each a sample index and n_tasks logits */
     /* Only the leader uses the members below. */
     struct baseline baseline;
     struct pass_search search; /* looks for the pass in the session's record of learnt rows */
     struct periods periods;
-    struct demand demand;        /* of the learnt passes */
-    const char **new_ids;        /* [n_features] for the verdict */
+    struct demand demand;        /* the items of the rows that were learnt last */
+    const char **new_ids;        /* [n_features] the array behind verdict.new_ids */
     struct buffer census;        /* the bytes of the pass's census */
     struct task_record *records; /* [n_tasks] */
     bool has_served;             /* some model has been fit */
@@ -32,9 +33,10 @@ struct guard {
     bool *offered; /* [ranking.n_scores] the last fit model had a score of this name */
     struct profile *profile;
     struct sample *sample;
-    float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits (fitness.h) */
-    float *raw_before;            /* with train.average_weights: `before` of the raw weights */
-    struct scored_row *rows;      /* [SAMPLE_ROWS] the sample's rows, for one task */
+    float *before, *late,
+        *after;        /* [SAMPLE_ROWS, n_tasks] the sample's logits before the pass, in its second half and after it */
+    float *raw_before; /* with train.average_weights: the logits before the pass, by the unaveraged weights */
+    struct scored_row *rows; /* [SAMPLE_ROWS] the sample's rows, for one task */
     bool *withheld, *released;
     struct review review;
     struct arena arena;
@@ -48,7 +50,8 @@ static inline bool is_leader(const struct guard *g)
 enum status guard_score_sample(struct guard *g, float *logits, struct error *err) MUST_USE;
 size_t guard_collect_rows(struct guard *g, size_t task, const float *before);
 void guard_conclude(struct guard *g);
-/* Sets `gap`, `replacement` and `is_explained` of the readings, and returns the verdict's new_ids. */
+/* Finds the ordinary changes of the log that explain a pass's measurements, and sets their `gap`, `replacement` and
+ * `is_explained`. Returns the verdict's new_ids. */
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files, uint32_t gap,
                                         struct readings *all);
 

@@ -1,5 +1,5 @@
-/* Finds the ordinary changes of a log that explain a reading: a gap, new users or items, and a demand
- * that has moved on. None of them spoils a pass, and the model catches up only by learning it.
+/* Finds the ordinary changes of a log that explain an unusual measurement of a pass: a gap in time, new users or
+ * items, and other items becoming popular. None of them spoils a pass, and the model catches up only by learning it.
  * Ids that a fault has replaced by random or hashed ones look much the same, and are told apart here. */
 #include <math.h>
 #include <string.h>
@@ -9,15 +9,16 @@
 
 /* After so many missing periods, the model is out of date. */
 enum { LONG_GAP = 2 };
-/* A new spelling leaves less than this of the usual share of known ids. */
+/* Ids that are spelt in a new way leave less than this of the usual share of known ids. */
 static const double LEAST_KNOWN = 0.1;
-/* A complete turnover leaves less than this of them. Hashed ids hit some known ones by chance. */
+/* A complete replacement of the ids leaves less than this of the usual share of known ids. Hashed ids hit some known
+ * ones by chance. */
 static const double LEFT_BY_TURNOVER = 0.25;
-/* Random ids leave less than this of the rows with known ids, and of the pairs with the same id. */
+/* Random ids leave less than this of the usual rows with known ids, and of the usual pairs of rows with the same id. */
 static const double LEFT_BY_RANDOM = 0.5;
-/* When a hit fades, two rows have the same item at least this often, relative to earlier passes. */
+/* When a popular item fades, two rows still have the same item at least this often, relative to earlier passes. */
 static const double LEFT_BY_FADING = 0.7;
-/* The usual size of a pass is the largest of so many, since one may have only late rows. */
+/* The usual size of a pass is the largest of so many passes, since one may have only late rows. */
 enum { RECENT_PASSES = 3 };
 
 static bool is_listed(struct text_list names, const char *name)
@@ -35,7 +36,7 @@ static enum spelling spelling_of(const struct guard *g, const struct pass_files 
     return files->spelling(files->arg, s->plan->columns[plan->column].name);
 }
 
-/* Whether the unusually many unknown ids of a reading are written like new users or items. */
+/* Whether a feature's unusually many unknown ids are spelt like new users or items. */
 static bool look_new(struct guard *g, const struct pass_files *files, const struct reading *r, double usual)
 {
     if (profile_is_swapped(g->profile, r->feature)) return false;
@@ -44,8 +45,8 @@ static bool look_new(struct guard *g, const struct pass_files *files, const stru
     return r->gap >= LONG_GAP || (double)r->point.value >= LEAST_KNOWN * usual;
 }
 
-/* The lowest share of pairs with the same id that earlier passes had. A small pass may have none by
- * chance, so each counts with the most that it allows. */
+/* Returns the lowest share of pairs of rows with the same id that earlier passes had. A small pass may have none by
+ * chance, so each counts with the highest share that its rows are consistent with. */
 static double fewest_pairs(const struct series *history)
 {
     double lowest = 1, all_alike = 0, all = 0;
@@ -120,8 +121,8 @@ static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_fil
     return found;
 }
 
-/* Whether other items have become popular. Random ids make the old favourites fade too, but then no new
- * favourites appear. */
+/* Whether other items are popular in this pass than in the rows learnt last. Random ids make the old favourites fade
+ * too, but then no new favourites appear. */
 static bool has_demand_moved(const struct guard *g, const struct readings *all)
 {
     const struct demand *now = profile_demand(g->profile);
@@ -141,12 +142,13 @@ struct text_list guard_explain_readings(struct guard *g, const struct pass_files
                                         struct readings *all)
 {
     for (size_t i = 0; i < all->n; i++) all->v[i].gap = gap;
-    /* A short history may prove worse scores, but not yet the new ids that cause them. */
+    /* A few earlier passes may be enough to prove that the scores are worse, but not yet that the new ids which
+     * cause this are unusual. */
     const bool is_worse = is_model_worse(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++) r->has_effect = is_worse && r->rule == RULE_KNOWN;
     const struct unknown_ids ids = explain_new_ids(g, files, all);
-    /* Explaining a reading resets the usual level of the model's measures, so that is not done if some
-     * new ids are unexplained. */
+    /* Excusing the model's poor scores resets their usual level, so that is not done if some feature's new ids are
+     * unexplained. */
     bool has_moved_on = ids.n ? ids.n_explained == ids.n : has_demand_moved(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++)
         if (rule_needs_model(r->rule)) r->is_explained = gap >= LONG_GAP || has_moved_on;

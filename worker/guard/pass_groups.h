@@ -10,7 +10,7 @@
 #include "model/metrics/metric.h"
 #include "worker/session/session.h"
 
-/* The scored rows of a pass. A zeroed struct is ready for one. */
+/* The scored rows of a pass, for the metrics within data.group. A zeroed struct is ready for a pass. */
 struct pass_groups {
     struct buffer rows; /* the rows that this worker has scored */
 };

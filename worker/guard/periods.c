@@ -11,7 +11,7 @@
 #include "common/math/fmath.h"
 
 static const double MINUTE = 60, HOUR = 3600, DAY = 24 * 3600;
-static const double LEAST_SHORTFALL = 0.5; /* as a logarithm, so 40 % of the rows are missing */
+static const double LEAST_SHORTFALL = 0.5; /* the least -log(rows / expected rows) that is reported: 40 % are missing */
 enum { LEAST_PERIODS = 3, LEAST_ROWS = 30, REMEMBERED = 72 };
 
 static size_t n_kept(const struct periods *p)
@@ -19,7 +19,7 @@ static size_t n_kept(const struct periods *p)
     return p->n < PERIODS_KEPT ? p->n : PERIODS_KEPT;
 }
 
-/* The period so many before the open one, which is 0. */
+/* Returns the period that lies `ago` periods before the current one. */
 static struct period *period_ago(struct periods *p, size_t ago)
 {
     return &p->v[(p->n - 1 - ago) % PERIODS_KEPT];
@@ -27,8 +27,8 @@ static struct period *period_ago(struct periods *p, size_t ago)
 
 /* ---- which passes belong together ---- */
 
-/* Names what one job of Spark, Hive or Flink writes: the files of a partition such as hour=4, or
- * files whose names differ only in the number of the part. Folders without a digit, such as
+/* Returns a hash that is equal for the files that one job of Spark, Hive or Flink writes: those of a partition such
+ * as hour=4, or files whose names differ only in the number of the part. Folders without a digit, such as
  * country=de, do not divide time. The result is 0 for a file that stands alone. */
 static uint64_t name_writing(const char *path)
 {
@@ -47,10 +47,9 @@ static uint64_t name_writing(const char *path)
     return hash_bytes(path, strlen(path), folder);
 }
 
-/* Whether a pass without times of its own belongs to the open period, by when its file was
- * written. That time can be trusted if the file came after a pause, or minutes after the one
- * before it. Files that are written at once may be a copy of many hours of the log, so only their
- * names can tell. */
+/* Whether a pass without times of its own belongs to the current period, by when its file was written. That time can
+ * be trusted if the file came after a pause, or minutes after the one before it. Files that are written at once may
+ * be a copy of many hours of the log, so only their names can tell. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
@@ -58,13 +57,13 @@ static bool is_written_with(const struct periods *p, const struct pass_origin *f
     return p->writing && p->writing == name_writing(from->path);
 }
 
-/* Whether a pass belongs to the open period, as late rows do. Much earlier times begin a new one, so that a period
- * with a wrong clock does not last for ever. */
+/* Whether a pass belongs to the current period, as late rows do. Much earlier times begin a new one, so that a
+ * period with a wrong clock does not last for ever. */
 static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 {
     if (!p->n) return false;
-    /* A pass that continues a delivery stays in the open period, unless all its rows are later than
-     * that period. The comparison is negated because `earliest` is NaN without data.time. */
+    /* A pass that continues a delivery stays in the current period, unless all its rows are later than that period.
+     * The comparison is negated because `earliest` is NaN without data.time. */
     if (from->continues && !(from->earliest >= p->end)) return true;
     const struct period *open = period_ago(p, 0);
     if (isnan(from->earliest) != isnan(open->earliest)) return false;
@@ -75,7 +74,7 @@ static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 
 /* ---- how many rows are usual ---- */
 
-/* The newest closed period that overlaps these times, as an argument of period_ago(), or 0. */
+/* Finds the newest finished period that overlaps these times. Returns how many periods ago it is, or 0. */
 static size_t find_period(struct periods *p, double from, double to)
 {
     for (size_t ago = 1; ago < n_kept(p); ago++)
@@ -83,7 +82,8 @@ static size_t find_period(struct periods *p, double from, double to)
     return 0;
 }
 
-/* The period so many days before the open one, or 0. Without times, periods count as hours. */
+/* Finds the period so many days before the current one. Returns how many periods ago it is, or 0. Without times,
+ * periods count as hours. */
 static size_t days_before(struct periods *p, size_t days)
 {
     const struct period *open = period_ago(p, 0);
@@ -92,8 +92,9 @@ static size_t days_before(struct periods *p, size_t days)
     return ago + 1 < n_kept(p) ? ago : 0;
 }
 
-/* The lowest of the forecasts from the day and the week before: their rows, and their change
- * from one period to the next. The latter follows a weekend or a lasting loss of traffic. */
+/* Returns the rows that the current period should have: the lowest forecast from the same time a day and a week
+ * before. Each gives two, its number of rows and its change from one period to the next. The latter follows a
+ * weekend or a lasting loss of traffic. */
 static double expected_rows(struct periods *p)
 {
     double previous = period_ago(p, 1)->rows, lowest = HUGE_VAL;
@@ -106,7 +107,7 @@ static double expected_rows(struct periods *p)
     return lowest < HUGE_VAL ? lowest : fmin(previous, period_ago(p, 2)->rows);
 }
 
-/* Checks the open period, once. The limit follows how far the log usually falls short. */
+/* Checks, once, whether the current period has too few rows. The limit follows how far the log usually falls short. */
 static void check_row_count(struct periods *p, const char *which, struct period_news *news)
 {
     if (p->counted == p->n || p->n < LEAST_PERIODS) return;
@@ -131,7 +132,7 @@ static bool is_usual_silence(struct periods *p, double from, double to)
     return false;
 }
 
-/* Checks the silence before the open period, unless an earlier period lies in it. */
+/* Checks for a gap in time before the current period, unless an earlier period lies in that gap. */
 static void find_gap(struct periods *p, struct period_news *news)
 {
     char text[DURATION_SIZE];
@@ -140,7 +141,7 @@ static void find_gap(struct periods *p, struct period_news *news)
     double from = last->latest, to = period_ago(p, 0)->earliest;
     double usual = fmax(last->earliest - period_ago(p, 2)->latest, 0);
     bool is_long = to - from > usual + fmax(last->latest - last->earliest, HOUR) / 2;
-    /* A thin log has silences by chance. */
+    /* A log with few rows has gaps in time by chance. */
     if (!is_long || last->rows < LEAST_ROWS) return;
     bool is_explained = find_period(p, from + 1, to) || is_usual_silence(p, from, to);
     if (is_explained) return;
@@ -154,8 +155,8 @@ static double begun_ago(const struct periods *p, size_t ago)
     return p->begun[(p->n - 1 - ago) % PERIODS_KEPT];
 }
 
-/* Counts the periods that would fit between the open one and the last that had a tenth of its rows.
- * Their length is the shorter of the two steps before that one, since either may be a gap too. */
+/* Counts the periods that would fit between the current one and the last that had a tenth of its rows. A period's
+ * length is taken as the shorter of the two intervals before that last one, since either may be a gap too. */
 static uint32_t count_missing(struct periods *p)
 {
     size_t ago = 1;
@@ -185,7 +186,8 @@ struct period_news periods_add(struct periods *p, const struct pass_origin *from
     p->written = from->written;
     p->writing = name_writing(from->path);
     news.gap = count_missing(p);
-    /* A period is checked when the next begins, or earlier if it has its usual passes. */
+    /* A period's number of rows is checked when the next period begins, or earlier if it has its usual number of
+     * passes. */
     if (p->n < LEAST_PERIODS || from->has_more) return news;
     bool has_usual_passes = open->passes >= period_ago(p, 1)->passes && open->passes >= period_ago(p, 2)->passes;
     if (has_usual_passes) check_row_count(p, "its period", &news);

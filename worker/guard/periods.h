@@ -28,15 +28,15 @@ struct period {
 };
 
 struct periods {
-    uint64_t n;                    /* periods so far; the last one is open */
+    uint64_t n;                    /* periods so far; the last is the current one */
     struct period v[PERIODS_KEPT]; /* a ring of periods; the newest replaces the oldest */
-    double end;                    /* of the open period, in data.time or else in `written` */
-    double written;                /* when the open period's last pass was written */
-    uint64_t writing;              /* a hash that names the open period's files, or 0 */
-    uint64_t follows_pause;        /* the open period began minutes after the last file before it */
-    uint64_t counted;              /* periods whose rows have been checked */
-    double shortfall;              /* the mean square of log(rows / expected) below 0 */
-    double begun[PERIODS_KEPT];    /* each period's `earliest`, or else when it was first written */
+    double end;             /* the end of the current period, in data.time or else in the files' modification times */
+    double written;         /* when the current period's last pass was written */
+    uint64_t writing;       /* a hash that is common to the paths of the current period's files, or 0 */
+    uint64_t follows_pause; /* the current period began minutes after the last file before it */
+    uint64_t counted;       /* periods whose number of rows has been checked */
+    double shortfall;       /* the mean square of log(rows / expected rows), counting only shortfalls */
+    double begun[PERIODS_KEPT]; /* each period's `earliest`, or else when it was first written */
 };
 
 struct period_news {

@@ -1,5 +1,4 @@
-/* Measures the features and labels of a pass, and turns the measurements into readings for the
- * rules. It judges nothing itself. */
+/* Measures the features and labels of a pass, for the guard's rules to check. It judges nothing itself. */
 #include "worker/guard/profile.h"
 
 #include <assert.h>
@@ -19,10 +18,10 @@
 #define NO_VALUE UINT64_MAX
 
 enum { LEAST_ROWS = 20 }; /* the fewest rows for a correlation */
-/* The most rows of a cluster. A longer list counts as several, so that a constant data.group does not hide other
- * faults. */
+/* The most rows of one data.group that count as one observation. A longer list counts as several, so that a constant
+ * data.group does not hide other faults. */
 enum { LONGEST_CLUSTER = 32 };
-/* The most readings of the whole pass, of one feature, and of one task. */
+/* The most measurements that are taken of the whole pass, of one feature, and of one task. */
 enum { PASS_READINGS = 3, FEATURE_READINGS = 5, TASK_READINGS = 6 };
 
 /* Sums over numbers x with weights w. */
@@ -33,7 +32,7 @@ struct tally {
 struct feature_profile {
     uint64_t subject;
     bool checked, is_number;
-    uint64_t *values; /* in the sample: keys, one item of each list, bits, or NO_VALUE */
+    uint64_t *values; /* each sampled row's value: a key, one item of a list, a number's bits, or NO_VALUE */
 };
 
 /* A row of the sample for one task. */
@@ -55,14 +54,14 @@ struct task_profile {
     /* The task's rows in the sample. */
     struct task_row *rows;
     bool is_scored;    /* a model that is known to be good has scored the task */
-    struct tally high; /* without weights, which would make rare positives count for less */
+    struct tally high; /* sums of task_row.high without weights, which would make rare positives count for less */
     struct reading leak;
 };
 
 /* The sample's rows that have one value of a feature. */
 struct bin {
     double weight;
-    double n, sum, squares; /* of one task's deviations from its mean */
+    double n, sum, squares; /* the count, sum and squares of one task's labels, less their mean */
 };
 
 struct profile {
@@ -112,9 +111,8 @@ static uint64_t hash_text(const char *text, uint64_t seed)
     return text ? hash_bytes(text, strlen(text), seed) : seed;
 }
 
-/* Gives a feature its *subject*, a hash of its definition, so that a changed one gets a new
- * history. Crosses only repeat their parts, and counters grow by design, so neither is
- * checked. */
+/* Sets the hash that identifies a feature's measurements. It is of the definition, so that a changed feature gets a
+ * new history. Crosses only repeat their parts, and counters grow by design, so neither is checked. */
 static void describe_feature(struct profile *p, size_t feature)
 {
     const struct schema_feature *f = &p->schema->features[feature];
@@ -128,8 +126,8 @@ static void describe_feature(struct profile *p, size_t feature)
     if (own->checked) ARENA_WITH(mem_array, &p->arena, own->values, SAMPLE_ROWS);
 }
 
-/* Gives a task its subject, a hash of its name and definition. The labels of a task without weight reach the model
- * only through a funnel, so without one they are not checked. */
+/* Sets the hash of a task's name and definition, which identifies its measurements. The labels of a task without
+ * weight reach the model only through a funnel, so without one they are not checked. */
 static void describe_task(struct profile *p, size_t task)
 {
     const struct task_cfg *t = &p->settings->tasks[task];
@@ -208,7 +206,7 @@ static float factor_of(const struct profile *p, const struct page *page, uint32_
     return negatives_training_weight(c);
 }
 
-/* Adds rows to the sums of a task's labels. A row counts for as many as its factor says. A real
+/* Adds rows to the sums of a task's labels. A row counts for as many of the log's rows as `factors` says. A real
  * label counts as positive if it is not 0. */
 static void count_labels(struct profile *p, const struct page_slice *s, size_t task, const float *factors)
 {
@@ -303,7 +301,8 @@ enum status profile_measure(struct profile *p, const struct dataset *pass, struc
 
 /* ---- readings ---- */
 
-/* Adds a reading of r's subject that is as precise as a mean of n numbers, unless n is 0. */
+/* Adds a measurement for a rule, about the feature or task of `r`. It is as precise as a mean of n numbers. Nothing
+ * is added if n is 0. */
 static void add_reading(struct profile *p, struct reading r, enum rule rule, double value, double n)
 {
     if (!(n > 0)) return;
@@ -323,8 +322,8 @@ static void add_mean(struct profile *p, struct reading r, enum rule rule, struct
     add_reading(p, r, rule, mean, t.w * t.w / t.ww);
 }
 
-/* The number of rows without weights whose share would be as precise. That depends mostly on
- * the weights of the rarer class, so sampled negatives cost little. */
+/* Returns the effective sample size: the number of unweighted rows whose share of positives would be as precise.
+ * That depends mostly on the weights of the rarer class, so sampled negatives cost little. */
 static double effective_rows(struct tally t)
 {
     double share = t.wx / t.w;
@@ -361,8 +360,8 @@ static void gather_labels(struct profile *p, size_t task, const float *logits)
     t->leak = (struct reading){.name = p->settings->tasks[task].name, .subject = t->subject};
 }
 
-/* Whether the odds of a high label on the rows with this code are beyond doubt six times higher
- * or lower than the model expects. Without a model for that, the other rows stand in. */
+/* Whether the odds of a high label, on the rows with one value (`code`) of a feature, are beyond doubt six times
+ * higher or lower than the model expects. Without a model for that, they are compared with the other rows. */
 static bool has_odd_labels(const struct profile *p, size_t task, uint32_t code)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -382,8 +381,8 @@ static bool has_odd_labels(const struct profile *p, size_t task, uint32_t code)
     return is_far && effective_rows(own) * share_divergence(seen, expected) >= 6;
 }
 
-/* The share of the variance of a task's labels that the bins explain. It compares each row with
- * the others of its bin, so small bins do not inflate it. */
+/* Returns the share of the variance of a task's labels that a feature explains, with the rows binned by its value.
+ * It compares each row with the others of its bin, so small bins do not inflate it. */
 static double explained_by_bins(struct profile *p, const struct task_profile *t)
 {
     double explained = 0, all = 0, paired = 0, mean = t->high.wx / t->high.w;
@@ -411,7 +410,7 @@ static double explained_by_bins(struct profile *p, const struct task_profile *t)
 
 /* ---- features ---- */
 
-/* Numbers the distinct values of the sample from 0, and gives each row the code of its value. */
+/* Numbers a feature's distinct values in the sample from 0, and gives each row the number of its value as its code. */
 static enum status find_codes(struct profile *p, const uint64_t *values, struct error *err)
 {
     key_set_clear(&p->distinct);
@@ -419,7 +418,8 @@ static enum status find_codes(struct profile *p, const uint64_t *values, struct 
     return mem_error(err, WHAT, sizeof p->codes);
 }
 
-/* Returns the code of the value with the most weight, or SET_NONE if all are missing. */
+/* Returns the number (find_codes()) of the feature's value with the most weight in the sample, or SET_NONE if all
+ * are missing. */
 static uint32_t weigh_values(struct profile *p)
 {
     uint32_t top = SET_NONE;
@@ -431,7 +431,7 @@ static uint32_t weigh_values(struct profile *p)
     return top;
 }
 
-/* Takes the reading of how many of a feature's distinct ids earlier passes have had. */
+/* Measures how many of a feature's distinct ids earlier passes have had. */
 static void read_known(struct profile *p, struct reading r)
 {
     struct tally known = {0};
@@ -445,7 +445,7 @@ static void read_known(struct profile *p, struct reading r)
     if (known.w > 1 && p->known.has_passes) add_mean(p, r, RULE_KNOWN, known);
 }
 
-/* Takes the reading of how often two rows have the same id. */
+/* Measures how often two rows have the same id. */
 static void read_pairs(struct profile *p, struct reading r)
 {
     double rows = 0, alike = 0;
@@ -459,8 +459,8 @@ static void read_pairs(struct profile *p, struct reading r)
     if (pairs > 0) add_reading(p, r, RULE_PAIRS, alike / pairs, pairs);
 }
 
-/* Takes the readings of one feature: how often it has a value, how often another than its most
- * frequent, the size of its numbers, and the share of its most frequent id. */
+/* Measures one feature: how often it has a value, how often another than its most frequent, the size of its numbers,
+ * and the share of its most frequent id. */
 static void read_values(struct profile *p, const struct feature_profile *f, struct reading r)
 {
     struct tally filled = {0}, varied = {0}, flood = {0}, sizes = {0};
@@ -508,9 +508,8 @@ static enum status look_for_leak(struct profile *p, const struct feature_profile
     return ST_OK;
 }
 
-/* The rows of a list share the features of its user, and so are one observation of these. This
- * gives the factor by which such clusters raise the variance of a mean: the mean size of a row's
- * cluster. */
+/* Returns the factor by which groups of rows raise the variance of a feature's mean: the mean size of a row's group.
+ * The rows of a list share the features of its user, and so are one observation of these. */
 static float design_effect(const struct profile *p, const struct feature_profile *f)
 {
     if (!p->groups || !p->n) return 1;
@@ -565,8 +564,8 @@ static bool is_decisive(const struct negatives_cfg *c, size_t task)
     return false;
 }
 
-/* Takes the readings of a task's labels: how many rows have one, how many are positive, and their
- * size. The rate comes with the one that a trusted model predicts. */
+/* Measures a task's labels: how many rows have one, how many are positive, and their size. The positive rate comes
+ * with the one that a trusted model predicts. */
 static void read_labels(struct profile *p, size_t task, struct reading r)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -589,8 +588,8 @@ static void read_labels(struct profile *p, size_t task, struct reading r)
     add_mean(p, r, RULE_SIZE, t->sums.sizes);
 }
 
-/* Takes the readings of a task. Those of the leak come first, as baseline_judge() needs. They are as precise as the
- * rarer class of the labels allows. */
+/* Takes all measurements of a task. Those for label leaks come first, as baseline_judge() needs. They are as precise
+ * as the rarer class of the labels allows. */
 static void read_task(struct profile *p, size_t task)
 {
     const struct task_profile *t = &p->tasks[task];
@@ -605,8 +604,8 @@ static void read_task(struct profile *p, size_t task)
     add_reading(p, r, RULE_SIGNAL, correlation, t->high.w);
 }
 
-/* Takes the reading of a retrieval task's recall. Rows whose items do not belong to their users look sound in every
- * other way. */
+/* Adds a retrieval task's recall to the pass's measurements. Rows whose items do not belong to their users look
+ * sound in every other way. */
 static void read_recall(struct profile *p, size_t task, struct point recall)
 {
     const struct task_profile *t = &p->tasks[task];

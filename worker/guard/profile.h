@@ -12,19 +12,19 @@
 #include "worker/guard/sample.h"
 
 struct profile;
-/* Creates a profile, which borrows the schema. */
+/* Creates the state for measuring the features and labels of passes. It borrows the schema. */
 enum status profile_create(const struct schema *s, struct profile **out, struct error *err) MUST_USE;
 void profile_destroy(struct profile *p);
 
 /* A hash of the task's name and definition. */
 uint64_t profile_task_subject(const struct task_cfg *t);
 
-/* Reads the pass once, and fills the sample on the way. */
+/* Measures a pass's labels and features in one read of its rows, and fills the sample of rows on the way. */
 enum status profile_measure(struct profile *p, const struct dataset *pass, struct sample *sample,
                             struct error *err) MUST_USE;
 
-/* Gives the readings of the measured pass, except those of guard.ignore. They are valid until
- * the next call. The record has been searched for it. The logits [sample rows, n_tasks] are used for
+/* Gives the measurements of the pass for the guard's rules, except those of guard.ignore. They are valid until the
+ * next call. `search` has looked for the pass among the learnt rows. The logits [sample rows, n_tasks] are used for
  * the tasks that records[n_tasks] trusts, and so is the recall of a retrieval task. */
 enum status profile_read(struct profile *p, const struct pass_search *search, const float *logits,
                          const struct task_record *records, struct point recall, struct readings **out,

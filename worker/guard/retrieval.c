@@ -47,7 +47,7 @@ static enum status note_unused_items(struct retrieval_check *c, const struct cat
 }
 
 /* Finds the items that a side table has brought with this pass, and that have no row in it. They are nobody's target
- * and took no places before the pass, so they must take none after it. */
+ * and were in no recommendations before the pass, so they are kept out of those after it too. */
 static enum status find_new_items(const struct retrieval_check *c, const struct catalogue *items, bool **out,
                                   struct error *err)
 {

@@ -12,7 +12,8 @@
 #include "worker/guard/fitness.h"
 #include "worker/guard/rules.h"
 
-/* The recalls before and after a pass. A zeroed struct is ready. Only the leader has the users. */
+/* The recalls of a retrieval task before and after a pass. A zeroed struct is ready. Only the leader has the recalls
+ * of single users. */
 struct retrieval_check {
     struct metric_result *metrics; /* [retrieval tasks] measured before the pass is learnt */
     struct user_recalls before, after;

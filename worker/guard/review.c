@@ -27,8 +27,8 @@ static size_t n_offered(const struct guard *g)
     return n;
 }
 
-/* Marks the model as unfit while a served named score would be left out because it reads a withheld task. Clients
- * rely on those scores, and on the first one as the default of ranking. */
+/* Marks the model as unfit while a served named score would be left out because it reads a new task that is not
+ * served yet. Clients rely on those scores, and on the first one as the default of ranking. */
 static void keep_scores(struct guard *g)
 {
     for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++) {
@@ -46,7 +46,7 @@ static void keep_scores(struct guard *g)
     for (size_t i = 0; i < g->ranking->n_scores; i++) g->offered[i] = !awaited_task(g, i);
 }
 
-/* Derives the review's decisions from the records. */
+/* Sets the decisions in g->review, such as whether the model is fit, from the states of all tasks. */
 void guard_conclude(struct guard *g)
 {
     bool held = false, any_served = false;
@@ -89,8 +89,8 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits, uin
     }
 }
 
-/* Stores one worker's late logits at their places in the sample. Worker 0 comes first, and marks
- * all rows as having none. */
+/* Stores the logits that one worker computed in the pass's second half, at their rows' indices in the sample. Worker
+ * 0 comes first, and marks all rows as having none. */
 static enum status take_late_rows(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct guard *g = arg;
@@ -115,7 +115,7 @@ static struct standing standing_of(const struct contest_record *c, const char *t
 }
 
 /* Forgets how well the earlier model fitted its passes. A model that was harmed or hot-started may go on at a lower
- * level, so that is no standard for the next, even if models are not checked. */
+ * level, so the old level is no standard for the next passes, even if models are not checked. */
 static void forget_earlier_model(struct guard *g, size_t task)
 {
     uint64_t subject = profile_task_subject(&g->settings->tasks[task]);
@@ -123,8 +123,9 @@ static void forget_earlier_model(struct guard *g, size_t task)
     baseline_forget(&g->baseline, RULE_RECALL, subject);
 }
 
-/* Collects the evidence about task k. Late scores come from the raw weights, so they are compared with those.
- * Against a mean, the noise that it removes would count as the harm of every pass. */
+/* Collects the evidence about task k. The scores from the pass's second half come from the unaveraged weights, so
+ * they are compared with the unaveraged weights before the pass. Against the running mean, the noise that averaging
+ * removes would count as harm in every pass. */
 static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
 {
     const struct model_task *task = model_task(g->spec.session->model, k);
@@ -135,8 +136,8 @@ static void collect_evidence(struct guard *g, size_t k, struct task_evidence *e)
     e->unlearnt = raw.unlearnt;
 }
 
-/* Judges one task after the pass, updates its record, and keeps the first reason against a served
- * task and against a new one. */
+/* Judges one task after the pass, and updates its state. The review keeps the first reason against any served task,
+ * and the first against any new one. */
 static void review_task(struct guard *g, size_t k, const struct contest_record *contest)
 {
     const struct task_cfg *task = &g->settings->tasks[k];
@@ -168,8 +169,8 @@ static void review_task(struct guard *g, size_t k, const struct contest_record *
         snprintf(first, VERDICT_TEXT, "%s", contest->why);
 }
 
-/* The leader scores the sample again and judges each task. The first model without a finding
- * counts as served from then on. */
+/* The leader scores the sample of the pass again and judges each task. The first model that passes counts as served
+ * from then on. */
 static enum status review_model(struct guard *g, const struct contest_record *contest, struct error *err)
 {
     assert(is_leader(g));

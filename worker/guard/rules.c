@@ -1,4 +1,4 @@
-/* Checks one reading against its history, and puts a finding into words. It keeps no state. The
+/* Checks one measurement of a pass against its earlier values, and puts a finding into words. It keeps no state. The
  * number of a rule is stored in checkpoints, and must never change. */
 #include "worker/guard/rules.h"
 
@@ -17,7 +17,7 @@ static const double LABEL_CHANCE = 1e-3, OTHER_CHANCE = 1e-5;
  * any damage would be accepted in the end. */
 enum { MOST_DRIFT = 8 };
 
-/* The fewest points that are left of a history when its rise is taken off. */
+/* The fewest values that must remain of a measurement's history after its initial rise is dropped. */
 enum { LEAST_AFTER_RISE = 3 };
 
 static const struct {
@@ -88,7 +88,7 @@ static int large_change(const struct reading *r, const struct series *history, d
     case RULE_SCALE:
         return beyond(value - usual, 5); /* 5 in log2 is a factor of 32 */
     case RULE_COPIES: {
-        /* Chance repeats grow with the size of a pass. */
+        /* Rows that are equal by chance become more frequent with the size of a pass. */
         double growth = (double)(r->point.rows / history->points[history->n - 1].rows);
         return value > 0.1 + 3 * usual * fmax(growth, 1);
     }
@@ -103,9 +103,9 @@ static int large_change(const struct reading *r, const struct series *history, d
     }
 }
 
-/* Whether a reading is far enough from the earlier values to break its rule. Features of time, such as the hour, may
- * be constant in a pass and jump between passes. So two rules for features need a value that is far from all earlier
- * ones. */
+/* Whether a measurement is far enough from its earlier values to break its rule. Features of time, such as the hour,
+ * may be constant in a pass and jump between passes. So two rules for features need a value that is far from all
+ * earlier ones. */
 static bool may_be_broken(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -126,7 +126,7 @@ static bool was_predicted(const struct reading *r, double usual)
     return 3 * from_prediction < from_usual;
 }
 
-/* The history without its first points, if all of them are below all later ones. */
+/* Returns a measurement's history without its first values, if all of them are below all later ones. */
 static struct series after_rise(const struct series *history)
 {
     size_t n = history->n, first = 0;
@@ -166,14 +166,14 @@ static struct finding check_level(const struct reading *r, const struct series *
     double most_chance = of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE;
     bool may_be_noise = f.chance > most_chance;
     if (!direction || may_be_noise) return holds;
-    /* A return from the newest point to the level before it is no change. */
+    /* A return from the previous pass's value to the level before it is no change. */
     double value = (double)r->point.value;
     if (2 * fabs(value - f.earlier) < fabs(value - f.level)) return holds;
     return was_predicted(r, f.level) ? holds : (struct finding){direction, f.level, false};
 }
 
-/* Whether the frequent id also has unusually many rows. A user's session is a large share of a small pass, but no
- * flood. */
+/* Whether a feature's most frequent id also has unusually many rows, and not just a large share. A user's session is
+ * a large share of a small pass, but no flood. */
 static bool has_rows_of_flood(const struct reading *r, const struct series *history)
 {
     double usual_rows = 0;
@@ -182,9 +182,9 @@ static bool has_rows_of_flood(const struct reading *r, const struct series *hist
     return (double)r->point.value * (double)r->point.rows > 2 * usual_rows;
 }
 
-/* Checks for a flood: an id that takes far more than the usual largest share, and whose labels are far from
- * expected. With ordinary labels it is popular, and suspect only if it has come from nowhere. Chance alone gives
- * some id a large share of a small pass, which earlier peaks are cleared of. */
+/* Checks for a flood: an id that takes far more than the usual largest share of the rows, and whose labels are far
+ * from expected. With ordinary labels it is popular, and suspect only if it has come from nowhere. Chance alone
+ * gives some id a large share of a small pass, so that is taken off the largest shares of earlier passes. */
 static struct finding check_flood(const struct reading *r, const struct series *history)
 {
     struct series_range range = series_range(history, 0, history->n);
@@ -200,9 +200,9 @@ static struct finding check_flood(const struct reading *r, const struct series *
     return f;
 }
 
-/* Checks for a leak, which removes much of the labels' variance that was left unexplained. It is compared with the
- * older half of the history, which a gradual rise has not reached. A model that is still improving has no such level
- * yet. */
+/* Checks for a label leak, which removes much of the labels' variance that was left unexplained. The measurement is
+ * compared with the older half of its history, which a gradual rise has not reached. A model that is still improving
+ * has no such level yet. */
 static struct finding check_leak(const struct reading *r, const struct series *history)
 {
     size_t older = (history->n + 1) / 2, first_alike = 0;
@@ -213,7 +213,7 @@ static struct finding check_leak(const struct reading *r, const struct series *h
     struct series_range range = series_range(history, 0, older);
     struct finding f = {.usual = range.mean};
     if (r->rule == RULE_TOO_GOOD) {
-        /* The model must have had a level, which its later points have hardly improved on. */
+        /* The model's quality must have levelled off: its later values have hardly improved on the older ones. */
         if (older < 8) return f;
         double early = series_range(history, older / 2, 3 * older / 4).mean;
         double late = series_range(history, 3 * older / 4, older).mean;
@@ -244,8 +244,8 @@ struct finding rule_check(const struct reading *r, const struct series *history,
 
 /* ---- pending changes ---- */
 
-/* Whether the points of a change lie at a level apart from the usual one. Labels that were replaced by a constant of
- * the usual size do not. */
+/* Whether the values measured since a change lie at a level apart from the usual one. Labels that were replaced by a
+ * constant of the usual size do not. */
 static bool has_own_level(const struct reading *r, const struct series *history, const struct series *changed,
                           struct finding f)
 {
@@ -262,7 +262,7 @@ struct finding rule_check_pending(const struct reading *r, const struct series *
     const struct finding holds = {0};
     if (!history->n || !changed->n || r->rule == RULE_SEEN) return holds;
     enum series_kind kind = rules[r->rule].kind;
-    /* The forecast's level does not depend on the next point. */
+    /* The forecast's level does not depend on the next value, so any will do. */
     struct point last = history->points[history->n - 1];
     struct finding f = {direction, forecast_of(r->rule, history, last).level, false};
     if (r->rule == RULE_FLOOD && !has_rows_of_flood(r, history)) return holds;

@@ -11,7 +11,7 @@
 /* The rules. Causes come before their effects, because a verdict names the first broken rule. For example, ids in
  * another spelling also find nothing in a side table. */
 enum rule {
-    RULE_SEEN,     /* the share of an overlap that is not certain (seen.h) */
+    RULE_SEEN,     /* the share of the rows that may have been learnt before, where that is not certain */
     RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
     RULE_PAIRS,    /* the share of the pairs of rows with the same id; never broken itself */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
@@ -57,10 +57,10 @@ struct reading {
     bool has_many_ids;            /* RULE_LEAK: a small pass could not have examined that feature */
     size_t feature;               /* RULE_KNOWN, RULE_PAIRS: the feature's index */
     double known_rows;            /* RULE_KNOWN: the rows of the pass that have a known id */
-    enum replacement replacement; /* RULE_KNOWN */
-    bool has_effect;              /* RULE_KNOWN: the model does worse too, so it needs no more evidence than that */
-    uint32_t gap;                 /* periods that are missing before the pass, in which any level drifts */
-    bool is_explained;            /* an ordinary change of the log explains it, so it breaks no rule */
+    enum replacement replacement; /* RULE_KNOWN: what has become of the feature's usual ids */
+    bool has_effect;   /* RULE_KNOWN: the model's scores are worse too, so the rule needs no more evidence than that */
+    uint32_t gap;      /* periods that are missing before the pass, during which any measurement may drift */
+    bool is_explained; /* an ordinary change of the log explains it, so it breaks no rule */
 };
 
 struct finding {
@@ -69,13 +69,13 @@ struct finding {
     bool is_suspect; /* the rule holds, but the user should look */
 };
 
-/* Checks a reading against its history. The tasks of a pass share one chance of a false alarm, so n_tasks affects
- * the limits. */
+/* Checks a measurement of a pass against its earlier values. The tasks of a pass share one chance of a false alarm,
+ * so n_tasks affects the limits. */
 struct finding rule_check(const struct reading *r, const struct series *history, size_t n_tasks);
 
-/* Checks a reading that rule_check() lets pass while a change in this direction is pending, whose points are
- * `changed`. The finding has that direction unless the reading is back at the usual level: it takes less evidence to
- * continue a change than to begin one. */
+/* Checks a measurement that rule_check() lets pass, while earlier passes have broken the rule in this direction with
+ * the values `changed`. The finding has that direction unless the measurement is back at the usual level: it takes
+ * less evidence to continue a change than to begin one. */
 struct finding rule_check_pending(const struct reading *r, const struct series *history, const struct series *changed,
                                   int direction);
 
@@ -90,7 +90,7 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
 /* Whether a broken rule may be a real change, which becomes the norm once it has lasted. */
 bool rule_may_last(const struct reading *r);
 
-/* Names a rule for a subject in checkpoints. */
+/* Returns the key under which checkpoints store a rule's history for one feature or task, whose hash is `subject`. */
 uint64_t rule_key(enum rule rule, uint64_t subject);
 /* A short name for programs: "label_rate". */
 const char *rule_name(enum rule rule);

@@ -12,8 +12,8 @@
 
 enum { SAMPLE_BATCH = 1024, SAMPLE_BATCHES = 2, SAMPLE_ROWS = SAMPLE_BATCHES * SAMPLE_BATCH };
 
-/* Returns the shift for a pass of so many rows: a stretch has 2^shift rows, and row r has the index r >> shift in
- * the sample. */
+/* Returns log2 of the sampling interval for a pass of so many rows: one of every 2^shift rows is sampled, and row r
+ * has the index r >> shift in the sample. */
 static inline unsigned sample_shift(uint64_t pass_rows)
 {
     unsigned shift = 0;

@@ -10,8 +10,8 @@
 #include "common/math/divergence.h"
 #include "common/math/fmath.h"
 
-/* One value of the grid of filters. Scatter and drift are standard deviations relative to the level, and clustering
- * multiplies the sampling variance. */
+/* One assumed size of a kind of noise, in the grid of Kalman filters. The noise between passes (scatter) and the
+ * drift are standard deviations relative to the level. Clustering of rows multiplies the sampling variance. */
 struct choice {
     double size, prior;
 };
@@ -25,14 +25,14 @@ enum {
     N_FILTERS = N_SCATTERS * N_DRIFTS * N_CLUSTERINGS
 };
 
-/* A point costs a filter at most this squared error, in variances. Otherwise one outlier
- * would select the widest filter, and hide the next outlier. */
+/* One value costs a Kalman filter at most this squared error, in variances. Otherwise one outlier would select the
+ * widest filter, and hide the next outlier. */
 static const double MOST_PENALTY = 12;
 static const double LEAST_VARIANCE = 1e-12;
 
-/* A value within MOST_NOISE variances of a changed level stays with it until its squared distance
- * is HYSTERESIS times that from the usual level. A change that ends too early spoils the usual
- * level for good, while one that ends too late only costs a sound pass. */
+/* A value within MOST_NOISE variances of a changed level still counts as changed, until its squared distance from
+ * that level is HYSTERESIS times that from the usual level. A change that ends too early spoils the usual level for
+ * good, while one that ends too late only costs a sound pass. */
 static const double MOST_NOISE = 9, HYSTERESIS = 3;
 
 void series_add(struct series *s, struct point p)
@@ -54,15 +54,15 @@ struct series_range series_range(const struct series *s, size_t first, size_t en
     return r;
 }
 
-/* What all filters of a series share. */
+/* The scales of the noise, which all Kalman filters of a series share. */
 struct units {
     double variance; /* of one observation */
-    double scale;    /* of scatter and drift */
+    double scale;    /* the unit of the noise between passes, and of the drift */
     double least;    /* the smallest share that the observations can tell from 0 */
 };
 
-/* Measures the units from all points. A share gets half a positive and half a negative, so that
- * its variance is never 0. */
+/* Measures the scales of the noise from all values of a series. A share gets half a positive and half a negative, so
+ * that its variance is never 0. */
 static struct units units_of(const struct series *s, enum series_kind kind)
 {
     double n = 0, sum = 0, variances = 0;
@@ -105,7 +105,7 @@ static void run_filter(struct filter *f, const struct series *s)
     }
 }
 
-/* The filter at this place of the grid, with its prior as its weight. */
+/* Returns the Kalman filter with this index in the grid of noise sizes, with its prior as its weight. */
 static struct filter make_filter(size_t index, struct units u)
 {
     assert(index < N_FILTERS);
@@ -147,7 +147,7 @@ struct forecast series_forecast(const struct series *s, enum series_kind kind, s
         run_filter(&filters[i], s);
         best = fmax(best, filters[i].log_weight);
     }
-    /* The weights are taken relative to the best, so that they cannot all underflow. */
+    /* The Kalman filters' weights are taken relative to the best, so that they cannot all underflow. */
     struct forecast sum = {0};
     for (const struct filter *f = filters; f < filters + N_FILTERS; f++) {
         double weight = fmath_exp(f->log_weight - best);

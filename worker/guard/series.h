@@ -19,8 +19,8 @@
 
 enum series_kind {
     SERIES_SHARE,    /* the values are shares from 0 to 1, with binomial noise */
-    SERIES_RELATIVE, /* scatter and drift are proportional to the level */
-    SERIES_LOG2      /* scatter and drift are factors */
+    SERIES_RELATIVE, /* the noise between passes and the drift are proportional to the values' level */
+    SERIES_LOG2      /* the values are logarithms, so noise and drift act as factors */
 };
 
 struct point {
@@ -38,7 +38,7 @@ struct series {
     struct point points[SERIES_POINTS]; /* oldest first */
 };
 
-/* Appends a point. A full series forgets its oldest one. */
+/* Appends one pass's value. A full series forgets its oldest one. */
 void series_add(struct series *s, struct point p);
 
 struct series_range {
@@ -54,9 +54,9 @@ struct forecast {
 };
 struct forecast series_forecast(const struct series *s, enum series_kind kind, struct point next);
 
-/* Whether the next value belongs with the points of a change, and has not returned to the level
- * that was usual before them. It does if it is nearer to their mean, or if it is within the
- * sampling noise of that mean and has come less than about two thirds of the way back. */
+/* Whether the next value belongs with those measured since a change (`changed`), and has not returned to the level
+ * that was usual before them. It does if it is nearer to their mean, or if it is within the sampling noise of that
+ * mean and has come less than about two thirds of the way back. */
 bool series_stays_changed(const struct series *changed, enum series_kind kind, double usual, struct point next);
 
 #endif

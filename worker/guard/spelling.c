@@ -18,7 +18,7 @@ struct form {
     char prefix[MOST_PREFIX]; /* what all ids begin with, up to the first digit */
     size_t n_prefix;
     bool has_kind[256];
-    size_t n_tried, n_alike; /* the new ids that were tried, and those that have this form */
+    size_t n_tried, n_alike; /* the new ids that were examined, and those spelt like the earlier ones */
 };
 
 /* Returns a character's kind. Digits, small letters, capitals and all beyond ASCII are one kind each. */

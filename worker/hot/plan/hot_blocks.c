@@ -11,8 +11,8 @@ static bool is_layers(const struct block *b)
     return b->kind == &block_mlp || b->kind == &block_chosen;
 }
 
-/* Marks the inputs that compute an output which has no layers of its own, such as a sum or a mixture: the single
- * numbers that it reads, or the two vectors of a match. */
+/* If a task's output block has no layers of its own, such as a sum or a mixture, marks its inputs as computing that
+ * output: the single numbers that it reads, or the two vectors of a `match` block. */
 static void pass_output_on(struct hot_graph *g, const struct block *b)
 {
     size_t task = g->blocks[b->index].output_of;

@@ -8,7 +8,7 @@
 
 struct hot_block {
     size_t output_of; /* the task whose logit the block's last layer computes, or BLOCK_NONE */
-    bool is_vector;   /* a match reads the block, so zeros would be no neutral start */
+    bool is_vector;   /* a `match` block reads this one as a vector, so zeros would be no neutral start */
     bool is_expert;
 };
 

@@ -22,7 +22,7 @@ struct hot_feature {
     size_t old;        /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
     bool other_ids;    /* the feature's old embedding rows do not apply */
     bool other_input;  /* the feature's old weights do not apply */
-    const int *inputs; /* each input's old index, or NULL (fit_carried.inputs) */
+    const int *inputs; /* each one-hot input's index in the checkpoint, or NULL (fit_carried.inputs) */
 };
 
 struct hot_task {
@@ -40,12 +40,12 @@ struct hot_changes {
     struct schema *then;          /* the checkpoint's schema */
     struct hot_feature *features; /* [now->n_features] */
     struct hot_task *tasks;       /* [n_tasks] */
-    struct hot_note reading;      /* a note on changed keys such as data.values */
-    bool informative;             /* some feature gives the dense layers what they have learned from */
+    struct hot_note reading;      /* a note on changed settings of how data is read, such as data.values */
+    bool informative;             /* some feature still gives the dense layers the input that they have learned from */
     /* A regression of the checkpoint whose large labels shaped the shared layers, and no longer
      * do; or NULL. */
     const char *dominant_task;
-    bool *old_input_stays;           /* [then->n_features] some feature gives the model the same input */
+    bool *old_input_stays; /* [then->n_features] whether some new feature gives the model each old one's input */
     struct hot_gradients *gradients; /* how the gradients' sizes change (hot_gradients.h) */
     struct settings *old_settings;
     struct model *old_model; /* the checkpoint's model, which tells what its tensors stand for */
@@ -63,8 +63,9 @@ void hot_changes_destroy(struct hot_changes *c);
 /* Whether the checkpoint, whose state is read, has only imported tables and no model. */
 bool hot_is_imported(struct ckpt *ckpt);
 
-/* Classifies the change of the model as settings_model_change() does, but a default that no learnt row has needed is
- * no change. An added or removed feature that disturbs a block gives CHANGE_OTHER. The checkpoint's state is read. */
+/* Classifies how the model differs from the checkpoint's, as settings_model_change() does, but a default that no
+ * learnt row has needed is no change. An added or removed feature that disturbs a block gives CHANGE_OTHER. The
+ * checkpoint's state must have been read. */
 enum status hot_model_change(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                              enum model_change *out, struct error *err) MUST_USE;
 
@@ -81,7 +82,8 @@ struct hot_past {
 };
 const struct named_array *hot_past_task(void *past, const char *name);
 
-/* The key that gives a table of vectors other rows than the checkpoint's table had, or NULL. */
+/* Returns the name of a changed setting that gives a table of vectors other rows than it had in the checkpoint, or
+ * NULL. */
 const char *hot_other_vectors(const struct table_cfg *now, const struct table_cfg *then);
 
 #endif
