@@ -1,6 +1,6 @@
 /* Moves lanes between workers (lane_moves.h). Each worker keeps samples of its busy time. At a check the leader
- * gathers them, decides (deal/choice.h), and tells all the table and when the next check is. Samples and checks are
- * counted in steps, so the workers need no message in between. */
+ * gathers them, decides (deal/choice.h), and tells all the new assignment of lanes and when the next check is.
+ * Samples and checks are counted in steps, so the workers need no message in between. */
 #include "worker/lane_moves.h"
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #include "worker/deal/script.h"
 #include "worker/deal/split.h"
 
-enum { FIRST_CHECK = 4 }; /* the steps before the first check */
+enum { FIRST_CHECK = 4 }; /* the steps before the workers' speeds are first compared */
 
 struct order {
     uint64_t next_check, sample_steps;
@@ -24,8 +24,9 @@ struct lane_moves {
     const struct crew *crew;
     struct order *order;
     size_t order_bytes, table_bytes;
-    size_t *before; /* each worker's first lane in the table in use */
-    /* The samples since the last check, in a ring, and the one that is being taken. */
+    size_t *before; /* each worker's first lane in the current assignment */
+    /* The samples of busy and total time since lanes were last reconsidered, in a ring, and the one that is being
+     * taken. */
     double busy_s[DEAL_MOST_SAMPLES], seconds[DEAL_MOST_SAMPLES];
     uint64_t n_samples, steps;
     double busy_before_s, train_before_s; /* the totals at the start of the current sample */

@@ -1,5 +1,5 @@
-/* Keeps the table of lanes of a run, and moves lanes between workers while they train. All
- * calls but the last are collective over the workers. */
+/* Keeps a run's assignment of lanes to workers, and moves lanes between workers while they train. All calls but the
+ * last are collective over the workers. */
 #ifndef MTPS_WORKER_LANE_MOVES_H
 #define MTPS_WORKER_LANE_MOVES_H
 

@@ -39,8 +39,8 @@ static bool elapsed(const struct every_cfg *e, double since)
     return e->seconds > 0 && clock_seconds() - since >= e->seconds;
 }
 
-/* Requests for what is due by the leader's clock, as wire_flags: the step's
- * messages carry them, so that all workers act at the same edge. */
+/* Returns requests for what is due by the leader's clock, as wire_flags. The step's messages carry them, so that all
+ * workers act after the same step. */
 static uint32_t due_by_time(const struct train_run *r)
 {
     const struct settings *s = r->settings;
@@ -70,11 +70,11 @@ static void count_skipped(struct train_run *r)
                now.task ? now.text : "a loss or gradient is NaN, infinite or larger than 2^50");
 }
 
-/* Takes one step. *flags gets the requests of all workers. */
+/* Takes one step. *flags gets the requests of all workers, such as to stop or to save. */
 static enum status take_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
-    /* An answer may come some steps later. Until then a request is not made again. */
+    /* A request in a step's flags may come back only some steps later. Until then it is not made again. */
     uint32_t due = due_by_time(r) & ~r->asked;
     *flags = signals_take() | due;
     r->asked |= due;
@@ -92,20 +92,20 @@ static enum status rebalance_servers(struct train_run *r, struct error *err)
 {
     uint64_t steps = r->state.step - r->spec->start.step;
     struct rebalance plan;
-    /* Each server has an equal part of train.table_memory, so rows do not move then. */
+    /* Each server has an equal part of train.table_memory, so embedding rows do not move between servers then. */
     if (r->settings->train.table_memory) return ST_OK;
     if (!rebalance_due(r->spec->client, steps)) return ST_OK;
     TRY(trainer_settle(r->trainer, err));
     TRY(rebalance_plan(r->spec->client, r->spec->crew, steps, &plan, err));
     if (!plan.moves) return ST_OK;
-    /* Rows must not move while they are being saved, and once they have moved, the next
+    /* Embedding rows must not move between servers while they are being saved. Once they have moved, the next
      * checkpoint cannot build on the one before. */
     TRY(run_settle(r, err));
     r->base = (struct saver_base){0};
     return rebalance_move(r->spec->client, r->spec->crew, &plan, err);
 }
 
-/* Does the work that follows a step with any feed. */
+/* Does the work that follows every step, whatever the source of the batches. */
 static enum status maintain(struct train_run *r, uint32_t flags, struct error *err)
 {
     const struct every_cfg *reports = &r->settings->log.every;
@@ -174,9 +174,9 @@ static enum status begin_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Returns the limit of the running mean: averaged weights lag by a tenth of this many updates. The limit follows the
- * size of the data, so that the lag stays about one night however long a chain of hot starts gets. The epoch of a
- * followed job is a pass, which may be too short to average over. */
+/* Returns the limit of the dense weights' running mean: averaged weights lag by a tenth of this many updates. The
+ * limit follows the size of the data, so that the lag stays about one retraining however many hot starts follow each
+ * other. The epoch of a followed job is a pass, which may be too short to average over. */
 static uint64_t mean_limit(const struct session *s)
 {
     enum { EPOCHS = 12, LEAST_WHEN_FOLLOWING = 100 };

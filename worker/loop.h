@@ -32,8 +32,8 @@ struct loop_feed {
 
 /* Makes r->trainer for the session's training data, from the run's step on. */
 enum status loop_open(struct train_run *r, const struct loop_feed *feed, struct error *err) MUST_USE;
-/* Trains until the feed ends, the run stops early, or a function of the feed fails. At the feed's
- * end the servers have done all steps. */
+/* Trains until the data ends, the run stops early, or a callback of `feed` fails. At the end of the data the servers
+ * have done all steps. */
 enum status loop_train(struct train_run *r, const struct loop_feed *feed, struct error *err) MUST_USE;
 /* Frees the trainer, so that the run can go on with other data. run_close() frees it too. */
 enum status loop_close(struct train_run *r, struct error *err) MUST_USE;

@@ -29,7 +29,7 @@ struct extent {
 
 struct sample {
     struct extent *inputs;   /* [n_dense] */
-    double *distinct, *uses; /* [n_ids] summed over the parts */
+    double *distinct, *uses; /* [n_ids] summed over the sampled stretches of rows */
     struct arena arena;
 };
 
@@ -80,7 +80,7 @@ enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSI
 struct suspect {
     enum cause cause;
     const char *feature;
-    double size, trained_size; /* of the largest input; RARE_IDS: share of distinct ids */
+    double size, trained_size; /* the largest input now and in training; RARE_IDS: share of distinct ids */
 };
 
 static double size_of(struct extent e)
@@ -94,7 +94,7 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     bool known = fit_input_range(s->fit, k, &trained.low, &trained.high);
     struct suspect c = {.size = size_of(seen), .trained_size = size_of(trained)};
     bool varies = seen.low < seen.high, varied = trained.low < trained.high;
-    if (known && c.trained_size == 0) /* such an input has no weights */
+    if (known && c.trained_size == 0) /* an input that was always 0 in training has no weights */
         c.cause = varies ? WAS_CONSTANT : NO_CAUSE;
     else if (known && c.size > FAR_OUTSIDE * c.trained_size)
         c.cause = OUTSIDE;
@@ -105,7 +105,8 @@ static struct suspect judge_column(const struct session *s, struct extent seen, 
     return c;
 }
 
-/* Judges an id feature as a cause. A second epoch can memorize ids that hardly repeat, unless their table restarts. */
+/* Judges whether an id feature causes the poor loss. A second epoch can memorize ids that hardly repeat, unless
+ * their table restarts. */
 static struct suspect judge_ids(const struct session *s, const struct sample *sample, const struct schema_feature *f)
 {
     const size_t id = f->place;
@@ -207,16 +208,16 @@ static bool is_absurd_logloss(double loss, double constant)
     return !(loss < 2 * constant + 0.1);
 }
 
-/* What the constant gains on each row by knowing the rate of these very rows. */
+/* Returns the loss that a constant prediction saves on each row by knowing the mean label of these very rows. */
 static double gain_of_hindsight(const struct metric_result *r)
 {
     const double p = r->label_mean, predicted = r->pcoc * p;
     return -p * log(predicted) - (1 - p) * log1p(-predicted) - metric_constant_logloss(p);
 }
 
-/* Whether the rows are enough to tell this model from one whose loss is 2 % below the constant's.
- * A model that gains G in log-likelihood over all rows does so with a variance of about 2 G.
- * Bad luck of Z standard errors costs most at G = Z^2 / 2. */
+/* Whether the rows are enough to tell this model from one whose loss is 2 % below that of a constant prediction. A
+ * model that gains G in log-likelihood over all rows does so with a variance of about 2 G. Bad luck of Z standard
+ * errors costs most at G = Z^2 / 2. */
 static bool rules_out_gain(enum loss_kind kind, const struct metric_result *r, double constant)
 {
     static const double USEFUL = 0.02, Z = 3;
@@ -282,7 +283,7 @@ static void judge(struct warning *w, const struct metric_result *results, uint64
 static void warn_of_decay(const struct settings *s, const char *what, const struct metric_result *results,
                           uint64_t steps)
 {
-    static const double usual = 1.0 / 3, strong = 2; /* as e-foldings in one epoch */
+    static const double usual = 1.0 / 3, strong = 2; /* -log of what one epoch's decay leaves of a weight */
     const struct train_cfg *t = &s->train;
     const double batches =
         (double)steps / fmax(1, (double)t->epochs) * (double)t->batch_size / (double)t->base_batch_size;

@@ -6,7 +6,7 @@
 
 /* Collective. Reports the steps since the last report. */
 enum status progress_report(struct train_run *r, struct error *err) MUST_USE;
-/* Keeps the counts of the trainer for later reports, before it is destroyed. */
+/* Keeps the trainer's counts of rows, losses and times for later reports, before it is destroyed. */
 enum status progress_keep(struct train_run *r, struct error *err) MUST_USE;
 
 #endif

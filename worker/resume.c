@@ -137,7 +137,7 @@ static enum status read_facts(const struct settings *then, const struct settings
     char *idle = NULL;
     size_t n_idle = 0;
     if (out->is_finished) TRY(settings_diff_part(then, now, DIFF_NEEDS_STEPS, &idle, &n_idle, err));
-    /* The run has already given this warning for the trainings before its own. */
+    /* A pretraining and the first training of data.holdout leave this warning to the main training. */
     if (n_idle && !now->split_by && !now->made_of)
         log_line(LOG_WARN, "train",
                  "the run has finished, so this change has no effect: %s; "
@@ -149,7 +149,8 @@ static enum status read_facts(const struct settings *then, const struct settings
                  "checkpoint was trained with %s",
                  precision_name(now), precision_name(then));
     mem_free(idle);
-    /* The config.yaml of a first training says for which settings its figures were asked. */
+    /* The first training of data.holdout is exempt: its config.yaml must say for which settings its figures were
+     * asked. */
     out->keeps_settings = out->is_finished && (state.step > last || n_idle) && !now->split_by;
     return ST_OK;
 }
@@ -202,9 +203,9 @@ static enum status keep_hot_start(const struct settings *then, struct settings *
     char *diff;
     size_t n;
     TRY(settings_diff_part(then, now, DIFF_HOT_START, &diff, &n, err));
-    /* An unwritten relearn is compared as false, but means something else. */
+    /* An absent hot_start.relearn is compared as false, but means something else. */
     const bool differs = n || wanted->has_relearn != had->has_relearn;
-    /* Leaving all keys out asks for no other start. */
+    /* Leaving hot_start out of the configuration does not ask for another start, so it gets no warning. */
     if (differs && wanted->given && !now->split_by) warn_of_hot_start(had, wanted, diff, n);
     mem_free(diff);
     return differs ? restore_hot_start(now, config, err) : ST_OK;
@@ -249,7 +250,7 @@ enum status resume_check_settings(struct settings *now, const char *path, struct
     if (st == ST_OK && n_diff) st = hint_at_change(then, now, refuse_differences(path, diff, n_diff, err), err);
     if (st == ST_OK) st = resume_keep_weights(now, ckpt, err);
     if (st == ST_OK) st = read_facts(then, now, ckpt, out, err);
-    /* A finished run checks its source later, with its other inputs. */
+    /* A finished run checks the source of its hot start later, with its other inputs. */
     if (st == ST_OK && !out->is_finished) warn_of_changed_link(then, now);
     if (st == ST_OK) st = keep_hot_start(then, now, ckpt_meta(ckpt)->config, err);
     mem_free(diff);
@@ -277,7 +278,7 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     struct ckpt **ckpt = spec->ckpt, *damaged = *ckpt;
     TRY(ckpt_open(path, false, ckpt, err));
     enum status st = saver_check_fallback(damaged, *ckpt, err);
-    /* The job has been built for the steps from the newest change of shape on. */
+    /* The job has been built for the steps from the newest change of batch settings on. */
     if (st == ST_OK && ckpt_meta(*ckpt)->step < spec->session->shape_step) {
         error_set(err, ST_MISMATCH,
                   "checkpoint %s is damaged, and the older %s cannot replace it: "
@@ -289,7 +290,8 @@ static enum status replace(const struct resume_spec *spec, const char *path, str
     return st;
 }
 
-/* Loads the resumed checkpoint. Damage in a large one shows while it is loaded; then hashes tell which one is valid. */
+/* Loads the resumed checkpoint. Damage in a large one shows only while it is loaded; the files' hashes then tell
+ * which checkpoint is valid. */
 static enum status load_checkpoint(const struct resume_spec *spec, struct train_state *start, struct error *err)
 {
     struct ckpt **ckpt = spec->ckpt;
@@ -334,8 +336,8 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
 {
     struct hot_start *hot = spec->hot;
     TRY(hot_start_plan(hot, spec->session, err));
-    /* A run that hot-starts from its own checkpoint continues its steps. One is left out, so that
-     * the next checkpoint has a name of its own. */
+    /* A run that hot-starts from its own checkpoint continues its step numbers. One number is skipped, so that the
+     * next checkpoint has a name of its own. */
     if (spec->from_journal) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
     return session_after_model(spec->session, NULL, hot->plan, err);
 }

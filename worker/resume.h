@@ -17,7 +17,7 @@ enum status resume_find(const char *run_dir, enum resume_mode mode, char **path,
 struct resume_facts {
     struct run_shape shape; /* the checkpoint's batch settings */
     bool is_finished;       /* the settings leave the run no step to take */
-    bool keeps_settings;    /* it is finished, and the settings say something that its steps never had */
+    bool keeps_settings;    /* the run is finished, and the settings have a change that no step has used */
 };
 /* Checks that the settings can resume the checkpoint: ST_MISMATCH, with each difference, if it has another
  * configuration. Its lists of files are left to the data's digest. Warns of each change that has no effect, and
@@ -25,7 +25,8 @@ struct resume_facts {
 enum status resume_check_settings(struct settings *now, const char *path, struct resume_facts *out,
                                   struct error *err) MUST_USE;
 
-/* Keeps the task weights of a begun run (auto_weight_keep()), and warns if the user may have asked for others. */
+/* Keeps the automatic task weights with which the run began (auto_weight_keep()), and warns if the user may have
+ * asked for others. */
 enum status resume_keep_weights(struct settings *now, const struct ckpt *ckpt, struct error *err) MUST_USE;
 
 /* What a training starts from. Everything that this points to is borrowed. At most one of *ckpt and hot->plan is
@@ -36,7 +37,7 @@ struct resume_spec {
     const struct crew *crew;
     struct ckpt **ckpt; /* the checkpoint, which is open on every worker */
     struct hot_start *hot;
-    /* The checkpoint is the run's own, and has a position in its journal. Any other one gives way to
+    /* The checkpoint is a followed job's own, and has a position in its journal. Any other checkpoint is replaced by
      * an older one if it turns out to be damaged while it is loaded. */
     bool from_journal;
     /* If the leader cannot read the source of a hot start, all workers get that failure. */
@@ -47,7 +48,8 @@ struct resume_spec {
 enum status resume_plan_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
 /* Leader. Reports the plan of the hot start in the log and the run directory, if there is one. */
 enum status resume_report_hot(const struct resume_spec *spec, struct error *err) MUST_USE;
-/* Collective. Loads the starting state onto the servers. Every worker gets the counters that training starts from. */
+/* Collective. Loads the starting parameters onto the servers. Every worker gets the step and the other progress
+ * counters that training starts from. */
 enum status resume_load(const struct resume_spec *spec, struct train_state *start, struct error *err) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
-/* Applies the changes of a resume's settings against the resumed checkpoint's configuration. So they are applied
- * again after a crash, until the run has a checkpoint with the new one. */
+/* Applies the settings that a resume changes, found by comparison with the resumed checkpoint's configuration. So
+ * they are applied again after a crash, until the run has a checkpoint with the new settings. */
 #include "worker/resume_changes.h"
 
 #include <inttypes.h>

@@ -8,18 +8,18 @@
  * read. It is UINT64_MAX if only the data's end does, or if the checkpoint has no step to tell from. */
 uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
 
-/* Collective, before the first step of a run whose data has an end. Logs the consequences of the
- * changes, and chooses the best checkpoint again if it is damaged or early stopping has changed. */
+/* Collective, before the first step of a resumed run whose data has an end. Logs the consequences of the changed
+ * settings, and chooses the best checkpoint again if it is damaged or early stopping has changed. */
 enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_USE;
 
 /* The decision that lists all changes of a run's learning rates. Its checkpoints store the text. */
 #define RATE_CHANGES "train.rate_changes"
 
-/* Leader. Records the checkpoint's changes and those from `then` to `now`. ST_MISMATCH if the run is finished, and
- * so cannot obey a new rate. */
+/* Leader. Records the changes of learning rates that the checkpoint lists, and those from `then` to `now`.
+ * ST_MISMATCH if the run is finished, and so cannot obey a new rate. */
 enum status resume_changes_take_rates(const struct settings *then, const struct settings *now, struct ckpt *ckpt,
                                       bool is_finished, struct error *err) MUST_USE;
-/* Whether the training in this directory has had several rates. */
+/* Whether the training in this directory has changed its learning rates in a resume. */
 bool resume_changes_mixed_rates(const char *run_dir);
 
 #endif

@@ -33,7 +33,7 @@ struct meter {
     struct sample *sample;
     size_t n;                    /* the rows in the sample so far */
     double weights[SAMPLE_ROWS]; /* how many rows each sampled row stands for */
-    /* Of the `span` rows at the current place in the data, those at i * span / wanted are sampled. */
+    /* Of the `span` rows in the current stretch of the data, those at i * span / wanted are sampled. */
     uint64_t span, wanted, seen, taken;
     float *logits; /* of the sample */
     float *labels; /* of one row */

@@ -10,8 +10,8 @@
 /* Beyond this logit the model has diverged, and a sound expression may overflow too. */
 static const double LARGEST_SOUND_LOGIT = 1e6;
 
-/* Tells whether one example's loss or slope is not finite, and then fills *out. `at` is the place of the example and
- * task in the batch. */
+/* Tells whether one example's loss or its derivative is not finite, and then fills *out. `at` is the index of the
+ * example and task in the batch's labels. */
 static bool blame_example(const struct model_task *task, const struct batch *b, size_t at, double logit,
                           struct skip_cause *out)
 {

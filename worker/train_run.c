@@ -28,7 +28,7 @@ bool run_is_due(const struct train_run *r, const struct every_cfg *e)
     if (e->steps && step % e->steps == 0) return true;
     if (e->epochs <= 0) return false;
     step = step_shifted(step, r->step_shift);
-    /* The length of one pass is an estimate, so its epoch ends only where the data does. */
+    /* With data.one_pass the length of the epoch is an estimate, so the epoch ends only where the data does. */
     if (r->settings->data.one_pass && (r->pass_is_over || step >= r->steps_per_epoch)) return r->pass_is_over;
     return epochs_passed(e->epochs, r->steps_per_epoch, step) > epochs_passed(e->epochs, r->steps_per_epoch, step - 1);
 }
@@ -127,7 +127,7 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     saver.parts.calibration = session_follows(session) ? session->calibration : maps;
     saver.base = &r->base;
     saver.spares = spares_folder(r->spares);
-    /* The last checkpoint of a run stands alone. */
+    /* The last checkpoint of a run is a full one. */
     saver.full = r->state.step == r->total_steps || r->state.stopped_early;
     saver.parts.stale = stale_state;
     r->saved = r->state;
@@ -178,7 +178,7 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Finishes or drops the checkpoint on its way. A run that fails still keeps it, if all servers are there. */
+/* Finishes or drops the checkpoint that is being written. A run that fails still keeps it, if all servers are there. */
 static void leave_saving(struct train_run *r, enum status st)
 {
     struct error why;

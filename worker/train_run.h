@@ -1,5 +1,5 @@
-/* The state of a training run at one worker, which the loop (loop.h) shares with its
- * feeds, and the checkpoints of that state. */
+/* The state of a training run at one worker, which the loop (loop.h) shares with its sources of batches, and the
+ * checkpoints of that state. */
 #ifndef MTPS_WORKER_TRAIN_RUN_H
 #define MTPS_WORKER_TRAIN_RUN_H
 
@@ -20,7 +20,7 @@ struct train_run {
     /* The steps of the run and of an epoch. Both are TRAINER_NO_END for a followed log. With data.one_pass, the
      * first is a limit until the end of the data is known, and the second is an estimate. */
     uint64_t total_steps, steps_per_epoch;
-    int64_t step_shift;       /* the result of step_shapes_shift() */
+    int64_t step_shift; /* makes step numbers count as if the batch settings had never changed (step_shapes_shift()) */
     uint64_t expected_end;    /* the step that reports name as the last; 0 = none */
     uint64_t start_rows;      /* rows that had been trained on at spec->start */
     bool pass_is_over;        /* data.one_pass has come to the end of the data */
@@ -28,10 +28,10 @@ struct train_run {
     uint64_t last_commit;     /* step of the newest checkpoint; UINT64_MAX = none */
     char *path;               /* of the newest checkpoint (leader) */
     struct saving *saving;    /* the checkpoint that is being saved (leader), or NULL */
-    struct train_state saved; /* the state that the checkpoint on its way holds */
-    bool must_save;           /* the run ends if that checkpoint fails */
+    struct train_state saved; /* the progress that is stored in the checkpoint being written */
+    bool must_save;           /* the run ends if the checkpoint being written fails */
     struct saver_base base;   /* what the next checkpoint may build on */
-    struct spares *spares;    /* copies for the next checkpoint (worker/ckpt/spares.h), or NULL */
+    struct spares *spares;    /* copies of counter files for the next checkpoint (worker/ckpt/spares.h), or NULL */
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
@@ -39,16 +39,16 @@ struct train_run {
     struct metric_result *results; /* of the last evaluation: evaluator.h */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
-    uint64_t factor_step; /* the step at which the leader last measured the factors of amounts */
+    uint64_t factor_step; /* the step at which the leader last measured the regressions' correction factors */
     json_t *calibrated;   /* the result before and after calibration, or NULL */
     bool *undefined;      /* [n_scores] scratch of early stopping */
     bool said_undefined, said_frozen;
-    bool looked;                     /* validation on data.valid is due at this step */
-    bool hurries;                    /* a stop was asked for, which no calibration delays */
-    uint32_t asked;                  /* requests by the clock that are not answered yet */
-    struct worker_progress *earlier; /* of the trainers of earlier passes, or NULL */
+    bool looked;    /* validation on data.valid is due at this step */
+    bool hurries;   /* a stop was asked for, which no calibration delays */
+    uint32_t asked; /* requests that this worker's timers have raised, and no step has handed back yet */
+    struct worker_progress *earlier; /* the counts of rows, losses and times from earlier passes' trainers, or NULL */
     uint64_t skipped_earlier, reported_step;
-    struct run_parts parts;   /* a followed job adds its own */
+    struct run_parts parts;   /* what checkpoints store beside the weights; a followed job adds to it */
     struct skew_profile skew; /* what the training rows look like, at the leader (worker/skew_meter.h) */
 };
 
@@ -57,8 +57,8 @@ static inline bool leads(const struct train_run *r)
     return r->spec->crew->worker == 0;
 }
 
-/* Whether a period in steps or epochs ends at this step, which is the same on all workers.
- * Periods of time end by the leader's clock, and reach a feed as requests. */
+/* Whether an interval given in steps or epochs ends at this step, which is the same on all workers. Intervals of
+ * time end by the leader's clock, and reach the workers as requests in a step's flags. */
 bool run_is_due(const struct train_run *r, const struct every_cfg *e);
 struct saver_spec run_saver(const struct train_run *r);
 
@@ -68,15 +68,16 @@ struct saver_spec run_saver(const struct train_run *r);
 enum status run_open(struct train_run *r, struct error *err) MUST_USE;
 void run_close(struct train_run *r, enum status st);
 
-/* Begins a checkpoint of this step, after the one before. Unless it is a `must`, a failure is a
- * warning at first. */
+/* Begins a checkpoint of this step, after waiting for the previous one. Without `must`, a failure is only a warning,
+ * until several come in a row. */
 enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_USE;
-/* At the leader of a run whose data has an end: gives the session the factors of this step's model. */
+/* At the leader of a run whose data has an end: gives the session the regression tasks' correction factors for this
+ * step's model. */
 enum status run_measure_factors(struct train_run *r, struct error *err) MUST_USE;
-/* At the leader of a run whose data has an end: measures r->skew of the model as it is, with this
- * calibration or NULL. */
+/* At the leader of a run whose data has an end: measures r->skew, the statistics by which serving detects skew. It
+ * uses the current model, with this calibration or NULL. */
 enum status run_measure_skew(struct train_run *r, struct calibration *maps, struct error *err) MUST_USE;
-/* Waits for the checkpoint on its way; not collective. */
+/* Waits for the checkpoint that is being written; not collective. */
 enum status run_settle(struct train_run *r, struct error *err) MUST_USE;
 
 #endif

@@ -49,7 +49,8 @@ static bool freezes_old_tasks(const struct train_run *r)
     return rates && rates->ramp_from >= r->total_steps;
 }
 
-/* Whether a watched task is trained on labels that are all alike, as after a broken day. That ruins the task. */
+/* Whether a task that early stopping watches is trained on labels that are all alike, as after a broken day. That
+ * ruins the task. */
 static bool watches_equal_labels(const struct train_run *r)
 {
     const struct settings *s = r->settings;
@@ -88,8 +89,8 @@ static bool replace_rule(struct train_run *r, struct settings *s, const char *na
     return true;
 }
 
-/* Gives the watched value of r->results, and in *s a copy of the settings with the rule that it follows. Tasks
- * without a value are left out of a mean, and named once. */
+/* Gives the value in r->results that early stopping watches, and in *s a copy of the settings with the rule that it
+ * follows. Tasks without a value are left out of a mean, and named in the log once. */
 static enum status watch(struct train_run *r, struct settings *s, double *value, struct error *err)
 {
     char names[512];
@@ -125,7 +126,8 @@ static struct scorer_spec scorer_of(const struct train_run *r, struct dataset *d
                                 .threads = r->spec->threads};
 }
 
-/* Gives all workers the factors of the model that the servers hold. After the steps that is the run's result. */
+/* Gives all workers the regression tasks' correction factors for the model that the servers hold. After the last
+ * step, that model is the run's result. */
 static enum status update_factors(struct train_run *r, struct error *err)
 {
     struct session *s = r->spec->session;
@@ -176,8 +178,8 @@ enum status validation_measure(struct train_run *r, struct dataset *data, const 
     return st;
 }
 
-/* Most of a model's progress comes early, so the steps are powers of two. One pass does not know yet which test rows
- * it will have learnt. */
+/* Reports a point of the test curve. Most of a model's progress comes early, so the steps are powers of two. With
+ * data.one_pass it is not known yet which test rows the run will have learnt. */
 enum status validation_trace(struct train_run *r, struct error *err)
 {
     enum { FIRST_SHARE = 16 };
@@ -208,7 +210,8 @@ static void keep_valid(struct train_run *r, uint64_t step)
     r->valid_step = step;
 }
 
-/* Explains a watched value that has not moved, if hot_start.new_task.only_new lasts for the whole run. */
+/* Explains why the value that early stopping watches has not moved, if hot_start.new_task.only_new lasts for the
+ * whole run. */
 static void warn_of_frozen_watch(struct train_run *r, const struct settings *s)
 {
     if (!leads(r) || !freezes_old_tasks(r) || r->said_frozen) return;
@@ -433,6 +436,6 @@ void validation_warn(const struct train_run *r, uint64_t step)
     else
         loss_warn_held_out(s, s->valid, "data.valid", results, step);
     if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
-    if (r->spec->held_out) return; /* the first training has given the other warnings */
+    if (r->spec->held_out) return; /* the first training of data.holdout has given the other warnings */
     hint_at_group(r->settings);
 }

@@ -56,9 +56,8 @@ struct combine {
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
-    struct wire_keys *keys; /* [n_tables] */
-    struct join_chain
-        *chains; /* [n_tables] which tables have the same keys (join.h), in the subtree that is being summed */
+    struct wire_keys *keys;     /* [n_tables] */
+    struct join_chain *chains;  /* [n_tables] tables with equal keys in the subtree being summed */
     struct combiner *combiners; /* [n_threads] */
     size_t n_threads;
 

@@ -9,8 +9,7 @@
 struct id_rule {
     const struct values_cfg *values; /* NULL if the model is unknown */
     bool are_keys;                   /* the ids are their own keys (key: uint64) */
-    bool
-        are_crossed; /* the table is of a feature cross, so an id only describes its key, and cannot be turned into it */
+    bool are_crossed;                /* a feature cross: an id only describes its key, and cannot give it */
 };
 /* Gives the key of an id. False if the id should be a number and is none. */
 bool id_rule_key(struct id_rule rule, struct text id, uint64_t *out);

@@ -45,8 +45,7 @@ struct file_facts {
     bool was_complete;
     double origin, latest, folded; /* the times of struct snapshot_times, over all counters */
     double earliest_head_end;      /* the earliest head_last among the files of the last run */
-    bool can_skip,
-        can_recount; /* whether old files may stay unread, or be counted again (worker/counters/old_files.h) */
+    bool can_skip, can_recount;    /* whether old files may stay unread, or be recounted (old_files.h) */
 };
 
 enum file_change {

@@ -13,8 +13,7 @@
 
 enum { SHORTEST_WINDOW = 3, LONGEST_WINDOW = 48, MOST_PATIENCE = 64 };
 static const double SAMPLE_S = 1;
-static const double MIN_GAIN = 0.05,
-                    CLEAR_GAIN = 0.25; /* the share of a step that a move must save: always; with the fewest samples */
+static const double MIN_GAIN = 0.05, CLEAR_GAIN = 0.25; /* a move's least saving: ever; with few samples */
 static const double STANDARD_ERRORS = 3;
 static const double TIE = 0.01; /* if savings are this close, the assignment that sends fewer gradients wins */
 /* The work that stays with a host whatever its lanes, above all its server's, as a share of a

@@ -17,9 +17,8 @@ struct item_content item_content_find(const struct session *s);
 /* Fetches one feature's embedding rows from the servers, batch by batch. */
 struct feature_rows {
     const struct scorer_spec *spec;
-    size_t place, table,
-        dim;     /* the feature's index among the id features; its table in the model; that table's width */
-    float *sums; /* [SCORE_BLOCK, dim] of each example's embedding rows */
+    size_t place, table, dim; /* its index among id features; its table in the model; the table's width */
+    float *sums;              /* [SCORE_BLOCK, dim] of each example's embedding rows */
     /* The members from here on are private. */
     struct batch_view view;
     struct wire_keys *wanted;

@@ -511,8 +511,7 @@ static bool are_lists_served(const struct scorer_spec *spec)
     catalogue_columns(spec->session->catalogue, &n_columns);
     bool counters_move = n_own_counters && seen_clock(&s->data);
     bool cells_move = n_columns > 1 && earlier_rest(spec);
-    bool has_unfit_items =
-        spec->session->items->n_bad_cells > 0; /* `mtps serve` leaves out items with unparsable cells */
+    bool has_unfit_items = spec->session->items->n_bad_cells > 0; /* serving omits items with bad values */
     return !s->ranking.scores.n && !counters_move && !cells_move && !has_unfit_items;
 }
 

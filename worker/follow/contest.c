@@ -216,9 +216,8 @@ static struct task_evidence losses_of(const struct session *s, size_t task, cons
 
 struct round {
     struct contest contest;
-    const struct contest_record
-        *earlier;                 /* an earlier comparison that the model has lost to the served version, or NULL */
-    bool is_held;                 /* a pass has harmed the model */
+    const struct contest_record *earlier; /* an earlier comparison lost to the served version, or NULL */
+    bool is_held;                         /* a pass has harmed the model */
     bool is_other_model;          /* the model itself may differ from the served version's, not only its side tables */
     bool is_fresh;                /* the served version has not learnt the rows */
     struct paired_scores *scores; /* [n_tasks] */

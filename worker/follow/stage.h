@@ -23,7 +23,7 @@ struct follow_request {
     struct postponed_change *change;    /* a postponed change of the configuration, which outlives a stage */
     bool follows;                       /* new files are wanted after the journal's end */
     bool requests_only;                 /* the job ends once it has served the user's requests (requests.h) */
-    struct first_file_check first_file; /* checks the first file, in a run that has learnt nothing */
+    struct first_file_check first_file; /* whether a new run's first file would change the settings */
 };
 
 /* Opens the run's journal. For a replay, a run without one gets a copy. */

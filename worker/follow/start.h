@@ -86,11 +86,7 @@ struct start {
     bool precedes_erasure; /* the stage stops at the journal's next erasure of ids */
     size_t lanes;
     size_t first, end; /* the range of the journal's events that the stage goes through */
-    enum {
-        THEN_FOLLOW,
-        THEN_NEXT_STAGE,
-        THEN_FINISH
-    } then; /* what follows once the recorded events have been repeated */
+    enum { THEN_FOLLOW, THEN_NEXT_STAGE, THEN_FINISH } then; /* what follows the recorded events */
 };
 
 struct start start_decide(const struct start_facts *f);

@@ -8,10 +8,8 @@ static const double RECENT_ROWS = 8192; /* the recent rows that a task's remembe
 /* A pass's change of the scores needs proof if it is this many times the usual change, and this many times the
  * tolerance. */
 static const double LEAP = 5;
-enum {
-    LEAST_UNLEARNT = 100
-}; /* the fewest rows, scored before being learnt, that can vouch for a large change of scores */
-enum { LEAST_TO_WIN = 1000 }; /* from so many rows on, a loss below the served version's needs no margin for noise */
+enum { LEAST_UNLEARNT = 100 }; /* the fewest unlearnt rows that can vouch for a large change of scores */
+enum { LEAST_TO_WIN = 1000 };  /* from so many rows on, a loss below the served version's needs no margin for noise */
 
 /* ---- comparisons ---- */
 

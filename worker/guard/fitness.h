@@ -36,7 +36,7 @@ struct task_record {
     uint16_t state;
     uint16_t is_unsound;    /* task_is_sound() has found the latest model unusable for this task */
     uint32_t unused;        /* padding that keeps the layout which checkpoints have */
-    struct loss_pair skill; /* a new task's loss and that of a constant, on recent rows */
+    struct loss_pair skill; /* a new task's loss and that of a constant score, on recent rows */
     double movement;        /* how far recent passes have moved the scores, relative to the loss */
 };
 

@@ -18,8 +18,7 @@ struct guard {
     struct pass_groups groups;
     struct metric_result *metrics;
     struct retrieval_check retrieval;
-    struct buffer
-        late_rows; /* this worker's scores from the pass's second half: each a sample index and n_tasks logits */
+    struct buffer late_rows; /* own rows of the pass's second half: a sample index and n_tasks logits each */
     /* Only the leader uses the members below. */
     struct baseline baseline;
     struct pass_search search; /* looks for the pass in the session's record of learnt rows */
@@ -33,9 +32,8 @@ struct guard {
     bool *offered; /* [ranking.n_scores] the last fit model had a score of this name */
     struct profile *profile;
     struct sample *sample;
-    float *before, *late,
-        *after;        /* [SAMPLE_ROWS, n_tasks] the sample's logits before the pass, in its second half and after it */
-    float *raw_before; /* with train.average_weights: the logits before the pass, by the unaveraged weights */
+    float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits before the pass, late in it and after it */
+    float *raw_before;       /* with train.average_weights: the logits before the pass, by the unaveraged weights */
     struct scored_row *rows; /* [SAMPLE_ROWS] the sample's rows, for one task */
     bool *withheld, *released;
     struct review review;

@@ -5,11 +5,11 @@
 
 #include "common/base/order.h"
 
-/* The shares of arrived labels that count as a delay. A smaller shortfall is within the change from day to day, and
- * a larger one is a change of the unit. */
+/* A share of arrived labels between these bounds counts as a delay. A smaller shortfall is within the change from
+ * day to day, and a larger one is a change of the label's unit. */
 static const double MOST_SHARE = 0.9, LEAST_SHARE = 0.05;
-/* The limit of an earlier test's mean label then, over that now. Rows that have lost more labels since are broken,
- * and show nothing. */
+/* The limit on an earlier test's mean label at its time, over that of the same rows now. Rows that have lost more
+ * labels since are broken, and show nothing. */
 static const double MOST_RATIO = 1.5;
 
 /* Sorts the values between 0 and `most` to the front, and returns their number. */
@@ -31,8 +31,9 @@ static double compensation(struct label_arrival *a)
     return factor * MOST_SHARE > 1 ? factor : 1;
 }
 
-/* Estimates the share of arrived labels. A doubled day looks like one whose labels have filled in, so each median
- * leans away from it, and one test with one part proves nothing. */
+/* Estimates the share of the test's labels that has arrived. A day whose labels were logged twice looks like one
+ * whose late labels have filled in. So each median is rounded away from that, and one earlier test with one stretch
+ * of the log proves nothing. */
 double arrival_share(struct label_arrival *a)
 {
     const size_t n_parts = sort_known(a->parts, a->n_parts, INFINITY);

@@ -13,13 +13,13 @@ enum { ARRIVAL_TESTS = 7 }; /* earlier tests that are remembered */
 /* What is known about the arrival of one task's labels. An unknown value is NaN. */
 struct label_arrival {
     double tonight; /* the test's mean label */
-    double *parts;  /* the mean labels of the log, in parts as large as the test */
+    double *parts;  /* [n_parts] the mean label of each stretch of the log, each as large as the test */
     size_t n_parts;
     /* For each earlier test: its mean label then, over that of the same rows now. */
     double *earlier;
     size_t n_earlier;
-    /* The *boost* is the mean row_weight of the labels, over that of the rows whose label is 0. These are the
-     * test's, and NULL or those of the [n_parts] parts. */
+    /* The mean row_weight of the labels, over that of the rows whose label is 0. `boost` is the test's. `boosts` is
+     * NULL, or has one for each of the n_parts stretches of the log. */
     double boost, *boosts;
 };
 

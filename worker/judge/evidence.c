@@ -8,11 +8,13 @@
 #include "model/train/loss_formula.h"
 
 static const double MOST_BIAS = 1.5; /* the largest tolerated ratio of scores to labels, or the reverse */
-/* The most by which one row counts as worse: in nats, or in mean losses of real labels. */
+/* The cap on how much one row's loss counts as worse than under the other model: in nats, or in mean losses for real
+ * labels. */
 static const double MOST_HARM = 10;
 /* A floor that is added to every recall, so that a model that finds nothing can still be compared. */
 static const double RECALL_FLOOR = 1e-4;
-/* The margins within which scores are kept. They are floats, which come no nearer to 1, and little nearer to 0. */
+/* Scores are kept this far from 0, and probabilities from 1. They are floats, which come no nearer to 1, and little
+ * nearer to 0. */
 static const double LEAST_SHARE = 1e-7, LEAST_AMOUNT = 1e-30;
 
 /* ---- losses ---- */
@@ -107,8 +109,8 @@ static double most_harm(const struct model_task *task, const struct scored_row *
     return task_most_harm(task, sum, (double)n);
 }
 
-/* Returns the logit of a mean target. Half a positive and half a negative keep it finite. Amounts get them only if
- * all are 0, because a half may be huge in their unit. */
+/* Returns the logit of a mean target. Half a positive and half a negative are added to keep it finite. A regression
+ * gets them only if all its labels are 0, because a half may be huge in their unit. */
 double task_constant_logit(const struct model_task *task, double mean, double n)
 {
     if (target_is_share(task->loss) || !isfinite(target_logit(task->loss, mean))) mean = (mean * n + 0.5) / (n + 1);
@@ -186,8 +188,8 @@ void task_evidence_of(const struct model_task *task, const struct scored_row *ro
 
 /* ---- what they prove ---- */
 
-/* Returns the standard deviation of the difference. The rows alone understate it if they happen to have no
- * positives. */
+/* Returns the standard deviation of the difference of the two losses. The rows alone understate it if they happen to
+ * have no positives. */
 double loss_pair_deviation(const struct loss_pair *p)
 {
     double difference = p->own - p->other;

@@ -22,15 +22,15 @@ struct scored_row {
 
 struct task_evidence {
     bool finite;               /* all of the new model's scores are finite */
-    struct loss_pair unlearnt; /* the losses of `late` and of `before` */
-    struct loss_pair learnt;   /* the losses of `after` and of `before` */
-    struct loss_pair skill;    /* the losses of `late`, or else `before`, and of a constant */
-    struct loss_pair worth;    /* the losses of `after` and of a constant */
-    double agreement;          /* of `after` with the targets, in standard deviations */
-    /* The sums of the targets and of their predictions, and the variance of after - labels. They
-     * are 0 if they were not measured. */
+    struct loss_pair unlearnt; /* the losses of the new model before it learnt each row, and of the served model */
+    struct loss_pair learnt;   /* the losses of the new model and of the served one */
+    struct loss_pair skill;    /* the losses of the model on rows that it had not learnt, and of a constant */
+    struct loss_pair worth;    /* the losses of the new model and of a constant */
+    double agreement;          /* correlation of the new model's scores and the targets, in standard deviations */
+    /* The sums of the targets and of the served and the new model's predictions, and the variance of after - labels.
+     * They are 0 if they were not measured. */
     double labels, before, after, variance;
-    double movement; /* the loss that the new model has added if its changes were noise */
+    double movement; /* the loss that the new model would add if its changes of the scores were pure noise */
     bool is_recall;  /* the loss pairs come from loss_pair_add_recalls() */
 };
 
@@ -43,15 +43,15 @@ double task_logit(const struct model_task *task, double score);
 double task_loss(const struct model_task *task, double logit, const struct scored_row *r);
 /* The logit of the mean of n targets. */
 double task_constant_logit(const struct model_task *task, double mean, double n);
-/* The most by which one row may count as worse. The losses of real labels have no natural unit, so
- * the mean of these `losses` of n rows under the earlier model is taken as one. */
+/* Returns the cap on how much one row's loss may count as worse than under the earlier model. The losses of real
+ * labels have no natural unit, so the mean of these `losses` of n rows under the earlier model is taken as one. */
 double task_most_harm(const struct model_task *task, double losses, double n);
 /* Adds a row's losses under two logits to the pair. It counts as worse by at most `most`. Otherwise the few rows on
  * which a diverged model is wrong by far would pass for noise. */
 void loss_pair_add(struct loss_pair *p, const struct model_task *task, const struct scored_row *r, double own_logit,
                    double other_logit, double most);
-/* Adds the recalls that two rankers have for one user. More is better here, so each takes the
- * other's place in the pair. */
+/* Adds the recalls that two rankers have for one user. A higher recall is better, unlike a loss, so the two are
+ * stored swapped. */
 void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
 /* The mean loss or recall of the first model and of the second; 0 without rows. */
 double loss_pair_own(const struct loss_pair *p, bool is_recall);
@@ -61,7 +61,8 @@ double loss_pair_deviation(const struct loss_pair *p);
 
 /* Adds a row to e->labels, before, after and variance. */
 void task_evidence_add_level(struct task_evidence *e, const struct model_task *task, const struct scored_row *r);
-/* The evidence of a small sample. It has the levels only of a binary task. */
+/* Computes the evidence on the new model from a small sample of scored rows. The sums of labels and predictions are
+ * measured only for a binary task. */
 void task_evidence_of(const struct model_task *task, const struct scored_row *rows, size_t n,
                       struct task_evidence *out);
 
@@ -78,9 +79,9 @@ enum certainty {
  * of the other's, and the noise. */
 bool loss_pair_exceeds(const struct loss_pair *p, double tolerance, enum certainty c);
 
-/* The share by which the loss may exceed the served model's. All that a model knows of a rare label
- * can be worth less than guard.tolerance of its loss, so this is at most ten times that share of what
- * the served model gains over a constant: a fifth by default. */
+/* Returns the share by which the loss may exceed the served model's. All that a model knows of a rare label can be
+ * worth less than guard.tolerance of its loss. So the result is at most 10 * guard.tolerance (a fifth by default) of
+ * what the served model gains over a constant. */
 double task_tolerance(const struct task_evidence *e, double tolerance);
 
 /* Whether the new model's predictions differ from the labels beyond noise, and by this factor. */

@@ -12,7 +12,7 @@ static const double LEAST_SHORTFALL = 1.1;
 
 enum visit { FINDING_ODD_ROWS, FINDING_MEANS, SUMMING_LOSSES };
 
-/* Indexes of the sums that a visit of the rows keeps in a judge_tally. */
+/* Indexes of the sums that one sweep over the rows keeps in a judge_tally. */
 enum { NOT_ZERO };
 enum { ROWS, TARGETS, LOGITS, NEGATIVE, NOT_FINITE }; /* sums over the sampled rows */
 enum {
@@ -70,8 +70,8 @@ static double magnitude_limit(size_t i)
     return ldexp(2, (int)i - MAGNITUDE_OF_ONE);
 }
 
-/* Finds the loss above which a row is odd. Rare sales also dwarf the other rows' losses, but they are all that the
- * task is about. So only the rows with a label other than 0 say how many are few. */
+/* Finds the loss above which a row is left out as an outlier. Rare sales also dwarf the other rows' losses, but they
+ * are all that the task is about. So outliers must be few among the rows with a label other than 0. */
 static double find_odd_loss(const struct judge_tally *t)
 {
     double n_above = 0, losses_below = 0;
@@ -122,8 +122,8 @@ static void take_means(struct judging *j, const struct judge_tally *t)
 
 /* ---- the losses ---- */
 
-/* Adds a row to the sums of a loss_pair, which begin at `first`. `squares` also has the noise of the sampling.
- * `noise` is that of the whole test's labels. */
+/* Adds a row that stands for n rows to the sums of a loss_pair, which begin at index `first` of the tally. The sum
+ * `squares` includes the noise of the sampling, and `noise` is that of the whole test's labels. */
 static void add_pair(const struct judging *j, const struct scored_row *r, double n, double other, size_t first,
                      struct judge_tally *t)
 {
@@ -189,7 +189,7 @@ static void take_signal(struct judging *j, const struct judge_tally *t)
 
 /* ---- visits ---- */
 
-/* Converts a row's scores to logits. A new task has no served model, so its own scores tell which rows are odd. */
+/* Converts a row's scores to logits. A new task has no served model, so its own scores tell which rows are outliers. */
 static struct scored_row score_row(const struct judging *j, const struct judged_row *row)
 {
     const enum loss_kind loss = j->task->loss;

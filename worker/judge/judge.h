@@ -26,13 +26,14 @@
 
 struct judged_row {
     float label, weight, duration; /* as in row_labels.h; a label of NaN is absent */
-    float candidate, served;       /* a server's scores, through factors_for_loss() */
+    float candidate, served;       /* the two models' scores as `mtps serve` gives them, through factors_for_loss() */
     float stands_for;              /* rows that it stands for: 1, or more in a sample (sample.h) */
 };
 
 enum { JUDGE_SUMS = 22, JUDGE_MAGNITUDES = 256 };
 
-/* The sums of one visit over some rows. Plain data, which may be sent. A zeroed struct has no rows. */
+/* The sums of one sweep over some rows, for comparing two models. Plain data, which may be sent. A zeroed struct has
+ * no rows. */
 struct judge_tally {
     uint64_t magnitudes[JUDGE_MAGNITUDES];
     struct exact_sum sums[JUDGE_SUMS];
@@ -46,27 +47,27 @@ struct label_signal {
 struct judging {
     const struct model_task *task;   /* of the new model */
     const struct fit_limits *limits; /* the limits of the task's labels, or NULL */
-    bool has_served;                 /* without a served model the task is new, and gets only `worth` */
+    bool has_served;                 /* if false, the task is new, and is only compared with a constant (`worth`) */
     /* The share of the labels that has arrived (arrival.h), by which all predictions are scaled; 0 stands for 1. */
     double arrived;
     struct task_evidence evidence; /* the result */
     struct label_signal signal;    /* also a result */
-    /* What the earlier visits have found. */
+    /* What the earlier sweeps over the rows have found. */
     size_t visit;
     double odd_loss, constant, most_harm, mean_logit, mean_target;
     bool has_levels;
 };
 
-/* Adds a row to a tally of the current visit. Thread-safe. */
+/* Adds a row to a tally of the current sweep over the rows. Thread-safe. */
 void judge_add(const struct judging *j, const struct judged_row *row, struct judge_tally *to);
 void judge_merge(struct judge_tally *to, const struct judge_tally *more);
-/* Takes the tally of all rows, and returns whether they must be visited again. */
+/* Ends a sweep with the tally of all rows, and returns whether another sweep is needed. */
 bool judge_end_visit(struct judging *j, const struct judge_tally *all);
 
-/* Makes all visits at once, for rows that one thread has. */
+/* Compares the two models on rows that one thread has, making all sweeps over them at once. */
 void judge_rows(struct judging *j, const struct judged_row *rows, size_t n);
 
-/* Whether the best prediction is the mean target. */
+/* Whether the task's loss is lowest for predicting the mean target. */
 bool judge_predicts_mean(const struct model_task *task);
 /* The name of the measure: "logloss", the loss's own name, or "loss_expression". */
 const char *judge_measure(const struct model_task *task);
@@ -77,8 +78,8 @@ enum judge_verdict { JUDGE_TOO_FEW, JUDGE_OK, JUDGE_WORSE };
  * guard.tolerance. */
 enum judge_verdict judge_verdict(const struct task_evidence *e, bool has_served, double tolerance);
 
-/* Whether the rows follow the new model's order, but have fewer or smaller labels than it predicts,
- * and the served model predicts less. That is how labels look that are still arriving. */
+/* Whether the new model ranks the rows' labels correctly, but the labels are fewer or smaller than it predicts, and
+ * the served model predicts less. That is how labels look that are still arriving. */
 bool judge_labels_seem_incomplete(const struct task_evidence *e);
 
 #endif

@@ -15,7 +15,7 @@
 enum { SAMPLE_ROWS = 500000, SAMPLE_LABELS = 50000 };
 enum { SAMPLE_MOST_TASKS = 64 };
 
-/* Whether a test is sampled. Otherwise the models are compared on all rows. */
+/* Whether a test has so many rows that two models are compared on a sample. Otherwise they are compared on all rows. */
 bool sample_is_due(uint64_t rows, size_t n_tasks);
 
 /* The numbers of a test's rows and labels. Plain data, which may be sent. A zeroed struct has no rows. */

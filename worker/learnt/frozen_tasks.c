@@ -19,7 +19,8 @@ static bool is_frozen(const struct settings *s, const char *tensor, uint64_t n_r
     return steps > 0 && steps * (double)s->train.base_batch_size >= (double)n_rows;
 }
 
-/* The name in `s` of a tensor of `then`, which may be written to `out`. NULL if a renamed task has replaced its task. */
+/* Returns the name that a tensor of the checkpoint's settings `then` has in the new settings `s`. It may be written
+ * to `out`. NULL if a renamed task has replaced the tensor's task. */
 static const char *new_name(const struct settings *s, const struct settings *then, const char *tensor,
                             char out[HOT_NAME])
 {

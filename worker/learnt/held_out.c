@@ -1,5 +1,5 @@
-/* Checks that held-out rows are new (held_out.h). Only the leader has the record. Every worker knows which data sets
- * have been checked. */
+/* Checks that held-out rows are new (held_out.h). Only the leader has the record of learnt rows. Every worker knows
+ * which data sets have been checked. */
 #include "worker/learnt/held_out.h"
 
 #include <assert.h>
@@ -27,7 +27,7 @@ struct finding {
 
 struct held_out {
     struct finding train, valid, eval;
-    struct repeated_rows repeats; /* kept until they are reported */
+    struct repeated_rows repeats; /* the rows that are learnt again; kept until they are reported */
 };
 
 static bool leads(const struct session *s)
@@ -57,14 +57,15 @@ static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct er
         memcpy(into->positives.v, a->data, a->rows * sizeof *into->positives.v);
     }
     if (ckpt_meta(ckpt)->step) return ST_OK;
-    /* The run's own rows count from its first step on. */
+    /* The run's own rows count as learnt only from its first step on. */
     if (into->n_samples > into->n_earlier_samples && !into->passes)
         learnt_sample_close(&into->samples[--into->n_samples]);
     into->n_files = into->n_earlier;
     return ST_OK;
 }
 
-/* Creates the session's state of the check and its record. `from` is NULL for a model that has learnt nothing. */
+/* Creates the session's record of learnt rows, and the state for checking held-out rows against it. `from` is NULL
+ * for a model that has learnt nothing. */
 static enum status begin(struct session *s, struct ckpt *from, struct error *err)
 {
     assert(!s->held_out && !s->learnt);
@@ -126,7 +127,7 @@ static const char *advice(const struct session *s, const struct finding *f)
 
 static enum status check(struct session *s, struct dataset *d, struct finding *f, struct error *err)
 {
-    struct learnt record = {0}; /* a view of the leader's record */
+    struct learnt record = {0}; /* a view of the leader's record of learnt rows */
     if (!d || f->is_checked) return ST_OK;
     f->is_checked = true;
     if (leads(s)) record = *s->learnt;
@@ -328,7 +329,8 @@ static void take_plan(struct session *s, struct learnt_plan plan)
                  t->continued_epochs);
 }
 
-/* Collective. A run whose data has an end chooses its rows, and records them once. */
+/* Collective. A run whose data has an end chooses the rows to learn, and adds them once to the record of learnt
+ * rows. */
 static enum status begin_own_rows(struct session *s, struct ckpt *resumed, struct error *err)
 {
     struct start start = {0};
@@ -356,8 +358,8 @@ enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error
     return held_out_check(s, err);
 }
 
-/* Leader. Adapts the earlier run's record to a hot start. A followed job keeps its passes through any change,
- * because its guard must know them. */
+/* Leader. Adapts the earlier run's record of learnt rows to a hot start. A followed job keeps its passes through any
+ * change, because its guard must know them. */
 static enum status hand_on(struct session *s, struct ckpt *from, struct error *err)
 {
     struct learnt *l = s->learnt;
@@ -403,7 +405,8 @@ enum status store_learnt(const struct run_parts *state, struct state_arrays *out
     if (positives->n) state_arrays_copy(out, &hashes, 1);
     double times[2];
     const struct named_array range = {LEARNT_TIMES_ARRAY, DTYPE_F64, 2, 0, 0, times};
-    /* Before its first learnt pass, a followed job has the times of its hot start. An erasure needs them. */
+    /* Until its first learnt pass, a followed job stores the time range of the rows that its hot start had learnt.
+     * An erasure needs that range. */
     const struct learnt *learnt = state->session->learnt;
     const bool awaits_pass =
         session_follows(state->session) &&

@@ -10,7 +10,8 @@
 
 /* ---- collective ---- */
 
-/* Checks the open data sets that have not been checked yet, which may leave rows out of them. */
+/* Checks the session's validation and test sets for learnt rows, unless they have been checked. It may leave rows
+ * out of them. */
 enum status held_out_check(struct session *s, struct error *err) MUST_USE;
 /* Checks the open data sets for rows that the checkpoint at this path has learnt, for a command that measures it.
  * `eval_name` is what messages call the test rows, and is borrowed; NULL stands for their key. A server's session is
@@ -26,21 +27,22 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 
 /* ---- at the leader ---- */
 
-/* Warns of the learnt rows and copied files that the start of a new run has found. It is a step of its own, because a retraining may
- * call off its hot start once the rows are chosen. */
+/* Warns of the learnt test rows and copied files that the start of a new run has found. It is a separate call,
+ * because a retraining may call off its hot start once the rows are chosen. */
 void held_out_warn(const struct session *s);
-/* The sentence that belongs to the metrics on s->valid or s->eval, or NULL if none is needed. */
+/* Returns a sentence on learnt rows that goes with the metrics on s->valid or s->eval, or NULL if none is needed. */
 const char *held_out_note(const struct session *s, const struct dataset *d);
 /* Whether the metrics on s->valid or s->eval are, or may be, about learnt rows. */
 bool held_out_is_spoilt(const struct session *s, const struct dataset *d);
-/* How many rows of s->valid or s->eval the model has learnt, and how many there were. Both are 0 without a note. */
+/* How many rows of s->valid or s->eval the model has learnt, and how many there were. Both are 0 if held_out_note()
+ * gives NULL. */
 struct learnt_share {
     uint64_t learnt, rows;
 };
 struct learnt_share held_out_share(const struct session *s, const struct dataset *d);
-/* Adds the member "learnt" to a result, if there is a note. */
+/* Adds the member "learnt" to a result, if held_out_note() has something to say about learnt test rows. */
 void held_out_add_json(const struct session *s, json_t *result);
-/* Prints the notes of a result. */
+/* Prints a result's notes on test rows that the model has learnt. */
 void held_out_print(const json_t *result);
 
 /* Records a pass that a followed job learns. */

@@ -20,8 +20,8 @@ enum {
     MANY_LABELS = 25,     /* chance does not explain the lack of so many labels */
     MANY_POSITIVES = 100, /* a quiet day of a rare task does not explain the lack of so many */
     FAR_FEWER = 20,       /* the factor by which a class has shrunk if it counts as gone */
-    FEW_NEW = 100,        /* fewer new rows than one in so many cannot hold the old tasks in place */
-    LONG_STRETCH = 10     /* a stretch is long if it has more than 1 / LONG_STRETCH of the labels */
+    FEW_NEW = 100,        /* if under one row in so many is new, the new rows cannot keep the old tasks from drifting */
+    LONG_STRETCH = 10     /* a stretch of rows is long if it has more than 1 / LONG_STRETCH of the labels */
 };
 
 /* The checkpoint's rate of labelled rows and its mean label; NULL if it lacks the task. */
@@ -34,7 +34,7 @@ static const double *past_rates(const struct session *s, size_t task)
     return a && a->type == DTYPE_F64 && a->rows >= 2 ? a->data : NULL;
 }
 
-/* The old tasks that would learn, or the added ones. */
+/* Returns the checkpoint's tasks that would learn, or without `are_old` the added tasks. */
 static uint64_t tasks_of_age(const struct session *s, bool are_old)
 {
     const struct settings *settings = s->spec.settings;
@@ -64,15 +64,16 @@ static void add_labels(const struct tally *t, const struct tally_entry *e, size_
     to->n_positive += (double)e->sums[SLOT_POSITIVE * width + 1 + task];
 }
 
-/* By how many positives the first rows fall short, beyond a few stray ones; 0 unless they are a long stretch. */
+/* Returns by how many positives the first rows fall short of the rate of all rows, beyond a few stray ones; 0 unless
+ * they are a long stretch. */
 static double lack_of(struct labels first, struct labels all)
 {
     if (LONG_STRETCH * first.n <= all.n) return 0;
     return all.n_positive * first.n / all.n - FAR_FEWER * first.n_positive;
 }
 
-/* The number of labels in a first stretch of time that lacks its positives, or 0. The order of files says nothing, so
- * without times the stretch is what the checkpoint has learnt. */
+/* Returns the number of labels in a first stretch of time that lacks its positives, or 0. The order of files says
+ * nothing, so without times that stretch is the rows that the checkpoint has learnt. */
 static double count_early_zeros(const struct tally *t, size_t task, bool has_clock)
 {
     struct labels all = {0}, first = {0}, worst = {0};
@@ -108,8 +109,8 @@ static bool lacks_negatives(const double *past, struct labels now)
 }
 
 /* Collective. Sets *why if the new rows cannot teach an old task. They count as a whole, since a file may hold one
- * class. A day without labels is an ordinary day for a loaded task, unless another is added from it. So is one without
- * positives if hot_start.relearn is set, as in a retraining, whose test judges the day. */
+ * class. A day without labels is normal for a loaded task, unless the hot start also adds a task. So is a day
+ * without positives if hot_start.relearn is set, as in a retraining, whose test judges the day. */
 static enum status why_untaught(const struct session *s, const struct learner_facts *f, size_t task, const char **why,
                                 struct error *err)
 {
@@ -265,9 +266,10 @@ static enum status count_pass_labels(const struct session *s, struct pass_labels
     return st;
 }
 
-/* Returns the number of labels before the first positive one if there are suspiciously many, or else 0. The first
- * pass waits for a positive label, so it has all older files with zeros. Its rows have lost their times, and their
- * order must replace them. Rows that are sorted by their label have only positives after the zeros. */
+/* Returns the number of labels before the first positive one in a followed job's first pass, if there are
+ * suspiciously many, or else 0. That pass waits for a positive label, so it includes all older files with only
+ * zeros. Its rows have lost their times, so their order is used instead. Rows that are sorted by their label have
+ * only positives after the zeros. */
 static double count_leading_zeros(struct pass_labels l)
 {
     const bool is_sorted = 2 * l.all.n_positive > l.all.n - l.first.n;

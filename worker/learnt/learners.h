@@ -1,6 +1,7 @@
-/* Decides which tasks of a hot start learn, so that adding a task harms no other (docs/spec/hot-start-rules.md).
- * An old task overfits on rows that it has learnt, and is ruined by rows that cannot teach it. Leaving its labels out is
- * not enough, since the shared layers would still move. So all parts that do not belong to a learner are frozen. */
+/* Decides which tasks of a hot start learn, so that adding a task harms no other (docs/spec/hot-start-rules.md). An
+ * old task overfits on rows that it has learnt, and is ruined by rows that cannot teach it. Leaving its labels out
+ * is not enough, since the shared layers would still move. So all tables and tensors that do not belong to a
+ * learning task are frozen. */
 #ifndef MTPS_WORKER_LEARNT_LEARNERS_H
 #define MTPS_WORKER_LEARNT_LEARNERS_H
 
@@ -9,7 +10,7 @@
 #include "worker/learnt/repeated_rows.h"
 #include "worker/session/session.h"
 
-/* What the comparison with the checkpoint's record says of the rows that the run trains on. */
+/* What the checkpoint's record of learnt rows says of the rows that the run trains on. */
 struct learner_facts {
     const struct tally *tally;
     const struct learnt_verdict *of_old_tasks;
@@ -26,8 +27,8 @@ uint64_t learners_added(const struct session *s);
  * The reason is in the settings' arena. */
 enum status learners_choose(const struct session *s, const struct learner_facts *f, struct hot_freeze *out,
                             struct error *err) MUST_USE;
-/* Leader, for a changed model. Fails with ST_DATA if there are new rows, but an old task would mostly learn old
- * ones, unasked. */
+/* Leader, for a hot start of a changed model. Fails with ST_DATA if there are new rows, but an old task would mostly
+ * repeat learnt ones without the user asking for that. */
 enum status learners_check_repeats(const struct session *s, struct repeated_rows r, struct error *err) MUST_USE;
 /* Fails with ST_DATA if a new followed job would ruin a task with its first pass, which the guard takes on trust.
  * The session has its statistics. */

@@ -1,5 +1,5 @@
-/* Chooses the rows that a hot start learns (new_rows.h). The record keeps the plan and the periods of earlier runs,
- * so a resume needs no earlier checkpoint. */
+/* Chooses the rows that a hot start learns (new_rows.h). The record of learnt rows keeps what was to be skipped and
+ * the periods of earlier runs, so a resume needs no earlier checkpoint. */
 #include "worker/learnt/new_rows.h"
 
 #include <inttypes.h>
@@ -95,9 +95,10 @@ static enum status forget_periods(struct session *s, struct error *err)
     return slots_set_tasks(&l->before, s->spec.settings, err);
 }
 
-/* Whether the record's periods outlast this change of the model. A run of a chain keeps them, since its result may
- * be the model that it has loaded. It must take the sums anew for that. One pass does so only if it may skip rows,
- * and a run without steps would leave it to its resume, which does not know of the change. */
+/* Whether the recorded periods of learnt rows outlast this change of the model. A run of incremental training keeps
+ * them, since its result may be the model that it has loaded. For that it must compute their checksums anew. With
+ * data.one_pass it does so only if it may skip rows. A run without steps would leave that to its resume, which does
+ * not know of the change. */
 static bool keeps_periods_through(const struct settings *s, enum model_change change)
 {
     if (change == CHANGE_NONE) return true;
@@ -166,7 +167,7 @@ enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *er
 
 /* ---- comparing the rows with that ---- */
 
-/* The state of the choice of rows. It is equal on every worker, except for `files`. */
+/* The state for choosing the rows that a hot start learns. It is equal on every worker, except for `files`. */
 struct choice {
     struct session *session;
     struct learnt_plan *plan;
@@ -175,17 +176,17 @@ struct choice {
     uint64_t frozen_tasks, frozen_in_files, tasks_of_files;
     enum model_change change;
     bool lacks_learnt_files;
-    bool replaces_sums;    /* the change of the model may have made the sums stale */
-    bool has_lost_feature; /* a feature that the sums cover is gone */
-    struct learnt *files;  /* the checkpoint's own record, for those tasks */
+    bool replaces_sums;    /* the change of the model may have made the checksums of learnt rows stale */
+    bool has_lost_feature; /* a feature that the checksums of learnt rows cover is gone */
+    struct learnt *files;  /* the checkpoint's own record of learnt files, for `tasks_of_files` */
     struct buffer message;
     uint64_t *listed;
     bool may_mask, starts_over;
-    bool was_cut_short;          /* as in the record */
-    bool needs_old_rows;         /* for an added feature; it outlasts starts_over */
+    bool was_cut_short;          /* the earlier run took steps, but did not finish an epoch */
+    bool needs_old_rows;         /* an added feature needs the learnt rows too; it outlasts starts_over */
     struct min_hashes positives; /* the checkpoint's min-hashes of its positive rows */
     struct tally tally;
-    struct learnt_verdict verdict, partial; /* for all tasks, and for some */
+    struct learnt_verdict verdict, partial; /* which rows are new: for all tasks, and for a chosen set of them */
 };
 
 static enum status share_record(struct choice *c, struct error *err)
@@ -225,7 +226,7 @@ static enum status judge(const struct choice *c, uint64_t tasks, struct learnt_v
     return team_agree(s->team, st, err);
 }
 
-/* Compares the training rows with the record's periods. A task with the weight 0 learns nothing. */
+/* Compares the training rows with the recorded periods of learnt rows. A task with the weight 0 learns nothing. */
 static enum status compare_listed(struct choice *c, struct tally spec, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -244,7 +245,8 @@ static enum status compare_listed(struct choice *c, struct tally spec, struct er
     return judge(c, UINT64_MAX, &c->verdict, err);
 }
 
-/* Whether an entry of hot_start.rename does more than give a task another name, which changes no sum. */
+/* Whether an entry of hot_start.rename does more than give a task another name, which changes no checksum of learnt
+ * rows. */
 static bool renames_more_than_tasks(const struct hot_start_cfg *h)
 {
     for (size_t i = 0; i < h->rename.n; i++)
@@ -253,8 +255,8 @@ static bool renames_more_than_tasks(const struct hot_start_cfg *h)
     return false;
 }
 
-/* Finds whether a change of the model makes the sums stale. After it, the sums cover today's features. Chunks begin
- * at hashes of the former ones. */
+/* Finds whether a change of the model makes the checksums of learnt rows stale. If so, they cover the new features
+ * from now on. The boundaries of chunks of rows (slots.h) depend on hashes of the former features, and are dropped. */
 static void review_features(struct choice *c)
 {
     const struct schema *s = c->session->schema;
@@ -289,8 +291,8 @@ static void swap_periods(struct learnt_slots *a, struct learnt_slots *b)
     *b = was;
 }
 
-/* Computes the sums that a run has not stored, as after one pass or a followed job. They are taken from those files
- * of that run which are unchanged. */
+/* Computes the checksums of learnt rows that the earlier run has not stored, as with data.one_pass or in a followed
+ * job. They are taken from those files of that run which are unchanged. */
 static enum status recover_sums(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -301,8 +303,8 @@ static enum status recover_sums(struct choice *c, struct error *err)
     TRY(team_agree(s->team, st, err));
     TRY(team_tell(s->team, &c->message, err));
     TRY(list_files(c, c->files, err));
-    /* No file of a rolling export is left, so only a complete sample knows its rows. That of one
-     * pass is partial. */
+    /* A rolling export leaves none of the earlier run's files, so only a complete sample of the learnt rows
+     * recognises them. With data.one_pass that sample is partial. */
     const struct learnt none = {0};
     if (!c->listed && !s->spec.settings->data.one_pass)
         TRY(overlap_list_by_samples(c->files->needs_stamps ? &none : c->files, s->train, &c->listed, err));
@@ -316,8 +318,8 @@ static enum status recover_sums(struct choice *c, struct error *err)
 
 /* ---- telling ---- */
 
-/* Collective. Looks for repeated rows in the record's samples. These also know rows that the periods do not, but may
- * only warn of them. */
+/* Collective. Looks for training rows among the stored samples of learnt rows. These also recognise rows that the
+ * periods' checksums do not, but can only give a warning. */
 static enum status look_for_repeats(const struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -325,7 +327,7 @@ static enum status look_for_repeats(const struct choice *c, bool may_skip, struc
     struct learnt_overlap o;
     TRY(overlap_find(&earlier, s->train, false, &o, err));
     if (team_self(s->team) || !s->learnt) return ST_OK;
-    /* The samples also have the rows that such a run never reached. */
+    /* The samples of a run that ended within its first epoch also have rows that it never learnt. */
     if (s->learnt->was_cut_short && !s->repeats_rows) return ST_OK;
     if (!s->spec.settings->data.one_pass || s->repeats_rows) {
         const uint64_t n = c->verdict.n_rows;
@@ -352,8 +354,8 @@ static uint64_t count_unchecked(const struct choice *c)
     return c->verdict.n_unlisted;
 }
 
-/* Leader. Counts the repeated rows by the periods, which may know more after a change of the model, because the
- * samples cover features too. */
+/* Leader. Counts the rows that are learnt again by the periods' checksums. After a change of the model these may
+ * know more than the samples of learnt rows, which depend on the features too. */
 static enum status add_repeats_of_change(const struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -370,8 +372,8 @@ static enum status add_repeats_of_change(const struct choice *c, struct error *e
     return ST_OK;
 }
 
-/* Warns if rows are skipped by the record of an earlier release, which cannot prove that they still have the labels
- * that were learnt. */
+/* Warns if rows are skipped by an earlier release's record of learnt rows, which cannot prove that they still have
+ * the labels that were learnt. */
 static void warn_of_trust(const struct choice *c)
 {
     const struct session *s = c->session;
@@ -459,8 +461,8 @@ static size_t count_features_of_log(const struct schema *s)
     return n;
 }
 
-/* Logs the limits of the record, which cannot tell whether they have changed the choice. A sound job may meet them
- * every night, so only a run that learns nothing warns. */
+/* Logs the limits that the record of learnt rows has reached. It cannot tell whether they have changed the choice of
+ * rows. A sound job may meet them every day, so only a run that learns nothing warns. */
 static void log_limits_of_record(const struct choice *c)
 {
     const struct learnt_slots *record = &c->before;
@@ -493,8 +495,8 @@ static bool has_old_labels(const struct choice *c)
     return false;
 }
 
-/* Whether the sums can recognise rows. If all features come from side tables, the sums of rows without times and old
- * labels only count those rows. */
+/* Whether the checksums of learnt rows can recognise rows. If all features come from side tables, the checksums of
+ * rows without times and without old tasks' labels only count those rows. */
 static bool can_recognise_rows(const struct choice *c)
 {
     return c->listed || c->before.features[0] || seen_clock(&c->session->spec.settings->data) || has_old_labels(c);
@@ -505,19 +507,21 @@ static enum status find_repeats(struct choice *c, struct error *err)
     TRY(judge(c, ~c->plan->new_tasks, &c->partial, err));
     const bool sums_agree = c->plan->skips && c->partial.n_skipped == c->partial.n_rows;
     c->session->repeats_rows = sums_agree && can_recognise_rows(c);
-    /* If added tasks are the only news, the plan of the hot start decides about the old ones. */
+    /* Learnt labels may be masked task by task, unless only the added tasks have anything new to learn. The hot
+     * start's plan then decides whether the old tasks train. */
     c->may_mask = !c->session->spec.settings->data.one_pass && (!sums_agree || c->partial.has_news);
     return ST_OK;
 }
 
-/* Whether some rows are new. A part of the learnt rows may have cut slots at its ends. They are no news if all rows
- * are trained then. */
+/* Whether some training rows are new. If the data has only a part of the learnt rows, it may cut through the
+ * recorded time slots at its ends. The rows of those slots do not count as new if all rows are trained then. */
 static bool has_new_rows(const struct settings *s, const struct learnt_verdict *v)
 {
     return v->n_skipped + (s->hot_start.has_relearn ? 0 : v->n_cut) < v->n_rows;
 }
 
-/* Settles the plan from the verdict. A new day may lie wholly among the validation rows, so these are settled first. */
+/* Decides from the comparison with the learnt rows whether the run skips rows, continues the model or has nothing to
+ * learn. A new day may lie wholly among the validation rows, so whether these are learnt is decided first. */
 static enum status decide(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -563,8 +567,8 @@ static uint64_t tasks_tied_to(const struct settings *s, size_t task)
     return learnt_task_bit(task);
 }
 
-/* Warns if the tasks beyond MOST_MASKED_TASKS learn periods again. They share one verdict, so if there are several,
- * one may repeat rows for the sake of another. */
+/* Warns if the tasks beyond the first MOST_MASKED_TASKS learn periods again. They all skip the same rows, so if
+ * there are several, one may repeat rows for the sake of another. */
 static enum status warn_of_unmasked_tasks(struct choice *c, struct error *err)
 {
     const struct settings *s = c->session->spec.settings;
@@ -627,9 +631,9 @@ static enum status restore(struct choice *c, struct error *err)
     return apply(c, err);
 }
 
-/* Decides whether a model that keeps its weights through a change continues. It does only if it gets both new and
- * learnt rows, or if it gains features together with a task. Otherwise it is trained on all rows, like any changed
- * model. */
+/* Decides whether a changed model that keeps its weights skips the learnt rows, as an unchanged one does. It does
+ * only if it gets both new and learnt rows, or if it gains features together with a task. Otherwise it is trained on
+ * all rows, like any changed model. */
 static enum status review_change(struct choice *c, struct error *err)
 {
     struct session *s = c->session;
@@ -647,7 +651,8 @@ static enum status review_change(struct choice *c, struct error *err)
     return team_agree(s->team, s->learnt ? forget_periods(s, err) : ST_OK, err);
 }
 
-/* Collective. Finds whether rows without times are those of the checkpoint in another order, and records today's. */
+/* Collective. Finds whether rows without times are those of the checkpoint in another order, and records this run's
+ * rows for the next such check. */
 static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -659,12 +664,12 @@ static enum status find_reordered(struct choice *c, uint64_t n_trained, bool *ou
     if (!c->was_cut_short) TRY(min_hashes_repeat(s->train, &today, &c->positives, out, err));
     if (!*out) return ST_OK;
     TRY(judge(c, 0, &c->partial, err));
-    *out = 10 * (c->partial.n_rows - c->partial.n_skipped) > 9 * n_trained; /* the sums explain the others */
+    *out = 10 * (c->partial.n_rows - c->partial.n_skipped) > 9 * n_trained; /* skipped rows are known by checksum */
     return ST_OK;
 }
 
-/* Collective. Chooses the tasks that learn, once the rows are selected. The samples also know a part of a period or
- * a file, which its sum does not. */
+/* Collective. Chooses the tasks that learn, once the rows are selected. The samples of learnt rows also recognise a
+ * part of a period or a file, which its checksum does not. */
 static enum status choose_learners(struct choice *c, bool may_skip, struct error *err)
 {
     struct session *s = c->session;
@@ -680,7 +685,7 @@ static enum status choose_learners(struct choice *c, bool may_skip, struct error
                               c->partial.n_rows - c->partial.n_skipped,
                               .is_same_model = may_skip && !(c->plan->new_tasks & ~added),
                               is_reordered};
-    if (may_skip && !f.n_new && !s->repeats_rows) f.n_new = n_rows; /* the sums only count the rows */
+    if (may_skip && !f.n_new && !s->repeats_rows) f.n_new = n_rows; /* the checksums only count rows */
     if (added && f.n_new && !c->was_cut_short && !c->partial.n_skipped) {
         const struct learnt earlier = learnt_earlier(s->learnt);
         struct learnt_overlap o;
@@ -690,7 +695,7 @@ static enum status choose_learners(struct choice *c, bool may_skip, struct error
     return team_agree(s->team, learners_choose(s, &f, &s->freeze, err), err);
 }
 
-/* Whether the loaded weights are frozen for the whole run, so that the rows are new to all that learn. */
+/* Whether the loaded weights are frozen for the whole run, so that the rows are new to all weights that learn. */
 static bool freezes_loaded(const struct choice *c)
 {
     const struct settings *s = c->session->spec.settings;
@@ -699,7 +704,7 @@ static bool freezes_loaded(const struct choice *c)
            (n_frozen > 0 && n_frozen >= (double)dataset_expected_rows(c->session->train));
 }
 
-/* Collective. Records and logs the choice, and looks for repeated rows. */
+/* Collective. Records and logs which rows the run learns, and looks for rows that it learns a second time. */
 static enum status tell_choice(const struct choice *c, bool may_skip, struct error *err)
 {
     const struct session *s = c->session;
@@ -714,8 +719,8 @@ static enum status tell_choice(const struct choice *c, bool may_skip, struct err
     return team_agree(s->team, st, err);
 }
 
-/* Collective. Tells whether the rows are worth comparing with the record. One pass reads its files a second time
- * only if it may have rows to skip or tasks to spare. */
+/* Collective. Tells whether the rows are worth comparing with the record of learnt rows. With data.one_pass that
+ * reads the files a second time, so it is done only if there may be rows to skip or old tasks to protect. */
 static enum status is_worth_reading(const struct choice *c, bool may_skip, bool *out, struct error *err)
 {
     const struct session *s = c->session;
@@ -779,8 +784,8 @@ enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan 
     return st;
 }
 
-/* Whether the checkpoint's run continues a model. A record that cannot be read is left for the start of a run to
- * report. */
+/* Whether the checkpoint's run continues a model. If its record of learnt rows cannot be read, the start of the run
+ * reports that. */
 bool new_rows_continue(struct ckpt *ckpt)
 {
     struct learnt *l;

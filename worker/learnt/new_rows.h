@@ -8,11 +8,12 @@
 #include "worker/learnt/repeated_rows.h"
 #include "worker/session/session.h"
 
-/* Leader. Reduces the periods of the checkpoint's record to those that hold for the session's model,
- * and replaces its plan with what the session may do. `from` is NULL without a hot start. */
+/* Leader. Keeps only those periods of the checkpoint's record of learnt rows that still hold for the session's
+ * model, and sets the record's plan to what the session may skip. `from` is NULL without a hot start. */
 enum status new_rows_plan(struct session *s, struct ckpt *from, struct error *err) MUST_USE;
-/* Collective. Makes s->train select the rows to learn, records their periods, and reduces the plan to
- * what the rows allow. A resume selects the same rows again. Only the leader gets `repeats`. */
+/* Collective. Makes s->train select the rows that a hot start learns, and records their periods as learnt. It
+ * reduces `plan`, which says what may be skipped, to what the rows allow. A resume selects the same rows again. Only
+ * the leader gets `repeats`. */
 enum status new_rows_select(struct session *s, bool resumes, struct learnt_plan *plan, struct repeated_rows *repeats,
                             struct error *err) MUST_USE;
 /* Whether the checkpoint's run continues a model, so that train.continued_epochs applies. */

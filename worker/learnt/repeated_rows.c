@@ -10,7 +10,7 @@ void repeated_rows_warn(const struct settings *s, struct repeated_rows repeats)
 {
     const uint64_t n_learnt = repeats.n_learnt, n_rows = repeats.n_rows;
     const char *where = s->data.train.where.text;
-    if (s->split_by) return; /* the run's own training has all rows, and warns */
+    if (s->split_by) return; /* the first training of data.holdout is silent: the second has all rows, and warns */
     if (repeats.is_all)
         log_line(LOG_WARN, "hot",
                  "hot start: none of the %" PRIu64 " training rows is new to the checkpoint, so the model may overfit; "

@@ -25,7 +25,7 @@
 
 enum { PIECE_BYTES = 2 << 20 }; /* of the rows in one reply of a server */
 
-/* A version on its way, with copies of all that its thread needs. */
+/* A version that is being written, with copies of all that its thread needs. */
 struct publication {
     struct arena arena;
     struct version_contents contents;
@@ -33,7 +33,7 @@ struct publication {
     uint64_t *server_counts; /* [n_servers, n_tables] how many rows each server has listed */
     uint64_t *counts;        /* [n_tables] of the rows that the leader writes */
     uint64_t n_rows;
-    char slice_folder[PATH_MAX]; /* a temporary folder; empty if there is none */
+    char slice_folder[PATH_MAX]; /* a temporary folder for the rows that servers write; empty if there is none */
     struct row_queue queue;
     struct state_lists counters;
     double begun; /* when the publication began, by clock_seconds() */
@@ -49,8 +49,8 @@ struct publisher {
     uint64_t requested;    /* the highest version number requested so far */
     uint64_t failed;       /* the last version that could not be written */
     _Atomic uint64_t newest;
-    uint64_t compared_rows; /* rows that comparisons have written for the next version */
-    bool slices_fail;       /* the servers could not write their last slices */
+    uint64_t compared_rows; /* embedding rows that publisher_compare() has already written for the next version */
+    bool slices_fail;       /* the servers could not write their own rows of the last version */
     struct publication current;
     enum status status; /* of the last version */
     struct error err;
@@ -322,8 +322,8 @@ static enum status list_rows(struct publisher *p, const struct publish_request *
     return ST_OK;
 }
 
-/* Lets the servers write a large version. Their folder is a new one, so a host that has only a
- * local folder of the same name fails, and the leader then writes all rows itself. */
+/* Lets each server write its own embedding rows of a large version. Their folder is a new one, so a host that has
+ * only a local folder of the same name fails, and the leader then writes all rows itself. */
 static enum status write_slices(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -382,8 +382,8 @@ enum status publisher_lead(const struct session *session, packing_work *work, vo
     return packing_team_lead(&packers, work, arg, err);
 }
 
-/* Copies the listed embedding rows from the servers. These own ascending ranges of the mixed hash, so their rows
- * follow one another. */
+/* Copies the version's embedding rows from the servers. These own ascending ranges of the keys' hashes, so their
+ * rows follow one another. */
 static enum status copy_tables(struct publisher *p, const struct publish_request *r, struct error *err)
 {
     struct publication *v = &p->current;
@@ -400,8 +400,9 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
     return ST_OK;
 }
 
-/* Returns a number that identifies the model's erasures, or 0 without any. Only a followed job numbers its erasures.
- * In any other run, an id may have been erased again since the served version, so its parts are not continued. */
+/* Returns a number that identifies the erasures of ids from the model, or 0 without any. Only a followed job numbers
+ * its erasures. In any other run, an id may have been erased again since the served version, so the new version does
+ * not build on that one's files. */
 static uint64_t name_erasures(const struct publish_request *r)
 {
     const struct carried *carried = r->session->spec.carried;
@@ -411,8 +412,8 @@ static uint64_t name_erasures(const struct publish_request *r)
     return hash_bytes(r->job, strlen(r->job), hash_pair(r->erasure, n_ids)) >> 1 | 1;
 }
 
-/* Gives the run's id as an export of this step has it. Each start has its own id, and an earlier one may have
- * written the step's checkpoint. */
+/* Gives the run's id as an export of this step has it. Each start of the job has its own id, and an earlier start
+ * may have written the step's checkpoint. */
 static void name_run(const struct publish_request *r, char out[SERVED_JOB])
 {
     char path[PATH_MAX];

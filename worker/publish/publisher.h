@@ -26,8 +26,8 @@ enum status publisher_open(const char *place, const char *run_dir, const char *m
 /* Waits for the version that is being written, and frees the publisher. NULL is fine. */
 void publisher_close(struct publisher *p);
 
-/* From now on a version is written only once the mirror has the journal with its record, and no
- * later start has taken over. The mirror is borrowed, and may be NULL. */
+/* From now on a version is written only once the mirror has the journal with its record, and no later start of the
+ * job has taken the mirror over. The mirror is borrowed, and may be NULL. */
 struct mirror;
 void publisher_await_mirror(struct publisher *p, struct mirror *mirror);
 
@@ -50,20 +50,20 @@ struct publish_request {
     /* The version's number; 0: the next. One that is not above the folder's newest is skipped. */
     uint64_t version;
     uint64_t step;
-    const struct skew_profile *skew; /* the profile of the training rows, or NULL */
+    const struct skew_profile *skew; /* statistics of the training rows, for detecting skew; or NULL */
     const char *run_uuid;            /* the run id that new checkpoints get, or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
-    uint64_t erasure;                /* the mark of the followed job's newest erasure, or 0 */
-    bool is_tried_again;             /* a failure is retried, so it need not wait long for a store */
+    uint64_t erasure;                /* identifies the followed job's newest erasure of ids, or 0 */
+    bool is_tried_again;             /* a failure is retried, so it need not wait long for an object store */
     bool is_staged;                  /* the version is written whole, but waits for publisher_commit() */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
     /* Data settings whose joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
-    bool takes_uploads, has_same_model; /* a table can gain files; the model is the last version's */
+    bool takes_uploads, has_same_model; /* a side table can gain files; the model is the last version's */
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct followed_counts *counts;
-    bool has_packers; /* the request is made within publisher_lead() */
+    bool has_packers; /* the call is within publisher_lead(), so other workers help to pack the counters */
 };
 /* Collective over all workers. The leader calls `work`, while the others stand by to pack their parts of the
  * counters' states. */
@@ -72,16 +72,17 @@ enum status publisher_lead(const struct session *session, packing_work *work, vo
  * only if a server is lost. Any other failure is a notice, which lasts until a version is written. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r, struct error *err) MUST_USE;
 /* Writes the model as publisher_publish() does, but only to score rows with it and with the served version. It
- * returns when that is done. The embedding rows that it has written serve the next version. */
+ * returns when that is done. The next version reuses the embedding rows that it has written. */
 enum status publisher_compare(struct publisher *p, const struct publish_request *r, const struct served_comparison *c,
                               struct error *err) MUST_USE;
-/* For an idle job: frees the copies of a version that is written, and finishes merges. It
- * does not wait, and returns false while a version is being written. */
+/* For an idle job: frees the in-memory copies of a version that has been written, and finishes merging published
+ * parts. It does not wait, and returns false while a version is being written. */
 bool publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
-/* Describe, discard and commit a staged version (version_writer.h), after a successful publisher_wait(). */
+/* These three describe, discard and commit a version that is written but not yet served (is_staged), after a
+ * successful publisher_wait(). */
 const struct staged_version *publisher_staged(const struct publisher *p);
 void publisher_discard(struct publisher *p); /* frees the version's number again */
 enum status publisher_commit(struct publisher *p, struct error *err) MUST_USE;

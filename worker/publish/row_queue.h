@@ -20,11 +20,11 @@ struct row_queue {
 
 void row_queue_init(struct row_queue *q);
 void row_queue_close(struct row_queue *q);
-/* Ends the queue when either side gives up. The other side's calls then fail with ST_STOPPED. */
+/* Ends the queue when the producing or the writing thread gives up. The other one's calls then fail with ST_STOPPED. */
 void row_queue_end(struct row_queue *q);
 /* Appends a copy of a piece of f32 rows with this dim. */
 enum status row_queue_put(struct row_queue *q, const struct row_piece *piece, size_t dim, struct error *err) MUST_USE;
-/* The row_feed of a queue. It waits for the rows. */
+/* Writes a table's queued embedding rows to `out`, waiting for them. It is the row_feed callback of a queue. */
 enum status row_queue_feed(void *queue, size_t table, struct table_output *out, struct error *err) MUST_USE;
 
 #endif

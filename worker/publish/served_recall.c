@@ -70,8 +70,8 @@ static bool lacks_served(const struct metric_result *m)
     return m->retrieval.users && isnan(m->retrieval.served[0].recall);
 }
 
-/* Whether users may have enough repeats to measure. The workers know the share of repeats only if their lists leave
- * out all of a user's items. */
+/* Whether users may take the same items again often enough to measure that. The workers know the share of such
+ * repeats only if their recommendations leave out all of a user's items. */
 static bool may_repeat(const struct settings *s, const struct metric_result *results)
 {
     const struct metric_retrieval *r = &results[s->n_ranking_tasks].retrieval;
@@ -96,7 +96,7 @@ static uint64_t sampling_of(const struct session *s, const struct metric_result 
     return one_in;
 }
 
-/* Measures spec.task, and as many of the following tasks as can share its lists. */
+/* Measures the served recall of spec.task, and of as many of the following tasks as can share its recommendations. */
 static enum status measure_tasks(const struct session *s, struct list_recall_spec spec, struct metric_result *results,
                                  struct error *err)
 {

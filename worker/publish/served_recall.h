@@ -12,11 +12,12 @@
  * the leader of a job that will not ask them for rows again. */
 enum status served_recall_make_room(const struct session *session, struct client *client, struct error *err) MUST_USE;
 
-/* Fills in the `served` metrics that the results lack, and those of repeats. If that is not possible, it warns and
- * leaves them out. The leader calls it after evaluate() of session->eval. */
+/* Fills in the metrics of the recommendations as served, where the results lack them, and those of items that users
+ * take again. If that is not possible, it warns and leaves them out. The leader calls it after evaluate() of
+ * session->eval. */
 void served_recall_measure(const struct session *session, const char *ckpt, struct metric_result *results);
 
-/* Fails with ST_USAGE if a bundle of the checkpoint would have counted the rows of data.eval. */
+/* Fails with ST_USAGE if the counters in a bundle of the checkpoint would include the rows of data.eval. */
 enum status served_recall_check_rows(const struct settings *s, const char *ckpt, struct error *err) MUST_USE;
 
 #endif

@@ -10,16 +10,17 @@
 #include "serve/publish/row_slice.h"
 #include "worker/client/client.h"
 
-/* Reduces the servers' lists of all keys to their differences from the chain, and updates
+/* Reduces the servers' lists of all keys to those whose rows differ from the published chain, and updates
  * counts[n_servers, n_tables]. After a failure, the keys must be listed again. */
 enum status server_files_subtract(struct client *c, const struct row_chain *chain, size_t n_tables, uint64_t *counts,
                                   struct error *err) MUST_USE;
-/* Each server writes its listed rows into the folder `temp`, and then forgets the
- * list. out[n_servers]. After a failure, all servers keep their lists. */
+/* Has each server write the embedding rows that it has listed for the version into the folder `temp`, and then
+ * forget the list. out[n_servers] describes their files. After a failure, all servers keep their lists. */
 enum status server_files_write(struct client *c, const struct row_shape *shape, const char *temp,
                                struct chain_part *out, struct error *err) MUST_USE;
 
-/* Answers one of these requests at a server. It is the server_spec.version_files of ps/server.h. */
+/* Answers, at a server, a request of server_files_subtract() or server_files_write(). It is the
+ * server_spec.version_files of ps/server.h. */
 enum status server_files_answer(const struct listed_rows *rows, size_t server, struct wire_reader *r,
                                 struct buffer *reply, struct error *err) MUST_USE;
 

@@ -99,8 +99,8 @@ void decisions_file_write(const struct settings *s)
 
 /* ---- a resume ---- */
 
-/* Whether every start makes this decision anew. If a start has not made such a decision, the stored one no longer
- * holds. */
+/* Whether every start or resume of a run makes this decision anew. If the current one has not made it, the stored
+ * decision no longer holds. */
 static bool is_of_each_start(const char *name)
 {
     static const char *const prefixes[] = {"train.", "checkpoint.", "log.", "data.holdout"};

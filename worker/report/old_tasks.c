@@ -71,8 +71,9 @@ static json_t *entry_of(const char *task, const char *metric, const json_t *befo
     return json_pack("{s:s, s:s, s:O, s:O}", "task", task, "metric", metric, "before", then, "after", now);
 }
 
-/* Gives the entry of the task's main metric, which is its first one. A changed `present`, or test rows that only
- * one model has learnt, leave the two models with other rows, and then there is no entry. */
+/* Gives the JSON entry with the task's main metric, its first one, before and after the hot start. A changed
+ * `present`, or test rows that only one model has learnt, leave the two models with other rows, and then there is no
+ * entry. */
 static json_t *main_entry(const char *task, const json_t *before, json_t *after)
 {
     const char *metric;
@@ -85,9 +86,9 @@ static json_t *main_entry(const char *task, const json_t *before, json_t *after)
     return NULL;
 }
 
-/* Lists the main entry of each task, with the metrics of its order and its mean score under "further". Scripts take
- * entry k for that of the old task k, and compare its values. A pcoc would hide a worse order from them, so the xauc
- * of such a task is an entry of its own, at the end. */
+/* Lists an entry for each task's main metric, with its ranking metrics and its mean score under "further". Scripts
+ * take entry k for that of the old task k, and compare its values. A pcoc would hide a worse ranking from them, so
+ * the xauc of such a task is an entry of its own, at the end. */
 static json_t *list_entries(json_t *before, const json_t *after)
 {
     json_t *entries = json_array(), *last = json_array(), *then;
@@ -122,7 +123,7 @@ void old_tasks_add_json(const struct settings *s, const struct metric_result *va
         after = report_scores_json(s, valid);
     json_t *entries = list_entries(json_object_get(stored, "before"), after);
     if (json_array_size(entries)) {
-        /* Scripts look for "eval" last. */
+        /* Scripts expect "eval" to be the result's last member. */
         json_t *eval = json_incref(json_object_get(result, "eval"));
         json_object_del(result, "eval");
         json_object_set(result, "old_tasks", entries);
@@ -151,7 +152,7 @@ static bool have_same_task(const json_t *entries, size_t i, size_t j)
                       json_object_get(json_array_get(entries, j), "task"));
 }
 
-/* If entry i is the first one of its task, adds a row for each metric of that task. */
+/* If entry i of "old_tasks" is the first one of its task, adds a row to the table for each metric of that task. */
 static void add_rows_of_task(struct text_table *t, const json_t *entries, size_t i)
 {
     for (size_t j = 0; j < json_array_size(entries); j++) {

@@ -12,7 +12,7 @@
 #include "model/metrics/metric.h"
 #include "worker/session/session.h"
 
-/* Deletes what an earlier start in this folder has left. */
+/* Deletes the metrics from before a hot start that an earlier run in this folder has left. */
 void old_tasks_forget(const char *run_dir);
 
 /* Whether the session has a task of the checkpoint with the same labels. */

@@ -1,5 +1,5 @@
-/* Writes what happened to each pass. After a restart a pass may be reported a second
- * time, so only a pass that is news is counted. */
+/* Writes what happened to each pass. After a restart a pass may be reported a second time, so only its first report
+ * is counted. */
 #include "worker/report/pass_report.h"
 
 #include <inttypes.h>
@@ -21,7 +21,7 @@ struct pass_report {
     struct prometheus *prometheus;
     const struct settings *settings;
     uint64_t version; /* the last version that was reported */
-    bool is_news;     /* no earlier start has reported the pass at hand */
+    bool is_news;     /* no earlier start of the job has reported the current pass */
     struct buffer text;
     uint64_t n_lost; /* passes in a row in which the feed has lost to what is popular lately */
 };
@@ -79,8 +79,8 @@ static void set_tasks(const struct pass_report *r, const struct review *review)
     }
 }
 
-/* Updates a gauge of passes in a row. A pass that is reported again does not add to it, but shows
- * that it is at least 1. */
+/* Updates a Prometheus gauge that counts consecutive passes of some kind. A pass that is reported again does not add
+ * to it, but shows that it is at least 1. */
 static void count_in_a_row(const struct pass_report *r, enum prometheus_family family, bool continues)
 {
     double before = prometheus_get(r->prometheus, family);
@@ -88,8 +88,8 @@ static void count_in_a_row(const struct pass_report *r, enum prometheus_family f
     prometheus_set(r->prometheus, family, "", continues ? after : 0);
 }
 
-/* Updates the metrics. Those of the model follow every learnt pass, those of progress only a pass
- * that is news, and the counters and the lag only one that is not replayed. */
+/* Updates the Prometheus metrics. Those of the model follow every learnt pass, those of progress only a pass's first
+ * report, and the counters and the lag only a pass that is not replayed. */
 static void update_metrics(const struct pass_report *r, const struct pass_summary *pass)
 {
     struct prometheus *p = r->prometheus;
@@ -269,7 +269,7 @@ void pass_report_resume(struct pass_report *r, uint64_t pass, double time, const
     struct prometheus *p = r->prometheus;
     set_withheld(r, review);
     count_in_a_row(r, PROM_HELD_IN_A_ROW, !review->fit);
-    /* The metrics that an earlier start has left tell which passes it reported, so they stay. */
+    /* The Prometheus metrics that an earlier start of the job has left tell which passes it reported, so they stay. */
     if (prometheus_get(p, PROM_PASS) > 0) return;
     prometheus_set(p, PROM_PASS, "", (double)pass);
     prometheus_set(p, PROM_PASS_TIME, "", time);

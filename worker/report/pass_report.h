@@ -21,7 +21,7 @@ struct pass_summary {
     struct event_tallies events;
     json_t *calibrated; /* the pass's scores before and after calibration, or NULL */
     const struct verdict *verdict;
-    const struct review *review; /* of the pass, or of the last one that was learnt */
+    const struct review *review; /* the guard's review of the model after this pass, or after the last learnt one */
     uint64_t version;            /* the newest version that has been published; 0: none */
 };
 

@@ -61,7 +61,7 @@ struct prometheus {
     char run_dir[PATH_MAX];               /* an absolute path */
     json_t *values;                       /* {family: {label: value}} */
     uint64_t counted[N_NOTICE_KINDS];     /* the notices of this process that the values include */
-    double earlier_since[N_NOTICE_KINDS]; /* the waits with which the last process ended */
+    double earlier_since[N_NOTICE_KINDS]; /* when each kind of wait began, if the last process ended during it */
     bool changed, warned;
     double written_s;
 };

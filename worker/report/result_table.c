@@ -23,7 +23,8 @@ static bool is_shown(const char *metric, enum row_kind kind, bool all)
            !strcmp(metric, "items");
 }
 
-/* Adds the shown metrics of a JSON type as keys. A metric may be undefined in some rows. */
+/* Adds to `columns`, as its keys, the metrics to show whose values have this JSON type. A metric may be undefined in
+ * some rows of the table. */
 static void add_columns(json_t *columns, json_t *rows, enum row_kind kind, bool all, json_type type)
 {
     const char *name, *metric;
@@ -48,7 +49,7 @@ static void add_value(struct text_table *t, const json_t *value)
         text_table_cell(t, fabs(v) < 1e4 ? "%.5f" : "%.7g", v);
 }
 
-/* Fills a table with the rows of one kind; false if there are none. */
+/* Fills a table with the metrics of one kind of task; false if there is no such task. */
 static bool fill(struct text_table *t, json_t *rows, enum row_kind kind, const char *heading, bool all)
 {
     const char *name, *metric;
@@ -83,7 +84,8 @@ static void print_tables(json_t *rows, const char *heading, bool all)
     }
 }
 
-/* The rows with only their metrics of new items, which lose that prefix, or with only the others. */
+/* Returns the table's rows with only the metrics of new items, without that prefix in their names, or with only the
+ * other metrics. */
 static json_t *select_metrics(json_t *rows, bool of_new_items)
 {
     static const char prefix[] = "new_items.";

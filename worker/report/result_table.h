@@ -11,8 +11,8 @@
  * recalls, its ndcg and its users. */
 void result_table_print(json_t *rows, const char *heading, bool all);
 
-/* Logs the main metrics, for the person behind a program that takes stdout. Each row is a
- * line that stands by itself, because a notebook keeps only the latest one of a task. */
+/* Logs the main metrics, so that the user sees them if a program takes stdout. Each task gets a line that stands by
+ * itself, because a notebook keeps only the latest one of a task. */
 void result_table_log(json_t *rows, const char *topic);
 
 #endif

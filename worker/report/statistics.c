@@ -3,7 +3,8 @@
 #include <math.h>
 #include <stdio.h>
 
-/* The errors of a task in one order of its items: its own (""), a baseline's or a named score's. */
+/* The standard errors of a task's metrics for one way of ranking its items: its own (""), a baseline's or a named
+ * score's. */
 struct order {
     json_t *object;
     const char *name;

@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 
 static const double MIN_SHARE = 0.1;
-static const double MIN_GAIN = 1.05;       /* factor by which one host must seem faster */
+static const double MIN_GAIN = 1.05;       /* factor by which a single host must seem faster before it is advised */
 static const double MIN_LOG_INTERVAL = 60; /* seconds */
 
 struct wait_times {
@@ -159,7 +159,8 @@ static bool overlaps(const struct settings *s)
     return s->train.staleness && s->train.network_staleness;
 }
 
-/* Whether the batch is larger than the base batch. A stale network then costs too much quality to be advised. */
+/* Whether the batch is larger than the base batch. Staleness of the dense parameters then costs too much quality to
+ * be advised. */
 static bool is_raised(const struct settings *s)
 {
     return s->train.batch_size > s->train.base_batch_size;
@@ -175,7 +176,8 @@ static bool one_host_is_faster(const struct wait_times *w)
     return wait_times_one_host(w->workers, w->crew->n_workers, workers_of_first_host(w->crew), serving_s) > MIN_GAIN;
 }
 
-/* Enough lanes for uneven shares, as far as the batch allows. */
+/* Returns a number of lanes that is enough to give workers of different speeds uneven shares, as far as the batch
+ * allows. */
 static size_t finer_lanes(const struct wait_times *w)
 {
     enum { OF_WORKER = 8, LEAST_ROWS = 256 };
@@ -189,7 +191,7 @@ static size_t finer_lanes(const struct wait_times *w)
 
 static void advise_on_worker(const struct wait_times *w, char *out, size_t size)
 {
-    enum { FEW = 4 }; /* lanes of a mean worker, which cannot be shared finely */
+    enum { FEW = 4 }; /* so few lanes for each worker cannot be divided by the workers' speeds */
     size_t lanes = w->settings->train.lanes, n = w->crew->n_workers;
     bool has_one = lane_table_count(w->lane_table, lanes, w->diagnosis.index) <= 1;
     if (lanes < FEW * n && finer_lanes(w) > lanes)
@@ -280,9 +282,9 @@ json_t *wait_times_json(const struct wait_times *w)
                      w->diagnosis.share, "servers", servers, "workers", workers);
 }
 
-/* Whether to log this cause. One period can mislead, so a cause is logged once two in a row agree on it. A run that
- * has logged nothing logs its last period anyway. A change of cause is logged at most once in MIN_LOG_INTERVAL,
- * except at the end. */
+/* Whether to log this cause of waiting. One progress report can mislead, so a cause is logged once two in a row
+ * agree on it. A run that has logged nothing logs its last one anyway. A change of cause is logged at most once in
+ * MIN_LOG_INTERVAL, except at the end. */
 static bool is_worth_logging(const struct wait_times *w, enum wait_cause cause, bool last)
 {
     bool steady = cause == w->before;

@@ -1,6 +1,6 @@
 /* Erases ids from the catalogue and the histories. An erased item leaves the catalogue and every history. An erased
- * user loses the histories and leaves the latest rows. An erased value of another column, such as an author, leaves
- * the cells of its items. */
+ * user loses the histories, and leaves the latest rows that the catalogue keeps. An erased value of another column,
+ * such as an author, is cleared in the items that have it. */
 #include <string.h>
 
 #include "common/base/hash.h"
@@ -95,7 +95,7 @@ static enum status rewrite_histories(struct erasure e, const struct settings *s,
     for (size_t i = 0; st == ST_OK && i < h.n; i++) {
         size_t n = h.v[i].groups.n;
         st = histories_remove(&h.v[i], &erased, err);
-        /* A counter with times has its groups counted elsewhere. */
+        /* The erased groups of a counter with times are counted where the counters' states are erased. */
         if (counter_is_untimed(h.v[i].cfg)) *n_groups += n - h.v[i].groups.n;
     }
     histories_pack(&h, out);

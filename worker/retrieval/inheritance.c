@@ -38,8 +38,8 @@ static bool select_alike(const struct source_cfg *a, const struct source_cfg *b)
     return x && y ? !strcmp(x, y) : x == y;
 }
 
-/* Prepares to find repeated rows without times. A user's second row with an item then looks like the first, so rows
- * are only taken for repeated if the two runs share a file. */
+/* Prepares to find the rows that the earlier run has read too, in a log without times. A user's second row with an
+ * item then looks like the first, so rows are only taken for repeated if the two runs share a file. */
 static enum status prepare_untimed(struct session *s, struct inheritance *h, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -61,8 +61,8 @@ static enum status prepare_untimed(struct session *s, struct inheritance *h, str
     return histories_merge(&h->histories, histories, HISTORIES_OWN_TURNS, err);
 }
 
-/* Finds the repeated rows by the checkpoint's record. The session's own lacks the rows that only the catalogue has,
- * as in mode cold. */
+/* Finds the rows that the earlier run has read too, by the checkpoint's record of learnt rows. The session's own
+ * record lacks the rows that only the catalogue has, as in mode cold. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err)
 {
     struct learnt *record;
@@ -89,8 +89,8 @@ static bool is_any_user(UNUSED void *arg, UNUSED uint64_t user)
     return true;
 }
 
-/* Drops the earlier users if data.user has changed. `mtps forget` finds the users by that column, so those of
- * another must not stay. */
+/* Drops the inherited users if data.user has changed. `mtps forget` finds the users by that column, so those of
+ * another column must not stay. */
 static enum status drop_other_users(const struct session *s, struct inheritance *h, struct error *err)
 {
     const char *now = s->spec.settings->data.user.text, *then = h->settings->data.user.text;
@@ -120,13 +120,14 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     taken->n_lacking = taken->new_column ? taken->n_items : 0;
     TRY(catalogue_merge(s->catalogue, earlier, how, err));
     if (session_follows(s)) return ST_OK;
-    /* An item that returns may bring rows that have been counted. */
+    /* An item that returns to the catalogue may bring rows that the earlier run has counted. */
     TRY(catalogue_relist(earlier, true, err));
     TRY(prepare_untimed(s, h, err));
     return earlier_rows_open(&h->rows, err);
 }
 
-/* Tells each list whose histories it takes. Seen items depend only on their own definition. */
+/* Decides for each history which of the earlier run's histories it continues. Seen items depend only on their own
+ * definition. */
 static enum status continue_lists(struct session *s, struct error *err)
 {
     const struct settings *now = s->spec.settings;
@@ -170,7 +171,8 @@ enum status inheritance_take(struct session *s, struct inheritance *out, struct 
 
 /* ---- new columns ---- */
 
-/* Makes a catalogue of the earlier items without cells, so that it has those of any rows. */
+/* Makes a catalogue of the earlier run's items without column values, so that it takes those from whatever rows are
+ * added. */
 static enum status list_earlier_items(const struct session *s, const struct catalogue *earlier, struct catalogue **out,
                                       struct error *err)
 {
@@ -183,7 +185,8 @@ static enum status list_earlier_items(const struct session *s, const struct cata
     return ST_OK;
 }
 
-/* Gives the earlier items their cells of the new columns, from `read`, whose first items they are. */
+/* Gives the earlier run's items their values in the new columns. These come from the catalogue `read`, which begins
+ * with those items. */
 static enum status copy_new_cells(struct session *s, const struct catalogue *earlier, const struct catalogue *read,
                                   struct error *err)
 {

@@ -7,28 +7,28 @@
 
 /* What is kept of the earlier run while the session collects its rows. A zeroed struct is that of a cold start. */
 struct inheritance {
-    struct earlier_rows rows;   /* their catalogue is owned here, and NULL if none goes on */
+    struct earlier_rows rows;   /* the earlier run's rows; their catalogue is owned here, and NULL if not inherited */
     struct settings *settings;  /* the earlier run's settings */
     struct histories histories; /* the earlier run's seen items, if `rows` needs them */
 };
 
-/* Fills the session's catalogue and histories, which are empty, from s->hot, and s->inherited.
- * Close the result also after a failure. */
+/* Fills the session's empty catalogue and histories from the checkpoint of its hot start (s->hot), and sets
+ * s->inherited. Close the result also after a failure. */
 enum status inheritance_take(struct session *s, struct inheritance *out, struct error *err) MUST_USE;
 void inheritance_close(struct inheritance *h);
 
-/* Collective, before rows without times are collected. Asks the checkpoint's record which of them
- * come again. */
+/* Collective, before the catalogue collects rows without times. Finds in the checkpoint's record of learnt rows
+ * which of them the earlier run has read too. */
 enum status inheritance_find_repeats(struct session *s, struct inheritance *h, struct error *err) MUST_USE;
 
-/* Returns the earlier rows for struct collection, or NULL if no catalogue goes on. */
+/* Returns the earlier run's rows for struct collection, or NULL if no catalogue is inherited. */
 static inline struct earlier_rows *inheritance_rows(struct inheritance *h)
 {
     return h->rows.catalogue ? &h->rows : NULL;
 }
 
-/* Collective, after the rows have been collected. Counts once those that both runs have read, and
- * gives the earlier items the columns that are new. */
+/* Collective, after the catalogue has collected the rows. Makes the rows that both the earlier run and this one have
+ * read count once, and gives the inherited items the columns that are new. */
 enum status inheritance_settle(struct session *s, struct inheritance *h, struct error *err) MUST_USE;
 
 #endif

@@ -131,7 +131,7 @@ static enum status drop_erased_items(struct session *s, struct error *err)
 }
 
 /* Collects the catalogue from side tables and the log. With `catalogue: table`, rows count only for items that a
- * table has named before. Those of the log are joined once they are known. */
+ * side table has named before. Items that come from the log are joined with the side tables once they are known. */
 static enum status collect(struct session *s, struct inheritance *earlier, struct error *err)
 {
     const struct settings *settings = s->spec.settings;

@@ -6,10 +6,10 @@
 #include "common/store/ckpt/ckpt.h"
 #include "worker/session/session.h"
 
-/* Collective. Gives the catalogue what the side tables of `data` say, which only the leader needs.
- * It may replace s->catalogue. */
+/* Collective. Updates the catalogue from the side tables of `data`. Only the leader needs that argument. It may
+ * replace s->catalogue. */
 enum status session_join_items(struct session *s, const struct data_cfg *data, struct error *err) MUST_USE;
-/* Makes s->items again, after the catalogue has changed. No stream may be open. */
+/* Rebuilds s->items after the catalogue has changed. No stream of batches may be open. */
 enum status session_renew_items(struct session *s, struct error *err) MUST_USE;
 
 #endif

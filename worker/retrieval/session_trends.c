@@ -6,8 +6,8 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/retrieval/popularity.h"
 
-/* Whether the session's items get trends. Rows in their own order already end with the present. A run whose
- * catalogue has no latest rows resumes as it began. */
+/* Whether the session's items get trends in popularity. Unshuffled rows need none, since training then ends on the
+ * newest. A run whose catalogue keeps no latest rows resumes without them, as it began. */
 static bool has_trends(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
@@ -41,8 +41,8 @@ static enum status list_items(const struct session *s, struct catalogue **out, s
     return ST_OK;
 }
 
-/* Counts the rows in a fresh catalogue, and takes the trends from that. The session's own also counts the rows of
- * earlier runs and passes. */
+/* Counts the rows in a fresh catalogue, and takes the items' trends in popularity from that. The session's own
+ * catalogue also counts the rows of earlier runs and passes. */
 static enum status take_from_rows(struct session *s, const struct dataset *pass, double *half_life, struct error *err)
 {
     struct collection own = {.skips_learnt = true};

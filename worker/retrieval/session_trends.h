@@ -1,4 +1,4 @@
-/* Gives the items of a session their trends (data/prepared/retrieval/popularity.h). They describe the
+/* Gives the items of a session their trends in popularity (data/prepared/retrieval/popularity.h). They describe the
  * rows that are being learnt, so they are found again after a resume, and nothing stores them. */
 #ifndef MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H
 #define MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H
@@ -8,9 +8,9 @@
 /* Both functions below are collective, and come after session_renew_items(). There are no trends without the items'
  * biases, or without data.shuffle. */
 
-/* Takes the items' trends from the training rows of a finished log. */
+/* Computes the items' trends in popularity from the training rows of a finished log. */
 enum status session_trends_of_log(struct session *s, struct error *err) MUST_USE;
-/* Takes the items' trends from the rows of a pass. */
+/* Computes the items' trends in popularity from the rows of a pass. */
 enum status session_trends_of_pass(struct session *s, const struct dataset *pass, struct error *err) MUST_USE;
 
 #endif

@@ -18,12 +18,13 @@
 
 enum {
     MIN_ROWS = 20,       /* in fewer rows a column may be empty by chance */
-    FEW_OUTLIERS = 10,   /* outliers that decide a deviation are fewer than this */
+    FEW_OUTLIERS = 10,   /* fewer outliers than this can dominate a feature's standard deviation */
     RARE_OUTLIERS = 200, /* at most one value in this many is an outlier */
-    FAR_OUTLIER = 1000   /* values nearer to the mean may be the ones of a rare flag */
+    FAR_OUTLIER = 1000   /* an outlier's least distance from the mean; nearer values may be the 1s of a rare flag */
 };
 
-/* Whether a shown row has a value such as 11.0.1 or 3.1-beta in place of a number. */
+/* Whether one of the bad rows that are shown to the user has a value such as 11.0.1 or 3.1-beta in place of a
+ * number. */
 static bool shows_version(const struct bad_rows *b)
 {
     for (size_t i = 0; i < b->n_shown; i++) {
@@ -88,8 +89,8 @@ static bool has_steady_mean(const struct task_cfg *t, const struct weighted_labe
     return l->weighted_mean > 0 && l->sum > 3 * sqrt(l->variance * l->rows);
 }
 
-/* Warns if row_weight moves a task's mean label. By the factor `sampling`, something else may have lowered the
- * weighted mean. */
+/* Warns if row_weight moves a task's mean label. The sampling of negatives may rightly have lowered the weighted
+ * mean by up to the factor `sampling`. */
 static void warn_moved_mean(const struct task_cfg *t, const struct weighted_labels *l, double sampling,
                             const char *what)
 {

@@ -98,8 +98,8 @@ static double strength(const struct settings *s, const struct fit *fit, size_t k
     return balanced > 0 ? fit_task_weight(fit, k) / balanced : s->tasks[k].weight * lists_gain(&s->tasks[k]);
 }
 
-/* The strength of the strongest other task. Another raw loss may be as large as that of task k, so
- * each counts as its weight at most. */
+/* Returns the largest effective weight (strength()) among the tasks other than k. Another unscaled loss may be as
+ * large as that of task k, so each counts as its configured weight at most. */
 static double strongest_other(const struct settings *s, const struct fit *fit, size_t k)
 {
     double most = 0;
@@ -110,8 +110,8 @@ static double strongest_other(const struct settings *s, const struct fit *fit, s
     return most;
 }
 
-/* The strength that amounts should have: that of the tasks whose losses need no scaling, or 1 if there
- * is none. A weight above 1 favours its task, and counts only if that task would drown the amounts. */
+/* Returns the effective weight that regression tasks should have: that of the tasks whose losses need no scaling, or
+ * 1 if there is none. A weight above 1 favours its task, and counts only if that task would drown the regressions. */
 static double fitting_strength(const struct settings *s, const struct fit *fit)
 {
     double usual = 0, most = 0;
@@ -142,7 +142,7 @@ static void warn_of_balance(const struct settings *s, const struct fit *fit, siz
     if (!drowns && (is_rare || STARVES * own >= other)) return;
     const double fitting = fitting_strength(s, fit);
     const double advised = label_rules_weight_to_write(fit, k, fitting);
-    if (follows_advice(t, advised)) return; /* the weight of another amount is at fault */
+    if (follows_advice(t, advised)) return; /* the weight of another regression task is at fault */
     log_line(LOG_WARN, "data",
              "task %s: with weight %g, its loss counts %.3g times as much as suits its labels, so %s; "
              "write `standardize: true` and `weight: %.*g` to balance it",

@@ -38,8 +38,8 @@ static bool leads(const struct session *s)
 
 /* ---- progress ---- */
 
-/* Whether the training files are being prepared. Validation rows from those files come first, and have all of them
- * prepared. */
+/* Whether the training files are being prepared. Validation rows that are split off those files are opened first,
+ * and that prepares all of the files. */
 static bool is_preparing_training_files(const struct session *s)
 {
     if (s->preparing != USE_VALID) return s->preparing == USE_TRAIN;
@@ -133,7 +133,7 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
     if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
     error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text, outcome,
               (unsigned long long)n_rows);
-    if (use != USE_EVAL) /* the run then goes on without a first training */
+    if (use != USE_EVAL) /* without held-out rows, the run skips the first training of data.holdout */
         decisions_put(s, (struct decision){"data.holdout", DECIDED_FLAG(false)}, "it %s", outcome);
     return error_hint(err, ST_DATA,
                       "change it so that it holds for a part of the rows, such as the last day, "
@@ -157,7 +157,8 @@ static enum status open_rows(const struct session *s, const struct dataset_spec 
                              struct dataset **out, struct error *err)
 {
     struct carried *c = s->spec.carried;
-    /* A training always finds its own limits, even if its file is that of an earlier run. */
+    /* A training always resolves the limits of newest() in its filters itself, even if its configuration file is
+     * that of an earlier run. */
     const bool begins_training = c && !s->train && !s->valid && !s->eval;
     if (c && is_read_like_training(s->spec.settings, spec->source)) c->past.keeper = &c->keeper;
     enum status st = newest_resolve(spec, begins_training, err);
@@ -217,7 +218,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     TRY(team_agree(s->team, signals_stopping() ? error_set(err, ST_STOPPED, "stopped before the first step") : ST_OK,
                    err));
     TRY(open_rows(s, &spec, &bad, out, err));
-    /* One pass reports bad rows when it comes to them. */
+    /* With data.one_pass, bad rows are reported when training comes to them. */
     if (leads(s) && !spec.one_pass) warn_bad_rows(&bad);
     if (leads(s) && spec.one_pass) log_sample(s, use, *out);
     if (leads(s)) warn_source(s, use, *out);
@@ -273,7 +274,8 @@ enum status session_schema(const struct settings *settings, const struct source_
     return st;
 }
 
-/* Returns the source on whose columns the schema is built: the first that the session uses. */
+/* Returns the data set (training, validation or test) on whose columns the schema is built: the first that the
+ * session uses. */
 static enum use use_for_schema(unsigned uses)
 {
     if (uses & SESSION_INPUT) return USE_INPUT;
@@ -306,8 +308,8 @@ static enum status build_schema(struct session *s, struct error *err)
 
 /* ---- all of them ---- */
 
-/* The leader gathers the statistics of each join that gives lists of items, unless the model
- * brings that table itself. */
+/* The leader gathers the statistics of each join that gives lists of items, unless the model stores that side table
+ * itself. */
 static enum status count_lists(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
@@ -434,7 +436,7 @@ enum status session_open_data(struct session *s, struct error *err)
     TRY(build_schema(s, err));
     struct finished_counts_states states = {0};
     TRY(expect_states(s, &states, err));
-    /* One pass starts at once, so data.eval is only checked now and is opened later. */
+    /* With data.one_pass training starts at once, so data.eval is only checked now and is opened later. */
     if (data->one_pass && uses & SESSION_TRAIN)
         TRY(team_agree(s->team, check_eval(s, err), err));
     else

@@ -117,8 +117,8 @@ static struct layer1_form_choice form_choice(const struct session *s, size_t fea
                                        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
 }
 
-/* Chooses each feature's form in layer 1, by how often its ids repeat in a lane. Without a layer 1, which a first
- * model (any form) tells, nothing is projected. */
+/* Chooses how the first layer computes each feature, by how often its ids repeat in a lane: repeated ids may be
+ * projected once each. A preliminary model tells whether there is such a layer; without one, nothing is projected. */
 enum status inherit_forms(struct run_parts *state, UNUSED struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
@@ -152,7 +152,8 @@ static bool has_training_only(const struct settings *s)
 enum status load_forms(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     struct session *s = state->session;
-    /* Scoring needs no forms, and may know fewer features than training did. */
+    /* Scoring does not need to know how training computed each feature in the first layer, and may have fewer
+     * features. */
     if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
     const struct named_array *forms = ckpt_find_state(from, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)

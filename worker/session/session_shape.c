@@ -3,8 +3,8 @@
 #include "model/assemble/count.h"
 #include "model/assemble/describe.h"
 
-/* A list counts as so many ids that its lane has not had yet. The statistics of the rows depend on the batch
- * settings, so the choice of these cannot use them. */
+/* Each list feature is assumed to bring so many ids that are new to its lane. The statistics of the rows depend on
+ * the batch settings, so the choice of these cannot use them. */
 enum { LIST_IDS = 8 };
 
 static size_t count_row_floats(const struct settings *settings, const struct schema *schema)

@@ -11,7 +11,7 @@ enum status session_shape(const struct session *s, const struct settings *settin
                           struct run_shape *out, struct error *err) MUST_USE;
 /* Returns the facts that session_shape() decides on, without the dense parameters. */
 struct shape_facts session_shape_facts(const struct session *s, const struct settings *settings);
-/* Lowers the batch of `shape` for the session's rows, by small_batch_choose(). */
+/* Lowers the batch size in `shape` if the session has few training rows, by small_batch_choose(). */
 enum status session_small_batch(const struct session *s, const struct settings *settings, size_t workers,
                                 struct run_shape shape, struct small_batch *out, struct error *err) MUST_USE;
 

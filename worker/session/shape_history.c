@@ -45,8 +45,8 @@ uint64_t shape_history_first_epoch(const struct session *s)
     return p.epoch_step == s->shape_step ? p.epoch_step : p.end_step;
 }
 
-/* Returns the step at which so many epochs end. The first shape that lasts until then decides, so a finished run
- * stays finished. */
+/* Returns the step at which so many epochs end. The first batch settings that were in use until then decide, so a
+ * finished run stays finished. */
 uint64_t shape_history_end(struct step_shapes shapes, uint64_t n, double epochs)
 {
     uint64_t end = 0;
@@ -131,7 +131,7 @@ enum status load_layout(struct run_parts *state, struct ckpt *from, struct error
     s->shape_step = stored.now.first_step;
     s->keeps_shape = step_shapes_equal(&stored.now, &wanted);
     s->kept_sweeps = stored.now.sweeps;
-    /* A shape without a step is simply replaced. */
+    /* Batch settings under which no step was taken are simply replaced. */
     if (!s->keeps_shape && s->shape_step < wanted.first_step) {
         v[n++] = stored.now;
         s->shape_step = wanted.first_step;

@@ -7,13 +7,15 @@
 #include "common/base/step_shapes.h"
 #include "worker/session/session.h"
 
-/* Returns the run's list of shapes. The earlier ones are known after session_model(), and belong to the session. */
+/* Returns the batch settings that the run's steps have had. The earlier ones are known after session_model(), and
+ * belong to the session. */
 struct step_shapes shape_history(const struct session *s);
-/* Whether checkpoints need the list of shapes, because their configuration does not imply it. */
+/* Whether checkpoints must store the history of batch settings, because their configuration does not imply it. */
 bool shape_history_is_stored(const struct session *s);
-/* Returns what to add to a step to count it as if the run had always had the present shape (step_shapes_shift()). */
+/* Returns what to add to a step to count it as if the run had always had the present batch settings
+ * (step_shapes_shift()). */
 int64_t shape_history_shift(const struct session *s);
-/* The first step of the present shape that begins an epoch. */
+/* Returns the first step under the present batch settings that begins an epoch. */
 uint64_t shape_history_first_epoch(const struct session *s);
 /* The first step after this epoch, which counts from 0; or UINT64_MAX if the rows never repeat. */
 uint64_t shape_history_epoch_end(const struct session *s, size_t epoch);

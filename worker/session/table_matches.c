@@ -1,5 +1,5 @@
-/* Compares the matches of side tables (table_matches.h). Parsing has counted those of whole files. Rows are read
- * again only if these counts are suspicious, and then only a sample of them. */
+/* Compares how many rows find their key in each side table (table_matches.h). Parsing has counted that for whole
+ * files. Rows are read again only if these counts are suspicious, and then only a sample of them. */
 #include "worker/session/table_matches.h"
 
 #include "common/base/log.h"
@@ -43,8 +43,8 @@ static enum status count_slice(void *counting, const struct page_slice *slice, U
     return ST_OK;
 }
 
-/* The share of the selected rows that lack all of the table's features. It is NaN if they cannot be
- * read, which their next reader reports. */
+/* Returns the share of the selected rows that lack all features of a join's side table. It is NaN if the rows cannot
+ * be read, which their next reader reports. */
 static double sample_share(const struct dataset *d, size_t join)
 {
     struct counting c = {.gaps.join = join};

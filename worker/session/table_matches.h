@@ -5,8 +5,8 @@
 
 #include "worker/session/session.h"
 
-/* Compares `d`, which `what` names and which may be NULL, with the training of a checkpoint whose
- * state is read. Without a checkpoint, it compares with the session's own training rows. */
+/* Warns if side tables match far fewer rows of `d` than of the training rows. `what` names `d`, which may be NULL.
+ * The training is that of `ckpt`, whose state has been read, or without one the session's own. */
 void table_matches_warn(const struct session *s, const struct dataset *d, const char *what, struct ckpt *ckpt);
 
 #endif

@@ -12,19 +12,19 @@ struct part {
     const char *name;
     enum state_part arrays;
     enum state_moment moment;
-    /* The part belongs to the log and not to the model. A followed job therefore loads it also
+    /* This part of the run's state belongs to the log and not to the model. A followed job therefore loads it also
      * when its configuration changes. */
     bool is_of_log;
     part_store *store;
     part_start *load;
-    part_start *inherit;     /* NULL: the part of a new run begins empty */
-    const char *why_restart; /* the plan's reason for beginning empty, or NULL */
+    part_start *inherit;     /* for a hot start; NULL: this part of a new run's state begins empty */
+    const char *why_restart; /* the reason that a hot start's plan gives for beginning empty, or NULL */
     part_describe *describe;
-    part_erase *erase; /* NULL: `mtps forget` leaves the part as it is */
+    part_erase *erase; /* NULL: `mtps forget` leaves this part of the state as it is */
 };
 
-/* The rows are in the order of a start, so a part may need those above it. All workers make the
- * collective calls of a moment in this order. */
+/* The parts of a run's state, in the order in which they are loaded, so a part may need those above it. All workers
+ * make their collective calls in this order. */
 static const struct part PARTS[] = {
     /* The counters' part includes the erased ids, because they say which rows of the files are not counted. */
     {.name = "counters",
@@ -46,7 +46,8 @@ static const struct part PARTS[] = {
      .inherit = inherit_log,
      .erase = erase_log},
 
-    /* This part leaves learnt rows out of the test rows, before the catalogue reads those. */
+    /* The record of learnt rows leaves those out of the test rows, so it comes before the catalogue reads the test
+     * rows. */
     {.name = "learnt files",
      .arrays = STATE_OF_LEARNT,
      .moment = STATE_BEFORE_SHAPE,
@@ -55,7 +56,8 @@ static const struct part PARTS[] = {
      .inherit = inherit_learnt,
      .describe = describe_learnt},
 
-    /* Every start finds the layout anew, but for the earlier shapes. Exports and later runs read it. */
+    /* Every start finds the layout anew, except for the run's earlier batch settings. Exports and later runs read
+     * it. */
     {.name = "layout",
      .arrays = STATE_OF_LAYOUT,
      .moment = STATE_BEFORE_MODEL,
@@ -69,7 +71,7 @@ static const struct part PARTS[] = {
      .load = load_calibration,
      .describe = describe_calibration},
 
-    /* The plan describes the statistics with their features and tasks. */
+    /* A hot start's plan describes the statistics with their features and tasks. */
     {.name = "statistics",
      .arrays = STATE_OF_STATISTICS,
      .moment = STATE_BEFORE_MODEL,
@@ -108,7 +110,7 @@ static const struct part PARTS[] = {
      .load = load_rates,
      .inherit = inherit_rates},
 
-    /* The leader reads the changes of rates when it compares the settings. */
+    /* The leader reads the changes of learning rates when it compares a resume's settings with the checkpoint's. */
     {.name = "changes of learning rates",
      .arrays = STATE_OF_RATE_CHANGES,
      .moment = STATE_AFTER_MODEL,
@@ -158,7 +160,7 @@ static const struct part PARTS[] = {
      .store = store_evidence,
      .load = load_evidence},
 
-    /* A run whose data has an end measures the profile anew for each checkpoint. */
+    /* A run whose data has an end measures the statistics for detecting skew anew for each checkpoint. */
     {.name = "profile of the rows",
      .arrays = STATE_OF_SKEW,
      .moment = STATE_BEFORE_PASSES,

@@ -12,8 +12,8 @@
 
 #include "worker/state/arrays.h"
 
-/* Where the parts are in memory. Everything is borrowed. A member is NULL if the run has no such
- * thing, or has not made it yet. */
+/* Pointers to everything that a run remembers beside its weights. Everything is borrowed. A member is NULL if the
+ * run has no such thing, or has not made it yet. */
 struct run_parts {
     const struct settings *settings;
     struct carried *carried;
@@ -21,40 +21,41 @@ struct run_parts {
     struct session *session;
     const struct hot_plan *plan;
     struct train_state *progress;
-    const struct calibration *calibration; /* the one that a checkpoint gets */
+    const struct calibration *calibration; /* the calibration that a checkpoint gets */
     struct dwa *dwa;
-    struct stale_state *stale; /* state_start() makes the stale state, and its caller destroys it */
+    struct stale_state *stale; /* older parameters for staleness; state_start() makes it, and its caller destroys it */
     struct skew_profile *skew;
     struct verdicts *verdicts;
     struct renewal *renewal;
 };
 
-/* A start passes these moments in order. Each says who calls state_start(), and which members of
- * struct run_parts it sets for that. */
+/* The moments, in order, at which a starting run loads parts of its state. Each says who calls state_start(), and
+ * which members of struct run_parts that caller sets. */
 enum state_moment {
-    STATE_BEFORE_DATA,   /* the leader starts it, with `settings` and `carried` */
-    STATE_BEFORE_INTAKE, /* the leader of a followed job starts it, with `settings` and `log` */
-    STATE_BEFORE_SHAPE,  /* all workers start it collectively, also for scoring, with `session` */
-    STATE_BEFORE_MODEL,  /* as for STATE_BEFORE_SHAPE, once the batch and the lanes are settled */
-    STATE_AFTER_MODEL,   /* each worker starts it, with `session` and `plan` */
-    STATE_WITH_WEIGHTS,  /* the leader starts it, with `progress` and `plan` */
-    STATE_BEFORE_STEPS,  /* each worker starts it, with `session` and `dwa` */
-    STATE_BEFORE_PASSES  /* the leader of a followed job starts it, with `session`, `skew`, `verdicts`, `renewal` */
+    STATE_BEFORE_DATA,   /* the leader calls state_start(), with `settings` and `carried` */
+    STATE_BEFORE_INTAKE, /* the leader of a followed job calls state_start(), with `settings` and `log` */
+    STATE_BEFORE_SHAPE,  /* all workers call state_start() collectively, also for scoring, with `session` */
+    STATE_BEFORE_MODEL,  /* all workers call state_start() with `session`, once the batch and lanes are settled */
+    STATE_AFTER_MODEL,   /* each worker calls state_start(), with `session` and `plan` */
+    STATE_WITH_WEIGHTS,  /* the leader calls state_start(), with `progress` and `plan` */
+    STATE_BEFORE_STEPS,  /* each worker calls state_start(), with `session` and `dwa` */
+    STATE_BEFORE_PASSES /* a followed job's leader calls state_start(), with `session`, `skew`, `verdicts`, `renewal` */
 };
 
 /* What a run starts from. With neither checkpoint, it starts from scratch. */
 struct state_origin {
-    struct ckpt *resumed; /* has the same model; a rollback resumes an older checkpoint */
+    struct ckpt *resumed; /* the checkpoint to resume, of the same model; a rollback resumes an older one */
     struct ckpt *hot;     /* the source of a hot start, which counts only if nothing is resumed */
-    bool continues_job;   /* `hot` is a followed job's own, which has a new configuration */
+    bool continues_job;   /* `hot` is a followed job's own checkpoint, and the job has a new configuration */
 };
 
-/* Loads, inherits or begins the parts of one moment, in the order of the table. */
+/* Loads, inherits or begins those parts of a run's state that are due at this moment of its start, in the order of
+ * the table in parts.c. */
 enum status state_start(enum state_moment moment, struct run_parts *state, struct state_origin origin,
                         struct error *err) MUST_USE;
 
-/* Leader. Gives `out`, which is empty, all parts as they are now. Training may go on while it is
- * written, but no second list may be made until it is closed. */
+/* Leader. Fills `out`, which is empty, with the checkpoint arrays of the run's whole state beside its weights.
+ * Training may go on while they are written, but no second list may be made until this one is closed. */
 enum status state_store(const struct run_parts *state, struct state_arrays *out, struct error *err) MUST_USE;
 
 /* One line in the plan of a hot start. */
@@ -70,7 +71,8 @@ struct state_notes {
     size_t n, capacity;
     struct arena *arena; /* owns the notes and their texts, and remembers a failed allocation */
 };
-/* Says what a hot start does with each part. It needs `session`, with its model, and `plan`. */
+/* Says what a hot start does with each part of the run's state, such as the counters. It needs `session`, with its
+ * model, and `plan`. */
 enum status state_describe(const struct run_parts *state, struct state_origin origin, struct state_notes *out,
                            struct error *err) MUST_USE;
 
@@ -82,7 +84,7 @@ struct state_erasing {
     struct state_arrays arrays; /* the result, which borrows from the checkpoint */
     uint64_t n_groups;          /* the states of counters that were removed */
 };
-/* Erases the ids from every part, into e->arrays. Close those also after a failure. */
+/* Erases the ids from all of the run's state beside its weights, into e->arrays. Close those also after a failure. */
 enum status state_erase(struct state_erasing *e, struct error *err) MUST_USE;
 
 #endif

@@ -9,8 +9,8 @@
 #include "worker/session/session.h"
 
 struct batches;
-/* Opens the batches, which borrow the threads and the session with its training data and model. The spec's n_slots
- * must not be 0. */
+/* Opens the batches, which borrow the threads and the session with its training data and model. spec->n_slots, the
+ * number of steps whose batches stay valid, must not be 0. */
 enum status batches_open(const struct session *session, struct threads *threads, const struct stream_spec *spec,
                          struct batches **out, struct error *err) MUST_USE;
 void batches_close(struct batches *b);

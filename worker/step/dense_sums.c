@@ -30,7 +30,7 @@ struct dense_sums {
     size_t n_nodes;
     float **unused; /* a stack of free vectors, so that the next lane gets one that is in the cache */
     size_t n_unused;
-    struct addition *additions; /* the additions of the current wave, in their order */
+    struct addition *additions; /* the additions for the lanes that were just computed, in their order */
     size_t n_additions;
 };
 
@@ -89,7 +89,7 @@ float *dense_sums_place(const struct dense_sums *d, size_t i)
     return d->unused[d->n_unused - next_wave(d) + i];
 }
 
-/* Plans the additions that the next lane allows. sum: its gradient, or NULL. */
+/* Plans the additions of gradients that become possible with the next lane. `sum` is that lane's gradient, or NULL. */
 static void push(struct dense_sums *d, float *sum)
 {
     struct wire_node node = {0, (uint32_t)d->next_lane++};

@@ -12,7 +12,7 @@
 
 struct dense_sums_spec {
     struct range lanes;
-    size_t wave; /* the lanes of a wave; the last one may have fewer */
+    size_t wave; /* the lanes that are computed at once; the last such wave may have fewer */
     size_t n_params;
     bool bf16;               /* sums and their terms are rounded */
     struct threads *threads; /* borrowed */
@@ -26,11 +26,14 @@ size_t dense_sums_vectors(struct range lanes, size_t wave);
 
 /* Begins a step, and forgets the sums of the last one. */
 void dense_sums_begin(struct dense_sums *d);
-/* Where lane i of the next wave must write its gradient. Floats that no lane writes are zeros. */
+/* Returns where the i-th of the lanes that are computed next must write its dense gradient. Floats that no lane
+ * writes are zeros. */
 float *dense_sums_place(const struct dense_sums *d, size_t i);
-/* Adds the gradients of the next wave, whose lanes had batches[wave]. It may run the threads. */
+/* Adds the dense gradients of the lanes that have just been computed together, whose batches are batches[wave]. It
+ * may run the threads. */
 void dense_sums_add(struct dense_sums *d, const struct batch *const *batches);
-/* After the last wave: the sum of each maximal aligned subtree, or NULL if it had no examples. */
+/* After the last lane: returns the summed gradient of each largest whole subtree of the worker's lanes (lanes.h), or
+ * NULL for one without examples. */
 float *const *dense_sums_of_parts(const struct dense_sums *d);
 
 #endif

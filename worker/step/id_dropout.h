@@ -15,13 +15,13 @@ struct id_dropout;
 enum status id_dropout_create(const struct session *s, struct id_dropout **out, struct error *err) MUST_USE;
 void id_dropout_destroy(struct id_dropout *d);
 
-/* Begins a step whose keys[n_tables] have these pulled rows. Those stay as they are, because a
- * checkpoint with staleness stores them. */
+/* Begins a step whose keys[n_tables] have these pulled embedding rows. Those are not changed, because a checkpoint
+ * with staleness stores them. */
 enum status id_dropout_begin(struct id_dropout *d, uint64_t step, const struct wire_keys *keys,
                              const float *const *pulled, struct error *err) MUST_USE;
-/* The rows that the model reads in place of the pulled ones. */
+/* Returns the embedding rows that the model reads in place of the pulled ones, with zeros for the dropped ids. */
 const float *const *id_dropout_rows(const struct id_dropout *d);
-/* Zeroes the gradients of the hidden ids, after the backward pass of a lane. */
+/* Zeroes the gradients of the ids dropped in this step, after the backward pass of a lane. */
 void id_dropout_clear_gradients(const struct id_dropout *d, const struct model_lane *lane);
 
 #endif

@@ -3,8 +3,8 @@
 #include "data/prepared/learnt/stand_in.h"
 #include "data/prepared/read/dataset_stats.h"
 
-/* A pass gets its own share if that has grown by this factor, with at least so many labels. Chance then hardly ever
- * doubles a share. */
+/* A pass uses its own share of labelled rows if that exceeds the first pass's by this factor, with at least so many
+ * labels. Chance then hardly ever doubles a share. */
 enum { LEAST_FACTOR = 2, LEAST_LABELS = 50 };
 
 enum status label_shares_find(const struct session *s, double *shares, struct error *err)

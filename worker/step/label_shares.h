@@ -8,7 +8,8 @@
 
 #include "worker/session/session.h"
 
-/* Fills shares[n_tasks] for the session's training data, with the same values on every worker. */
+/* Fills shares[n_tasks] with the share of the session's training rows that have each task's label. Every worker gets
+ * the same values. */
 enum status label_shares_find(const struct session *s, double *shares, struct error *err) MUST_USE;
 
 #endif

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 
 enum {
-    INTERVAL = 1024,             /* steps between checks */
+    INTERVAL = 1024,             /* steps between checks of the servers' loads */
     GROWTH = 4,                  /* the factor by which the first intervals between checks grow */
     MIN_BYTES_SAVED = 16 * 1024, /* per step; less is not worth a move */
     CHUNK_BYTES = 8 << 20        /* of rows in one message */
@@ -35,14 +35,14 @@ static double largest(const struct rebalance_loads *l, const size_t *boundaries,
     return most;
 }
 
-/* Gives each server in turn as many slices as the limit allows. False when the limit is
+/* Gives each server in turn as many slices of the key space as the limit on its load allows. False when the limit is
  * too small. */
 static bool assign_within(const struct rebalance_loads *l, double limit, size_t *boundaries)
 {
     size_t slices = partition_slices(l->n_servers), most = 2 * slices / l->n_servers, taken = 0;
     for (size_t i = 0; i < l->n_servers; i++) {
-        /* A server takes at most twice the mean number of slices, and leaves one for each
-         * server after it. */
+        /* A server takes at most twice the mean number of slices of the key space, and leaves one for each server
+         * after it. */
         size_t others = l->n_servers - 1 - i, from = taken;
         for (; taken < from + most && taken + others < slices; taken++) {
             size_t boundary = partition_buckets(taken, slices).end;
@@ -54,7 +54,8 @@ static bool assign_within(const struct rebalance_loads *l, double limit, size_t 
     return taken == slices;
 }
 
-/* Finds the smallest limit that works. The sum of all loads always does. */
+/* Finds the boundaries with the smallest limit on a server's load. The sum of all loads is a limit that always
+ * works. */
 static void assign(const struct rebalance_loads *l, double sum, size_t *boundaries)
 {
     double too_small = 0, enough = sum;
@@ -81,7 +82,7 @@ void rebalance_choose(const struct rebalance_loads *loads, struct rebalance *r)
     if (before - after >= fmax(MIN_GAIN * before, MIN_BYTES_SAVED * (double)loads->steps)) *r = next;
 }
 
-/* The step of the last check before `steps`, or 0. */
+/* Returns the step of the last check of the servers' loads before `steps`, or 0. */
 static uint64_t previous_check(uint64_t steps)
 {
     uint64_t check = 0;
@@ -93,7 +94,7 @@ static uint64_t previous_check(uint64_t steps)
 bool rebalance_due(const struct client *c, uint64_t steps)
 {
     size_t n = client_n_servers(c);
-    /* Servers exchange whole slices, so there must be more slices than servers. */
+    /* Servers exchange whole slices of the key space, so there must be more slices than servers. */
     bool can_move = n > 1 && partition_slices(n) > n;
     bool is_check = steps > 0 && previous_check(steps + 1) == steps;
     return can_move && is_check;

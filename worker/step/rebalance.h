@@ -23,21 +23,21 @@ struct rebalance_loads {
 
 struct rebalance {
     bool moves;
-    double before, after;             /* the largest load divided by the mean */
+    double before, after;             /* the largest server's load divided by the mean, before and after the move */
     size_t boundaries[N_BUCKETS + 1]; /* [n_servers + 1] first bucket of each server */
 };
 
-/* Replaces the current boundaries in r->boundaries if better ones exist. They lie between
- * slices (partition_slices), and no server gets more than twice its share of slices. */
+/* Replaces the boundaries between the servers' key ranges in r->boundaries if better ones exist. Servers get whole
+ * slices of the key space (partition_slices), and none gets more than twice its share of them. */
 void rebalance_choose(const struct rebalance_loads *loads, struct rebalance *r);
 
 /* Loads are checked after 16, 64 and 256 steps of a job, then every 1,024. */
 enum { REBALANCE_FIRST = 16 };
 bool rebalance_due(const struct client *c, uint64_t steps);
 
-/* Decide on new boundaries, and move the rows. Both are collective and need all replies to have arrived. Call the
- * first when a check is due, and the second if r->moves, once no checkpoint is being written. An incremental
- * checkpoint cannot build on one from before a move. */
+/* These two decide on new boundaries between the servers' key ranges, and move the embedding rows. Both are
+ * collective and need all replies to have arrived. Call the first if rebalance_due(), and the second if r->moves,
+ * once no checkpoint is being written. An incremental checkpoint cannot build on one from before a move. */
 enum status rebalance_plan(struct client *c, const struct crew *crew, uint64_t steps, struct rebalance *r,
                            struct error *err) MUST_USE;
 enum status rebalance_move(struct client *c, const struct crew *crew, const struct rebalance *r,

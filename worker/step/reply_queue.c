@@ -23,7 +23,7 @@ static enum status fill(struct reply_queue *q, struct error *err)
 {
     struct staleness *s = &q->spec.staleness;
     const struct stale_state *restored = q->spec.restored;
-    /* A checkpoint without stale state has no older versions, so the warm-up extends to
+    /* A checkpoint that was written without staleness has no older parameters, so the synchronous warm-up extends to
      * the resumed step. */
     if (q->spec.start > s->warmup && !restored) s->warmup = q->spec.start;
     q->n_restored = q->spec.start > s->warmup ? restored->n_steps : 0;
@@ -64,8 +64,8 @@ void reply_queue_end_at(struct reply_queue *q, uint64_t end)
 
 /* ---- messages ---- */
 
-/* Chooses the step to pull. Its rows are pulled with the message after which the servers hold exactly the version
- * that the step must see. */
+/* Chooses the step whose embedding rows to pull. They are pulled with the message after which the servers have
+ * applied exactly the updates that the step must see. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)
 {
     const struct staleness *s = &q->spec.staleness;
@@ -120,8 +120,8 @@ enum status reply_queue_receive(struct reply_queue *q, const struct step_reply *
 
 /* ---- parameters of a step ---- */
 
-/* The newest reply that has the rows of step x, or else version x; NULL if there is
- * none. */
+/* Returns the newest reply that has the embedding rows of step x, or without `rows` the parameters after x updates;
+ * NULL if there is none. */
 static const struct step_reply *find(const struct reply_queue *q, bool rows, uint64_t x)
 {
     uint64_t oldest = q->n_sent > q->depth ? q->n_sent - q->depth : 0;
@@ -138,8 +138,7 @@ const float *reply_queue_dense(const struct reply_queue *q, uint64_t step)
     uint64_t updates = staleness_version(step, s->network, s->warmup);
     const struct step_reply *reply = find(q, false, updates);
     if (reply) return reply->answer.dense;
-    /* Versions from before the first step come from the checkpoint, which lists the
-     * oldest first. */
+    /* Parameters from before the resumed step come from the checkpoint, which lists the oldest first. */
     if (updates >= q->spec.start || !q->spec.restored) return NULL;
     const struct stale_state *state = q->spec.restored;
     assert(q->spec.start - updates <= state->n_network);
@@ -211,7 +210,7 @@ enum status reply_queue_copy_network(const struct reply_queue *q, uint64_t step,
     const struct staleness *s = &q->spec.staleness;
     const uint64_t oldest = staleness_version(step, s->network, s->warmup);
     const size_t n = (size_t)(step - oldest), bytes = state->n_params * sizeof(float);
-    /* Without dense parameters, a checkpoint stores one zero for each version. */
+    /* Without dense parameters, a checkpoint stores one zero in place of each older copy of them. */
     state->network = bytes ? mem_huge(n, bytes) : mem_zeroed(n, sizeof(float));
     if (!state->network) return mem_error(err, "stale dense parameters", n * bytes);
     state->n_network = n;

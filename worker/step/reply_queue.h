@@ -14,7 +14,7 @@
 
 /* A reply, with what its message asked for. */
 struct step_reply {
-    uint64_t updates;   /* the version of the parameters in the reply */
+    uint64_t updates;   /* how many steps' updates the parameters in the reply include */
     uint64_t pull_step; /* the step whose embedding rows the reply holds, or NO_STEP */
     bool pushed;        /* the request pushed the gradients of step updates - 1 */
     struct wire_answer answer;
@@ -27,8 +27,8 @@ struct reply_queue_spec {
     uint64_t start, end; /* steps to compute */
     size_t n_tables, n_params;
     const size_t *dim; /* [n_tables] */
-    /* The stale state of the checkpoint that the run resumes, or NULL. The queue frees its arrays once the steps
-     * have used them. */
+    /* The older parameters that the resumed checkpoint stores for staleness, or NULL. The queue frees their arrays
+     * once the steps have used them. */
     struct stale_state *restored;
 };
 enum status reply_queue_create(const struct reply_queue_spec *spec, struct reply_queue **out,
@@ -37,9 +37,9 @@ void reply_queue_destroy(struct reply_queue *q);
 /* Moves the end of the steps to compute forward, to a step whose rows are not pulled yet. */
 void reply_queue_end_at(struct reply_queue *q, uint64_t end);
 
-/* The step whose rows the next message should pull, given that its reply will have
- * version `updates`; NO_STEP when there is none. Pulls continue past the last step as far
- * as a longer run would need them, so that the final checkpoint can be resumed. */
+/* Returns the step whose embedding rows the next message should pull, given that its reply will include the updates
+ * of `updates` steps; NO_STEP when there is none. Pulls continue past the last step as far as a longer run would
+ * need them, so that the final checkpoint can be resumed. */
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates);
 /* Returns one past the last step whose batches must be built before the next message is sent. */
 uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates);

@@ -1,10 +1,11 @@
-/* Merges the stale embedding rows of the workers. Each sends its sorted lists in pieces
- * (common/net/transfer.h), and the receiver merges all these streams straight into the arrays of the
- * checkpoint. So it holds each embedding row once, however many workers have pulled it.
+/* Merges the embedding rows that the workers have pulled ahead under staleness, for a checkpoint. Each worker has a
+ * sorted list for each coming step and table. It sends them in pieces (common/net/transfer.h), and the receiver
+ * merges all these streams straight into the arrays of the checkpoint. So it holds each embedding row once, however
+ * many workers have pulled it.
  *
- * The first piece begins with the length of each list. Then come runs {n, keys, rows}, each from one
- * list. Before a third or later piece, the sender waits for a receipt, which the receiver sends when
- * it moves on from one piece to the next. */
+ * The first piece begins with the length of each list. Then come runs {n, keys, rows}, each from one list. Before a
+ * third or later piece, the sender waits for a receipt, which the receiver sends when it moves on from one piece to
+ * the next. */
 #include <string.h>
 
 #include "common/net/key_merge.h"
@@ -87,7 +88,7 @@ static enum status send_lists(struct sending *s, const struct stale_state *state
     for (size_t i = 0; i < count_lists(state); i++) wire_put(&s->piece, state->rows[i].n);
     for (size_t i = 0; i < count_lists(state); i++) TRY(send_list(s, state->rows[i], dim_of(state, i), err));
     TRY(send_piece(s, err));
-    TRY(await_receipts(s, 1, err)); /* the last piece gets no receipt */
+    TRY(await_receipts(s, 1, err)); /* the last piece is not acknowledged */
     return transport_flush(s->crew->net, err);
 }
 
@@ -107,10 +108,10 @@ static enum status send_to(const struct stale_state *state, const struct crew *c
 
 /* ---- merging ---- */
 
-/* The lists of one worker. */
+/* The embedding rows that one worker sends: a sorted list for each coming step and table. */
 struct row_stream {
     struct wire_reader piece;
-    /* For each list, the embedding rows that come after `run`. */
+    /* For each list, how many embedding rows have yet to arrive after those in `run`. */
     size_t *unread;
     /* The embedding rows of the current list that are here, but not merged yet. */
     struct stale_rows run;
@@ -119,11 +120,11 @@ struct row_stream {
 struct merging {
     const struct crew *crew;
     struct stale_state *state;
-    /* The streams of the first n workers. */
+    /* The incoming embedding rows of each of the first n workers. */
     struct row_stream *streams;
     size_t n;
     struct key_merge merge;
-    /* The keys and the floats that the state's arrays hold so far. */
+    /* The keys and the floats that have been merged into the checkpoint's arrays so far. */
     size_t n_keys, n_floats;
     struct arena arena;
 };
@@ -154,7 +155,8 @@ static enum status open_stream(struct merging *m, size_t worker, struct error *e
     return ST_OK;
 }
 
-/* Makes room for lists that share no key. The pages that stay unused take no memory. */
+/* Allocates the merged arrays, large enough even if the workers share no key. The pages that stay unused take no
+ * memory. */
 static enum status make_arrays(struct merging *m, struct error *err)
 {
     struct stale_state *state = m->state;
@@ -183,7 +185,8 @@ static enum status receive_run(struct merging *m, size_t worker, size_t list, st
     return s->piece.bad || !s->run.n || s->run.n > s->unread[list] ? malformed(worker, err) : ST_OK;
 }
 
-/* Gives a run to each stream that has more of this list, and begins to merge the runs. */
+/* Fetches the next stretch of embedding rows from each worker that has more of this list, and begins to merge these
+ * stretches. */
 static enum status refill(struct merging *m, size_t list, struct error *err)
 {
     for (size_t w = 0; w < m->n; w++) {
@@ -201,7 +204,8 @@ static enum status refill(struct merging *m, size_t list, struct error *err)
     return ST_OK;
 }
 
-/* Merges one list of all streams. A key has the same embedding row in each, since all workers pull the same version. */
+/* Merges all workers' embedding rows of one step and table. A key has the same row at each worker, since all pull it
+ * after the same updates. */
 static enum status merge_list(struct merging *m, size_t list, struct error *err)
 {
     const size_t dim = dim_of(m->state, list);
@@ -237,7 +241,7 @@ static enum status merge_streams(struct merging *m, struct error *err)
     return m->crew->net ? transport_flush(m->crew->net, err) : ST_OK;
 }
 
-/* Replaces the state's borrowed lists by the merged ones of the first n workers. */
+/* Replaces the borrowed embedding rows in `state` by the merged ones of the first n workers. */
 static enum status merge_from(struct stale_state *state, const struct crew *crew, size_t n, struct error *err)
 {
     struct merging m = {.crew = crew, .state = state, .n = n};

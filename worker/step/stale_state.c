@@ -174,8 +174,8 @@ enum status load_stale(struct run_parts *state, struct ckpt *from, struct error 
     return read_state(from, &shape, &state->stale, err);
 }
 
-/* Drops the stale state, whose rows may be those of the erased ids. Without it, a run resumes as it does when
- * train.staleness is first set. */
+/* Drops the older parameters that the checkpoint stores for staleness, since they may include rows of the erased
+ * ids. Without them, a run resumes as it does when train.staleness is first set. */
 enum status erase_stale(struct state_erasing *e, UNUSED struct error *err)
 {
     state_arrays_drop(&e->arrays, "late_");

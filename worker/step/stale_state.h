@@ -26,23 +26,24 @@ struct stale_state {
     size_t n_network, n_steps;
     float *network;          /* [n_network, n_params] */
     struct stale_rows *rows; /* [n_steps, n_tables] */
-    /* The lists of `rows` end to end, as a checkpoint has them. Both are NULL while the lists
-     * are borrowed. */
+    /* The keys and embedding rows of all steps and tables end to end, as a checkpoint has them. Both are NULL while
+     * `rows` only borrows its data. */
     uint64_t *all_keys;
     float *all_rows;
 };
-/* Creates a state with the sizes of `shape`. The caller sets `rows`, and hands over a `network` for mem_free(). */
+/* Creates a holder for the older parameters that staleness needs, with the sizes of `shape`. The caller sets `rows`,
+ * and hands over a `network` for mem_free(). */
 enum status stale_state_create(const struct stale_state *shape, struct stale_state **out, struct error *err) MUST_USE;
 void stale_state_destroy(struct stale_state *state);
 /* Free the stale rows, or the older dense parameters, once a resumed run has used them up. */
 void stale_state_free_rows(struct stale_state *state);
 void stale_state_free_network(struct stale_state *state);
-/* Frees the stale state of a checkpoint that will not be resumed. */
+/* Frees the older parameters that a checkpoint stores for staleness, if it will not be resumed. */
 void stale_state_forget(struct ckpt *ckpt);
 
-/* Merges the rows of all workers into the leader's state, which then owns them. Collective. */
+/* Merges the stale embedding rows of all workers into the leader's `state`, which then owns them. Collective. */
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
-/* Merges the rows of all workers into every worker's state, which then owns them. Collective. */
+/* Merges the stale embedding rows of all workers into every worker's `state`, which then owns them. Collective. */
 enum status stale_state_share(struct stale_state *state, const struct crew *crew, struct error *err) MUST_USE;
 
 /* Copies the rows of these keys into out[n, dim]. `step` counts from the checkpoint. A

@@ -22,7 +22,7 @@ static inline struct staleness staleness_of(const struct train_cfg *t)
     return (struct staleness){t->staleness, t->network_staleness, shape_fresh_steps(t)};
 }
 
-/* The version of the parameters that a step computes with. */
+/* Returns how many steps' updates are included in the parameters that a step computes with. */
 static inline uint64_t staleness_version(uint64_t step, uint64_t lag, uint64_t warmup)
 {
     if (step <= warmup) return step;

@@ -42,7 +42,7 @@ size_t useful_server_threads(const struct session *s, size_t batch_size, size_t 
 {
     const double by_params = (double)(n_workers * model_n_params(s->model)) / THREAD_PARAMS;
     const double by_keys = (double)batch_size * keys_per_example(s) / SERVER_KEYS;
-    /* A thread needs a bucket of keys to itself. */
+    /* Each server thread needs at least one hash bucket of keys to itself. */
     const double of_job = fmin(by_params + by_keys, N_BUCKETS);
     return (size_t)fmax(of_job / (double)n_servers, LEAST_SERVER_THREADS);
 }

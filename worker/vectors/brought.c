@@ -1,5 +1,5 @@
-/* Loads the vectors that scored rows bring. Prepared rows keep only the keys, so the leader reads the column of
- * vectors once more. */
+/* Loads the content vectors that the rows to score carry in a column. Prepared rows keep only the vectors' keys, so
+ * the leader reads that column once more. */
 #include "worker/vectors/brought.h"
 
 #include <stdlib.h>

@@ -6,7 +6,8 @@
 #include "worker/client/client.h"
 #include "worker/session/session.h"
 
-/* Reads the vectors that the rows bring from the session's files, and adds them to the loaded tables. */
+/* Reads the content vectors that the rows to score carry in a column of the session's files, and adds them to the
+ * servers' tables of vectors. */
 enum status vectors_put_brought(const struct session *s, struct client *client, struct error *err) MUST_USE;
 
 #endif

@@ -15,23 +15,24 @@ struct vector_fill {
     const struct join_cfg *files;
     bool is_whole;       /* `files` has all files of the side table */
     bool keeps_unlisted; /* even with is_whole, an id that the files lack keeps its vector */
-    /* The erased ids, which get no vectors. NULL: those that the session's training has carried. */
+    /* The erased ids, which get no vectors. NULL: those that the session's run has stored. */
     const struct erased_ids *erased;
-    /* Gets the message about vectors of another encoder, which is then no failure. May be NULL. */
+    /* Gets the message if the vectors come from another encoder than those already loaded, which is then no failure.
+     * May be NULL. */
     struct error *new_encoder;
 };
 
 /* Checks the files' vectors, and changes nothing. ST_DATA names a bad vector, and ST_MISMATCH says that the vectors
- * come from another encoder. */
+ * come from another encoder than those on the servers. */
 enum status vectors_check(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
 /* Sets the servers' rows that differ from the files' vectors. It fails like vectors_check(), but some are then set
  * already. */
 enum status vectors_put(const struct vector_fill *fill, struct vector_counts *counts, struct error *err) MUST_USE;
 
-/* For a new run or a hot start: makes all tables equal to their files, and logs the counts. */
+/* For a new run or a hot start: makes all tables of vectors equal to their files, and logs the counts. */
 enum status vectors_start(const struct session *s, struct client *client, struct error *err) MUST_USE;
-/* For scoring with a loaded checkpoint: adds what the files have got since. Vectors of
- * another encoder are left out, with a warning. */
+/* For scoring with a loaded checkpoint: adds the vectors that the side tables have gained since. Vectors of another
+ * encoder than the checkpoint's are left out, with a warning. */
 enum status vectors_refresh(const struct session *s, struct client *client, struct ckpt *ckpt,
                             struct error *err) MUST_USE;
 

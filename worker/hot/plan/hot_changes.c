@@ -1,6 +1,6 @@
-/* Rebuilds the checkpoint's model, and compares each feature with its namesake there. What has
- * another meaning is restarted, and its note names the key that changed. The functions other_*()
- * return that key, or NULL if the meaning is the same. */
+/* Rebuilds the checkpoint's model, and compares each feature with its namesake there. A feature that has another
+ * meaning is restarted, and its note in the plan names the setting that changed. The functions other_*() return that
+ * setting, or NULL if the meaning is the same. */
 #include "worker/hot/plan/hot_changes.h"
 
 #include <stdarg.h>
@@ -72,7 +72,7 @@ static bool same_default(const struct feature_cfg *a, const struct feature_cfg *
     return a->default_mean == b->default_mean && (a->default_mean || a->default_value == b->default_value);
 }
 
-/* The key that turns the same raw value into another input, or NULL. */
+/* Returns the changed setting that turns the same raw value into another input than in the checkpoint, or NULL. */
 static const char *other_encoding(const struct fit_pair *p, const struct feature_cfg *a, const struct feature_cfg *b)
 {
     if (a->kind != b->kind) return "kind";
@@ -88,9 +88,9 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-/* Lets the old entry take the new choice of `default: mean`, so that it does not count as changed. Two drafts of a
- * growing log may differ in that for a side table's number. If the checkpoint's sample of training rows never needed
- * a default for it, its weights keep their meaning. */
+/* Gives the checkpoint's entry of a feature the new choice of `default: mean`, so that it does not count as changed.
+ * Two drafts of a growing log may differ in that for a side table's number. If the checkpoint's sample of training
+ * rows never needed a default for the feature, its weights keep their meaning. */
 static void align_mean(struct feature_cfg *old, const struct schema *now, size_t feature, struct ckpt *ckpt)
 {
     const struct schema_feature *f = &now->features[feature];
@@ -105,7 +105,7 @@ static bool same_string(const char *a, const char *b)
     return a && b ? !strcmp(a, b) : a == b;
 }
 
-/* The key that makes another input of the same embedding rows, or NULL. */
+/* Returns the changed setting that pools the same embedding rows into another input than in the checkpoint, or NULL. */
 static const char *other_pooling(const struct comparing *g, const struct fit_pair *p)
 {
     const struct hot_changes *c = g->c;
@@ -117,8 +117,8 @@ static const char *other_pooling(const struct comparing *g, const struct fit_pai
         if (schema_other_source(c->now, a->target, c->then, b->target)) return "pool";
         if (a->cfg->attention.activation != b->cfg->attention.activation) return "pool";
     }
-    /* Any pooling but the mean grows with the list. Lists of quite another length make
-     * another input, if a key of the feature is the cause. */
+    /* Any pooling but the mean grows with the list. Lists of quite another length than the checkpoint's make another
+     * input, if a changed setting of the feature is the cause. */
     double now = fit_mean_per_row(p->now, a->place), old = fit_mean_per_row(p->old, b->place);
     bool similar_length = now <= LONGER_LISTS * old && old <= LONGER_LISTS * now;
     if (a->pool == POOL_MEAN || similar_length) return NULL;
@@ -188,9 +188,9 @@ static void say_carried(struct comparing *g, struct hot_note *note, const struct
         hot_say(g, note, "mapped", false, "each known level keeps its weights; new levels: %zu", k->new_levels);
 }
 
-/* Decides on a feature whose definition is the same, by its values. If their scale has moved, it
- * restarts when a changed source explains that, or when its kept statistics are outdated and the
- * user has not declared it to be the same feature. Otherwise its weights are carried over. */
+/* Decides by its values whether a feature with an unchanged definition keeps its weights. If their scale has moved,
+ * it restarts when a changed source explains that, or when its kept statistics are outdated and the user has not
+ * declared it to be the same feature. Otherwise its weights are carried over. */
 static enum status compare_values(struct comparing *g, const struct fit_pair *p, struct hot_feature *f)
 {
     struct fit_carried carried;
@@ -274,7 +274,7 @@ static enum status compare_feature(struct comparing *g, size_t i)
         hot_say(g, &f->note, "restarted", true, "`%s` changed", key);
     else if (source)
         hot_say_other_source(g, &f->note, source);
-    /* The plan refuses another width, or resizes the weights. */
+    /* A dense feature's other width is left to the hot start's plan, which refuses it or resizes the weights. */
     bool resized = now->kind == FEATURE_DENSE && now->width != then->width;
     g->c->informative |= resized && !f->other_input;
     if (!f->other_input && !resized) TRY(compare_values(g, &pair, f));
@@ -359,7 +359,8 @@ bool hot_is_imported(struct ckpt *ckpt)
     return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
 }
 
-/* One name of an old entry as an entry of its own, after align_mean(). */
+/* Returns one feature of a checkpoint's entry of `features`, which may list several, as an entry of its own, after
+ * align_mean(). */
 static struct feature_cfg aligned_entry(struct feature_cfg old, size_t name, const struct schema *now,
                                         struct ckpt *ckpt)
 {
@@ -376,8 +377,9 @@ static bool reads_directly(const struct block_cfg *b, const char *name)
     return settings_names_fit(&b->of, name) && !settings_names_fit(&b->except, name);
 }
 
-/* Whether an added or removed feature gets to a written block that then restarts, or changes what it gives for the other features.
- * `carries` has room for each block, and says whose value has the feature as a field. */
+/* Whether an added or removed feature reaches a block of the configuration that must then restart, or changes what
+ * that block gives for the other features. `carries` has room for each block, and says whose output has the feature
+ * as a field. */
 static bool disturbs_block(const struct model_cfg *m, const char *feature, bool *carries)
 {
     for (size_t i = 0; i < m->n_blocks; i++) {
@@ -419,8 +421,8 @@ static bool disturbs_sequences(const struct schema *now, const struct settings *
     return false;
 }
 
-/* Revises *change if an added or removed feature disturbs a block, since one day's rows cannot make up for what that
- * has lost. Each entry of `then` has one name. */
+/* Revises *change if an added or removed feature makes a block restart or compute something else, since one day's
+ * rows cannot make up for what the block has lost. Each entry of `features` in `then` has one name. */
 static enum status review_blocks(const struct schema *now, const struct settings *then, enum model_change *change,
                                  struct error *err)
 {
@@ -455,8 +457,8 @@ static struct settings list_features(struct arena *a, const struct schema *s)
     return view;
 }
 
-/* Revises *change by the two schemas, which alone show that another `except` or pattern merely removes features.
- * hot_changes_make() reports an old schema that cannot be built. */
+/* Revises *change by comparing the checkpoint's schema with the new one. Only these show that another `except` or
+ * pattern merely removes features. hot_changes_make() reports an old schema that cannot be built. */
 static enum status review_patterns(const struct schema *now, const struct settings *then, struct ckpt *ckpt,
                                    enum model_change *change, struct error *err)
 {

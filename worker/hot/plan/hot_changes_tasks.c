@@ -17,9 +17,9 @@
 
 enum {
     MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
-    MOVED_SPREAD = 30,   /* factor allowed for the spread, which rare amounts make unsteady */
-    MOVED_SHAPE = 3,     /* factor allowed for the spread over the mean, in another unit */
-    STEADY_LABELS = 20,  /* effective labels whose mean is no accident */
+    MOVED_SPREAD = 30,   /* factor by which the labels' spread may change; rare large labels make it unsteady */
+    MOVED_SHAPE = 3,     /* factor by which the labels' spread over their mean may change with a new unit */
+    STEADY_LABELS = 20,  /* the effective number of labels from which their mean is no accident */
     DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
 };
 
@@ -31,7 +31,8 @@ static size_t step_of(const struct settings *s, size_t task)
     return 0;
 }
 
-/* The option with which a tower of the task computes something else from the same weights. */
+/* Returns the changed option with which the task's tower computes something else from the checkpoint's weights, or
+ * NULL. */
 static const char *other_tower(struct comparing *g, size_t k, size_t old)
 {
     const struct graph *then = g->old_blocks.graph;
@@ -50,7 +51,8 @@ static const char *other_tower(struct comparing *g, size_t k, size_t old)
     return NULL;
 }
 
-/* The key, other than the label, that gives the task's output another meaning. */
+/* Returns the changed setting, other than the label, that gives the task's output another meaning than in the
+ * checkpoint, or NULL. */
 static const char *other_output(struct comparing *g, size_t k, size_t old)
 {
     const struct graph *now = g->graph, *then = g->old_blocks.graph;
@@ -112,7 +114,7 @@ static bool may_load_output(const struct comparing *g, size_t k)
     const struct block_list *output = &g->graph->tasks[k].output;
     const bool loads_dense = h->include.n || (h->mode != HOT_COLD && h->mode != HOT_SPARSE);
     for (size_t i = 0; i < output->n; i++) {
-        /* Other kinds may take their terms straight from tables. */
+        /* Blocks other than an mlp may take their terms of the logit straight from embedding tables. */
         const bool is_dense = output->v[i]->kind == &block_mlp;
         if ((loads_dense || !is_dense) && !is_listed(g, &h->exclude, output->v[i])) return true;
     }
@@ -133,16 +135,16 @@ static void carry_scale(struct comparing *g, size_t k, struct hot_task *t)
                 fitted.spread, kept, t->note.name);
 }
 
-/* Whether an amount goes on with its loaded output, on labels of the same examples. */
+/* Whether a regression task keeps the output layer of the checkpoint, and has labels on the same kind of examples. */
 static bool continues_amount(const struct comparing *g, size_t k, size_t old)
 {
     return label_rules_apply_to(&g->settings->tasks[k]) && fit_labels(g->fit, k) == FIT_LABELS_GIVEN &&
            may_load_output(g, k) && !schema_other_examples(g->c->now, k, g->c->then, old);
 }
 
-/* Whether the loaded output is both useless for the new labels and too far from them to be trained there.
- * A rare large amount never does that, because it moves the mean by less than the spread, and
- * leaves few effective labels. */
+/* Whether the loaded output layer is both useless for the new labels and too far from them to be trained there. A
+ * rare large label never causes that, because it moves the mean by less than the spread, and leaves few effective
+ * labels. */
 static bool is_out_of_reach(const struct comparing *g, size_t k, size_t old)
 {
     const struct task_cfg *t = &g->settings->tasks[k];
@@ -176,8 +178,8 @@ static bool has_other_unit(const struct comparing *g, size_t k, size_t old)
     return change < MOVED_SHAPE && change > 1.0 / MOVED_SHAPE;
 }
 
-/* Converts a task's loaded output to the labels' new unit. It keeps its order of the rows, which a few steps of a
- * restarted one would not reach. */
+/* Converts a task's loaded output layer to the labels' new unit. It then still ranks the rows as before, which a
+ * restarted layer would not learn in a few steps. */
 static void convert_unit(struct comparing *g, size_t k, struct hot_task *t)
 {
     const enum loss_kind loss = g->settings->tasks[k].loss;

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 struct hot_freeze {
-    uint64_t learners; /* only the own parts of these tasks train (learnt_task_bit()); 0: all parts do */
-    uint64_t untaught; /* old tasks that the rows cannot teach; 0 if the rows are merely learnt */
+    uint64_t learners; /* only the tables and tensors of these tasks train (learnt_task_bit()); 0: all do */
+    uint64_t untaught; /* old tasks that the rows would harm, not just repeat; 0 if there are none */
     const char *reason;
 };
 

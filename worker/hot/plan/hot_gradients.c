@@ -12,7 +12,7 @@
 #include "data/feature/task_boost.h"
 #include "worker/hot/plan/hot_names.h"
 
-enum { LARGE_INPUT = 100 }; /* a number that dominates the layers that read it */
+enum { LARGE_INPUT = 100 }; /* an input of this size dominates the layers that read it */
 static const double SMALLEST_MEAN = 1e-4;
 
 /* The operations that divide by the length of a vector, so that their gradients can have any size. */
@@ -20,7 +20,7 @@ enum normaliser { BY_COSINE = 1, BY_NORM_BLOCK = 2, BY_LAYER_NORM = 4 };
 
 struct task_gradient {
     double size;           /* of the task's gradient; 1 for a balanced binary label of weight 1 */
-    bool may_be_larger;    /* the size may be larger by any factor */
+    bool may_be_larger;    /* the gradient may be larger than `size` by any factor */
     double gain;           /* the product of the constant factors of the task's blocks */
     unsigned normalisers;  /* enum normaliser */
     struct text_set parts; /* the tables and blocks that the task trains */
@@ -59,7 +59,8 @@ struct hot_factor hot_factor_up_to(double x, const char *cause)
     return (struct hot_factor){fmin(1, x), fmax(1, x), cause};
 }
 
-/* Returns the cause of the larger of two changes. A fall to 0 counts most, because it resets every optimiser. */
+/* Returns the cause of the larger of two changes of a gradient's size. A fall to 0 counts most, because it resets
+ * every optimiser. */
 static const char *main_cause(struct hot_factor a, struct hot_factor b)
 {
     if (a.low == 0 || b.low == 0) return a.low == 0 ? a.cause : b.cause;
@@ -102,7 +103,7 @@ static void add_gain(struct task_gradient *t, const struct block *b)
     }
 }
 
-/* Notes that a task trains a part. This and the functions below return false when memory is short. */
+/* Notes that a task trains a table or block. This and the functions below return false when memory is short. */
 static bool add_part(struct run_gradients *run, size_t task, const char *kind, const char *name)
 {
     char text[HOT_NAME];
@@ -152,8 +153,8 @@ static double weight_of(const struct task_cfg *cfg, const struct fit *fit, size_
            (is_scaled(fit, task) ? fit_loss_unit(fit, task) / FIT_EVEN_LOSS : loss_unit(cfg, fit_base(fit, task)));
 }
 
-/* The typical derivative of a task's loss. Of labels with a unit only the mean is known, so
- * theirs is a cautious lower estimate. */
+/* Returns the typical derivative of a task's loss. Of labels with a unit, such as seconds, only the mean is known,
+ * so they get a cautious lower estimate. */
 static double size_of_loss(const struct task_cfg *cfg, const struct fit *fit, size_t task)
 {
     double mean = fmax(fabs(fit_base(fit, task)), SMALLEST_MEAN), size = 1;
@@ -200,7 +201,7 @@ static const char *changed(const struct estimating *e, size_t task, const char *
     return arena_printf(e->arena, "%s of task %s changed", what, e->g->now.settings->tasks[task].name);
 }
 
-/* The factor when something of any size goes, or comes, or both. */
+/* Returns the factor on a gradient when a term of unknown size goes, or comes, or both. */
 static struct hot_factor replaced(bool goes, bool comes, const char *cause)
 {
     return (struct hot_factor){goes ? 0 : 1, comes ? (double)INFINITY : 1, cause};
@@ -341,9 +342,9 @@ void hot_gradients_close(struct hot_gradients *g)
 /* A sum over the gradients of tasks. They count as independent, so their squares add up. */
 struct task_sum {
     double then, low, high; /* sums of squared sizes */
-    /* The extreme factors of those tasks that may dominate the sum. */
+    /* The lowest and highest factors of change among the tasks whose gradients may dominate the sum. */
     double dominant_low, dominant_high;
-    double least; /* the lowest factor of any old task */
+    double least; /* the lowest factor by which any old task's gradient has changed */
     struct hot_factor most_changed;
 };
 
@@ -402,7 +403,8 @@ struct hot_factor hot_gradients_factor(const struct hot_gradients *g, const stru
             add_new_task(&g->now.tasks[k], &sum);
     struct hot_factor f = {fmin(sqrt(sum.low / sum.then), sum.dominant_low),
                            fmax(sqrt(sum.high / sum.then), sum.dominant_high), sum.most_changed.cause};
-    /* A sum that was raised for a new or heavier task would keep that task from learning. */
+    /* The optimiser's sum of squared gradients is not raised for a new or heavier task, since that would keep the
+     * task from learning. */
     if (part->is_summed) f.low = fmin(f.low, fmax(1, sum.least));
     return hot_factor_times(f, g->of_all);
 }

@@ -1,4 +1,5 @@
-/* Applies changes of meaning (hot_changes.h) to the tables and tensors of a plan. */
+/* Applies the changed meanings of features and tasks (hot_changes.h) to the tables and tensors in a hot start's
+ * plan. */
 #include <assert.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -50,8 +51,8 @@ static bool reads(const struct schema *s, size_t feature, const char *table)
     return f->kind == FEATURE_ID && !strcmp(s->table_names[f->table], table);
 }
 
-/* Whether the old table holds ids of a feature that did not read it in the checkpoint.
- * Bucket numbers mean nothing without their boundaries. */
+/* Whether the checkpoint's table `source` holds ids that apply to a feature which did not read it then. The numbers
+ * of a numeric feature's buckets mean nothing without their boundaries. */
 static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *source, bool declared)
 {
     bool buckets = c->now->features[feature].cfg->bucketize, known = false;
@@ -96,8 +97,8 @@ static bool rows_are_output(const struct planning *pl)
     return g->graph->n_tasks == 1 && fm && g->blocks[fm->index].output_of == 0;
 }
 
-/* Restarts a task's own part if own_dim has changed, and tells whether it did. Other dimensions have other layers,
- * so nothing can be padded or cut. */
+/* Restarts a table or tensor that belongs to one task alone if own_dim has changed, and tells whether it did. Other
+ * dimensions have other layers, so nothing can be padded or cut. */
 static bool restart_other_own_dim(struct planning *pl, struct hot_target *t)
 {
     if (!hot_is_own(t->name)) return false;
@@ -118,8 +119,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     if (hot_is_own(t->name)) declared |= is_renamed(pl, hot_text(pl, "table/%s", table));
     for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX; i = pl->next_reader[i]) {
         bool own = rows_apply(pl, t, i, declared);
-        /* A restarted feature whose rows are loaded all the same is not noted here: it
-         * loses nothing in this table. */
+        /* If a restarted feature's embedding rows are loaded all the same, its change is not reported here: it loses
+         * nothing in this table. */
         if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
         applies |= own;
     }
@@ -152,8 +153,9 @@ static void change_feature(struct planning *pl, struct hot_target *t, struct tex
         t->inputs = f->inputs;
 }
 
-/* Applies the changes of its features to a tensor. One that does not say what it stands for has its features in its
- * name. Rows stand for a feature's inputs in w/F, w/F/G and v/F. In cross layers, columns do in w/G/F, u/F and b/F. */
+/* Applies to a dense tensor the changes of the features that it reads. A tensor that does not say what its rows and
+ * columns stand for has its features in its name. Rows stand for a feature's inputs in w/F, w/F/G and v/F. In cross
+ * layers, columns do in w/G/F, u/F and b/F. */
 static void change_features(struct planning *pl, struct hot_target *t)
 {
     const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;
@@ -183,7 +185,7 @@ static size_t served_task(const struct planning *pl, const struct hot_target *t)
     return pl->now.graph.blocks[t->block->index].output_of;
 }
 
-/* Whether a task's tensor computes its output directly. Those outside the graph all do. */
+/* Whether a task's tensor computes its output directly. All tensors outside the graph of blocks do. */
 static bool is_output(const struct planning *pl, const struct hot_target *t)
 {
     if (!t->block) return true;
@@ -197,7 +199,7 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
     const struct hot_task *k = &pl->changes->tasks[task];
     if (!k->note.reason) return;
     bool output = is_output(pl, t), is_tower = t->block && hot_graph_is_tower(&pl->now.graph, t->block);
-    /* A change of units touches the whole tower, and any other change only its output. */
+    /* A change of the label's unit touches the task's whole tower, and any other change only its output layer. */
     bool is_touched = output || (k->other_units && is_tower);
     if (!is_touched) return;
     note_task(pl, task);
@@ -212,8 +214,8 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
     }
 }
 
-/* Whether all old tasks have labels in other units. Shared layers that served only such labels have the size of the
- * old units. */
+/* Whether the labels of all old tasks have changed their units. Shared layers that served only such labels have
+ * outputs on the scale of the old units. */
 static bool all_tasks_have_other_units(const struct planning *pl)
 {
     bool any = false;
@@ -247,8 +249,8 @@ static void restart_dominated(struct planning *pl, struct hot_target *t)
     t->zero = false;
 }
 
-/* Applies the changes to all dense tensors. Layers that never saw one of today's inputs have learned nothing of use,
- * and their units may be inactive for every example. */
+/* Applies the changed meanings of features and tasks to all dense tensors. Layers that never saw one of the new
+ * model's inputs have learned nothing of use, and their units may be inactive for every example. */
 void hot_change_tensors(struct planning *pl)
 {
     if (!pl->changes) return;

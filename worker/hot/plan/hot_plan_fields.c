@@ -1,12 +1,12 @@
-/* Weights follow the fields that they belong to, wherever a block's inputs or outputs have moved.
- * The checkpoint's model tells what its tensors stood for. A tensor is restarted if that has changed
- * and its rows or columns cannot be told apart. */
+/* Makes loaded weights follow the fields (named ranges of a block's columns) that they belong to, wherever a block's
+ * inputs or outputs have moved. The checkpoint's model tells what its tensors stood for. A tensor is restarted if
+ * that has changed and its rows or columns cannot be told apart. */
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
-enum { NO_PLACE = -1 }; /* marks a place that the checkpoint lacks, in a map from present places */
+enum { NO_PLACE = -1 }; /* in a map from new rows or columns to the checkpoint's, marks one that it lacks */
 
 static const struct hot_feature *feature_named(const struct planning *pl, const char *name)
 {
@@ -21,9 +21,9 @@ static const struct model_axis *field_axis(const struct model_tensor *m)
     return m->of_rows.field ? &m->of_rows : m->of_cols.field ? &m->of_cols : NULL;
 }
 
-/* Finds the source of a field's tensor. A block's first input has the tensor STEM, and the others STEM/FIELD. So a
- * field's tensor has another name after an input is added or removed before it. STEM also goes to an input that has
- * replaced the old one. */
+/* Finds the checkpoint's tensor for one input (field) of a block. A block's first input has the tensor STEM, and the
+ * others STEM/FIELD. So an input's tensor has another name after an input is added or removed before it. STEM also
+ * goes to an input that has replaced the old one. */
 size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t by_name)
 {
     const struct model_axis *axis = field_axis(t->tensor);
@@ -44,7 +44,7 @@ size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t 
 
 /* ---- maps ---- */
 
-/* Allocates a map of n places. A failure gives NULL, and shows in the arena. */
+/* Allocates a map from n new rows or columns to the checkpoint's. A failure gives NULL, and shows in the arena. */
 static int *new_map(struct planning *pl, size_t n)
 {
     int *map = arena_take(pl->p->arena, n + 1, sizeof *map);
@@ -52,7 +52,7 @@ static int *new_map(struct planning *pl, size_t n)
     return map;
 }
 
-/* The place of i under a map that may be NULL, among n_old places. */
+/* Returns which of the checkpoint's n_old rows or columns the new index i maps to. The map may be NULL. */
 static int place_of(const int *map, size_t i, size_t n_old)
 {
     return map ? map[i] : i < n_old ? (int)i : NO_PLACE;
@@ -70,7 +70,7 @@ static const struct hot_feature *feature_of_field(const struct planning *pl, con
     return f->feature == BLOCK_NONE ? NULL : feature_named(pl, pl->now.graph.graph->features[f->feature].name);
 }
 
-/* The field of the checkpoint's shape that means what f means, or NO_PLACE. */
+/* Returns the field (a named range of columns) of the checkpoint's shape that means what f means, or NO_PLACE. */
 static int old_field(struct planning *pl, const struct shape_field *f, const struct shape *old)
 {
     const struct hot_feature *feature = feature_of_field(pl, f);
@@ -136,7 +136,7 @@ static bool has_same_levels(const struct hot_feature *feature, size_t width)
     return true;
 }
 
-/* Whether a block reads the same fields in the same places as it did. */
+/* Whether a block reads the same inputs in the same columns as it did in the checkpoint. */
 static bool reads_the_same(struct planning *pl, const struct block *now, const struct block *old)
 {
     if (now->kind != old->kind || now->reads.n != old->reads.n) return false;
@@ -153,7 +153,8 @@ static bool reads_the_same(struct planning *pl, const struct block *now, const s
 
 /* ---- rows ---- */
 
-/* Adapts a tensor that reads a block without tensors, whose columns mean what that block's inputs make them mean. */
+/* Maps a tensor to the checkpoint's if its input is a block without tensors. The meaning of such a block's columns
+ * follows from its own inputs. */
 static void follow_input(struct planning *pl, struct hot_target *t, const struct model_tensor *old)
 {
     const struct block *maker = hot_graph_find(&pl->now.graph, t->tensor->of_rows.field);
@@ -178,8 +179,8 @@ static void follow_senet(struct planning *pl, struct hot_target *t, const struct
 
 /* ---- columns ---- */
 
-/* Maps a tensor that has the columns of a layer once for each level of a feature. `layer` maps the columns of one
- * level. */
+/* Maps to the checkpoint's a tensor that has the columns of a layer once for each value of a one-hot feature.
+ * `layer` maps the columns of one value. */
 static void follow_levels(struct planning *pl, struct hot_target *t, const struct model_tensor *old, const int *layer)
 {
     const struct hot_feature *f = feature_named(pl, t->tensor->of_cols.feature);
@@ -198,7 +199,7 @@ static void follow_levels(struct planning *pl, struct hot_target *t, const struc
     t->outputs = map;
 }
 
-/* Whether the tensor is of a last layer that has a column for each column of the block's value. */
+/* Whether the tensor is of a block's last layer, and has a column for each column of the block's output. */
 static bool gives_value(const struct hot_side *side, const struct block *b, const char *tensor)
 {
     bool has_layers = b->kind == &block_mlp || b->kind == &block_gate || b->kind == &block_chosen;
@@ -218,7 +219,7 @@ static void follow_outputs(struct planning *pl, struct hot_target *t, const stru
 
 /* ---- the whole ---- */
 
-/* Whether the block's tensors span several fields without saying which. Cross layers, and kinds over
+/* Whether the block's tensors span several input fields without saying which. Cross layers, and blocks that cover
  * all tasks, have the fields in their tensors' names. */
 static bool is_opaque(const struct planning *pl, const struct block *b)
 {

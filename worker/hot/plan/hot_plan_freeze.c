@@ -3,8 +3,8 @@
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-/* Whether freezing the target keeps the old tasks as they were. An added feature has no effect at first. It goes on
- * learning from all tasks, which is safe only if the rows can teach them. */
+/* Whether freezing this table or tensor keeps the old tasks as they were. An added feature has no effect at first.
+ * It goes on learning from all tasks, which is safe only if the rows can teach them. */
 static bool is_as_loaded(const struct hot_plan *p, const struct hot_target *t, const struct hot_freeze *freeze)
 {
     if (t->action == HOT_LOADED) return !t->resized;

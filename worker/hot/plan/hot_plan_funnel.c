@@ -13,7 +13,7 @@ static bool couples_steps(const struct graph *g)
     return graph_first(g, &block_joint) || graph_first(g, &block_transfer);
 }
 
-/* The steps before the task. A task outside the funnel has none. */
+/* Returns the tasks that come before this one in the funnel. A task outside the funnel has none. */
 static struct sizes_cfg steps_before(const struct graph *g, size_t task)
 {
     struct sizes_cfg steps = g->steps;
@@ -31,7 +31,7 @@ static bool has_loaded_tensor(const struct planning *pl, size_t task)
     return false;
 }
 
-/* Says how the steps before an old task have changed, or gives NULL. */
+/* Says how the tasks before an old task in the funnel have changed, or gives NULL. */
 static const char *other_steps(struct planning *pl, size_t task)
 {
     const struct hot_task *tasks = pl->changes->tasks;

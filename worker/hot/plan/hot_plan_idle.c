@@ -1,4 +1,5 @@
-/* Keys of a hot start whose effect depends on the checkpoint, so that common/config/needs cannot judge them. */
+/* Warns of settings of a hot start that have no effect. That depends on the checkpoint, so common/config/needs
+ * cannot judge them. */
 #include "common/config/needs/writers.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
@@ -17,8 +18,8 @@ static bool fits_loaded(const struct planning *pl, const char *pattern)
     return false;
 }
 
-/* Warns of `perturb` patterns that match nothing loaded. Whoever types the mode means to turn off the keys of the
- * file that depend on it. */
+/* Warns of `perturb` patterns that match nothing loaded. A user who sets hot_start.mode on the command line means to
+ * turn off the file's settings that depend on it. */
 static void note_perturb(struct planning *pl)
 {
     const bool is_mode_typed = value_is_typed(config_node(pl->now.settings, "hot_start.mode"));
@@ -38,8 +39,8 @@ static bool has_new_expert(const struct hot_target *gate)
     return false;
 }
 
-/* Warns of `new_task` keys without effect. A file may keep them for the day on which the model grows. The option
- * table names those of gates if no gate is loaded. */
+/* Warns of `new_task` settings without effect. A file may keep them for the day on which the model grows. If no gate
+ * is loaded, the general check of settings already reports those for gates. */
 static void note_new_task(struct planning *pl)
 {
     static const char no_task[] = "the model has no task that the checkpoint lacks; remove it";
@@ -58,11 +59,12 @@ static void note_new_task(struct planning *pl)
         warn(pl, "hot_start.new_task.open", WRITER_TYPED, "no loaded gate gets a new expert; remove it");
 }
 
-/* Warns of idle keys, except in a followed job, which applies them again when its configuration changes. */
+/* Warns of a hot start's settings without effect, except in a followed job, which applies them again when its
+ * configuration changes. */
 void hot_note_idle_keys(struct planning *pl)
 {
     if (pl->now.settings->follow.enabled) return;
-    /* If nothing is to be loaded, the option table names `perturb`. */
+    /* If nothing is to be loaded, the general check of settings already reports `perturb`. */
     if (pl->h->mode != HOT_COLD || pl->h->include.n) note_perturb(pl);
     note_new_task(pl);
 }

@@ -95,7 +95,8 @@ bool hot_has_interactions(const struct settings *s)
     return s->model.interactions.n && !preset_lacks_interactions(&s->model);
 }
 
-/* Pads by default if products are added: a draft with them has wider embeddings than an older draft of the same log. */
+/* Returns how loaded tensors of another size are resized. The default is to pad if the model gains blocks that
+ * multiply embeddings: a draft with those has wider embeddings than an older draft of the same log. */
 enum hot_resize hot_resize_of(const struct planning *pl)
 {
     const struct hot_plan *p = pl->p;

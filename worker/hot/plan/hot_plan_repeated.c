@@ -4,7 +4,7 @@
 
 #include "worker/hot/plan/hot_plan_impl.h"
 
-/* Adds an entry for the table of biases of each renamed retrieval task, unless the user has written one. */
+/* For each renamed retrieval task, adds a rename of its table of item biases, unless the user has written one. */
 static void add_renames_of_biases(struct planning *pl, struct pairs_cfg *renames)
 {
     const struct settings *s = pl->p->settings;
@@ -86,8 +86,8 @@ static void warn_repeated(struct planning *pl, const char *key, const char *patt
     hot_note_once(pl, (struct hot_note){key, "repeated", reason, true});
 }
 
-/* Warns of repeated `exclude` and `perturb` entries. They may be meant for every day, so they apply again. But they
- * discard what was learnt. */
+/* Warns of `exclude` and `perturb` entries that the checkpoint's run had too. They may be meant for every day, so
+ * they apply again. But they discard what was learnt. */
 void hot_note_repeated(struct planning *pl)
 {
     const struct hot_start_cfg *h = pl->h;
@@ -97,7 +97,8 @@ void hot_note_repeated(struct planning *pl)
         if (was_perturbed(pl, h->perturb[i].name)) warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
 }
 
-/* Ignores a repeated new_task.only_new if no parameter is new, since nothing at all would learn in those steps. */
+/* Ignores a new_task.only_new that the checkpoint's run had too, if no parameter is new. Nothing at all would learn
+ * in those steps. */
 void hot_drop_spent_wait(struct planning *pl)
 {
     struct hot_plan *p = pl->p;

@@ -7,7 +7,7 @@
 #include "worker/hot/plan/hot_plan_impl.h"
 #include "worker/hot/plan/rates.h"
 
-static const double WANTED_SIZE = 0.3; /* three times the default rate of a table */
+static const double WANTED_SIZE = 0.3; /* for imported weights: 3 times a table's default learning rate */
 enum { SAMPLE_ROWS = 1 << 16 };        /* rows are in the order of their hashes, so the first ones are a fair sample */
 
 /* The root mean square of the weights of these keys, or of the whole table if `used` is NULL. */
@@ -31,8 +31,8 @@ static enum status measure(struct ckpt *c, size_t table, const struct hot_keys *
     return st;
 }
 
-/* Whether a target is an imported table to be rescaled. The weights of a linear block are not: they are logits,
- * which do have a unit. */
+/* Whether `t` is an imported table to be rescaled. The weights of a linear block are not: they are logits, which do
+ * have a unit. */
 static bool is_scaled(const struct planning *pl, const struct hot_target *t)
 {
     return t->action == HOT_LOADED && !t->holds_vectors && t->optimizer.lr > 0 && !rates_keep_rows(pl->p, t) &&

@@ -12,8 +12,8 @@
 #include "worker/state/train_state.h"
 
 enum {
-    NOTABLE = 2, /* the smallest factor on gradients for which a state is converted */
-    VAGUE = 10   /* the ratio of a factor's bounds from which it counts as unknown */
+    NOTABLE = 2, /* the smallest change of the gradients' size for which the optimiser's state is rescaled */
+    VAGUE = 10   /* the change of the gradients' size counts as unknown if its bounds differ by this factor */
 };
 
 static const char *table_of(const char *name)
@@ -31,8 +31,9 @@ static struct optimizer_cfg optimizer_of(const struct settings *s, const char *n
     return is_wide ? s->model.wide_optimizer : s->train.optimizer;
 }
 
-/* Notes what becomes of an optimiser's state. The plan gives only the first reason for each action on tables, and on
- * tensors. A reset is to be expected beside a new task, and in a network that the user has not asked to load. */
+/* Notes in the plan what becomes of an optimiser's state. The plan gives only the first reason for each action on
+ * tables, and on tensors. A reset is to be expected beside a new task, and in a network that the user has not asked
+ * to load. */
 static void note(struct planning *pl, const struct hot_target *t, const char *action, const char *reason)
 {
     const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
@@ -62,8 +63,8 @@ static const char *part_of(struct planning *pl, const struct hot_side *side, con
     return task == SIZE_MAX ? "" : hot_text(pl, "task/%s", side->settings->tasks[task].name);
 }
 
-/* Adjusts the factor for changed lists. One that is summed or weighted gives its table larger gradients than a mean
- * does. */
+/* Adjusts the factor on a table's gradients for changed list features. A list that is summed or weighted gives its
+ * table larger gradients than a mean does. */
 static struct hot_factor with_lists(struct planning *pl, const struct hot_target *t, struct hot_factor f)
 {
     const struct schema *then = pl->changes->then;
@@ -79,7 +80,8 @@ static struct hot_factor with_lists(struct planning *pl, const struct hot_target
     return f;
 }
 
-/* Adjusts the factor for train.clip_norm. A clipped gradient has the size of the limit, whatever else has changed. */
+/* Adjusts the factor on a tensor's gradients for train.clip_norm. A clipped gradient has the size of the limit,
+ * whatever else has changed. */
 static struct hot_factor with_clipping(const struct planning *pl, struct hot_factor f)
 {
     const double now = pl->now.settings->train.clip_norm;
@@ -91,8 +93,8 @@ static struct hot_factor with_clipping(const struct planning *pl, struct hot_fac
                                now == then ? f.cause : "`train.clip_norm` changed"};
 }
 
-/* Returns the factor for a table whose tasks have new labels. Embeddings must move to fit them, and the accumulators
- * of the old labels slow that down. */
+/* Returns the factor by which to rescale the optimiser's state of a table whose tasks have new labels. Embeddings
+ * must move to fit them, and the accumulators of the old labels slow that down. */
 static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 {
     const struct hot_gradients *g = pl->changes->gradients;
@@ -104,18 +106,21 @@ static struct hot_factor for_new_labels(struct planning *pl, const char *table)
 
 static struct hot_factor factor_of(struct planning *pl, const struct hot_target *t)
 {
-    /* pretrain.weight exists to choose the size of the state that the main training gets. */
+    /* The optimiser's state of a pretraining is not rescaled: pretrain.weight exists to choose the size that the
+     * main training gets. */
     if (!pl->changes || hot_is_pretrained(pl->p)) return HOT_SAME_SIZE;
     const struct hot_gradient_of part = {.name = part_of(pl, &pl->now, t->name),
                                          .old_name = part_of(pl, &pl->then, t->source),
                                          .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
                                          .is_summed = !optimizer_entry(&t->optimizer)->has_means};
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
-    /* Adam has a mean over steps, and the noise of a step falls with the root of its examples. */
+    /* Adam averages squared gradients over steps, and the noise of a step's gradient falls with the root of its
+     * examples. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
     struct hot_factor f = hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
     if (t->is_table && part.is_summed && !part.has_task_columns) f = hot_factor_times(for_new_labels(pl, part.name), f);
-    /* This accumulator is a mean over the row, whose gradient now spreads over more columns. */
+    /* A row-wise optimiser's accumulator is a mean over the embedding row, whose gradient now spreads over more
+     * columns. */
     if (optimizer_entry(&t->optimizer)->rowwise_of && t->resized && t->members == t->source_members) {
         const double x = sqrt((double)t->source_cols / (double)t->cols);
         f = hot_factor_times(f, (struct hot_factor){x, x, "`dim` changed"});
@@ -123,8 +128,10 @@ static struct hot_factor factor_of(struct planning *pl, const struct hot_target 
     return t->is_table ? with_lists(pl, t, f) : with_clipping(pl, f);
 }
 
-/* The one factor to convert a state by, or 0 if none is safe. A sum of squares that is too small
- * catches up in one step, so it takes the lower bound. Adam's mean is slow in both directions. */
+/* Chooses, within the bounds f on how the gradients' size has changed, the factor by which to rescale the
+ * optimiser's state; 0 if none is safe. A sum of squared gradients that is too small catches up in one step, so it
+ * gets the lower bound. Adam's moving averages recover slowly from an error in either direction, so they get the
+ * geometric mean. */
 static double choose_factor(bool has_means, struct hot_factor f)
 {
     const bool is_vague = f.high >= VAGUE * f.low;
@@ -135,8 +142,8 @@ static double choose_factor(bool has_means, struct hot_factor f)
 
 /* ---- one target ---- */
 
-/* Whether the stored table has the slots of this optimiser. An imported one may have other slots than its
- * checkpoint's configuration says. */
+/* Whether the checkpoint's table has this optimiser's arrays of state. An imported table may have other arrays than
+ * its checkpoint's configuration says. */
 static bool has_slots(const struct planning *pl, const struct hot_target *t, enum optimizer_kind kind)
 {
     if (!t->is_table) return true;
@@ -148,7 +155,7 @@ static bool has_slots(const struct planning *pl, const struct hot_target *t, enu
     return same;
 }
 
-/* Whether the whole state follows from the weights and the last slot, which sums the squared gradients. */
+/* Whether the optimiser's whole state follows from the weights and its last array, which sums the squared gradients. */
 static bool sums_squares(const struct optimizer_cfg *cfg)
 {
     const struct optimizer_entry *e = optimizer_entry(cfg);
@@ -156,7 +163,7 @@ static bool sums_squares(const struct optimizer_cfg *cfg)
     return n_slots == (e->anchor ? 2 : 1) && e->slots[n_slots - 1].has_squares && !e->has_means;
 }
 
-/* Why a state that fits the gradients must still be converted, or NULL. */
+/* Returns why the optimiser's state must be converted even if the gradients have kept their size, or NULL. */
 static const char *other_meaning(struct planning *pl, const struct hot_target *t, const struct optimizer_cfg *then)
 {
     if (then->kind != t->optimizer.kind)
@@ -169,7 +176,8 @@ static const char *other_meaning(struct planning *pl, const struct hot_target *t
     return "the state of ftrl follows the weights that the hot start moves";
 }
 
-/* Returns why the state must be reset, or NULL. *converted says why it is converted. */
+/* Returns why the optimiser's state of a loaded table or tensor must be reset, or NULL. *converted says why it is
+ * converted. */
 static const char *fit_state(struct planning *pl, struct hot_target *t, const struct train_state *old,
                              const char **converted)
 {
@@ -194,8 +202,8 @@ static bool counts_dense_updates(const struct hot_target *t)
     return !t->is_table && optimizer_entry(&t->optimizer)->counts_updates;
 }
 
-/* Whether the optimiser's state must be anchored to the loaded weights. FTRL takes a weight with a fresh state to
- * stand where it is, but only without l1 and l2. */
+/* Whether a fresh optimiser's state must be derived from the loaded weights. FTRL computes weights from its state,
+ * and a fresh state leaves them where they are only without l1 and l2. */
 static bool needs_anchor(const struct hot_target *t)
 {
     if (t->action != HOT_LOADED || !optimizer_entry(&t->optimizer)->anchor) return false;

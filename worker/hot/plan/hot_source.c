@@ -56,7 +56,8 @@ enum status hot_source_forget_plans(const char *run_dir, struct error *err)
 
 /* ---- whether the source has changed ---- */
 
-/* Compares a manifest with the source that a plan names. A stored plan may have only the step, or also the SHA-256. */
+/* Compares a checkpoint's manifest with the checkpoint that a hot start's plan names. A stored plan may have only
+ * the step, or also the SHA-256. */
 static enum likeness compare_manifest(const json_t *plan, const struct manifest *m)
 {
     char digest[33];
@@ -129,11 +130,11 @@ static bool has_changed(const json_t *plan, const char *run_dir, const char *fro
     mem_free(path);
     if (is_same) return false;
     if (likeness == SAME_IF_ERASED) {
-        /* A state may be large, so it is fetched only if the plan cannot tell one run from another. */
+        /* A remote checkpoint's state may be large, so it is fetched only if the plan has no run id. */
         if (address_is(from) && json_object_get(plan, "run_uuid")) return false;
         if (!lacks_erasure(from)) return false;
     }
-    /* A download of the weights may take minutes. */
+    /* A remote checkpoint is not examined further, since downloading its weights may take minutes. */
     return address_is(from) || would_load_other(plan, from);
 }
 

@@ -7,13 +7,13 @@
 #include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
 
-/* Adds the members that identify the source to a plan: step, sha256, run_uuid and digest, and for a folder of vectors
- * its digest as `vectors`. */
+/* Adds to the JSON of a hot start's plan the members that identify the checkpoint it began from: step, sha256,
+ * run_uuid and digest, and for a folder of vectors its digest as `vectors`. */
 void hot_source_describe(const struct ckpt *source, json_t *plan);
 
 /* Reads the plan of a run's hot start (a new reference), or gives NULL. */
 json_t *hot_source_read_plan(const char *run_dir);
-/* Deletes the plans that a run without a checkpoint has left, so that the next run is a new one. */
+/* Deletes the hot-start plans that a run without a checkpoint has left, so that the next run is a new one. */
 enum status hot_source_forget_plans(const char *run_dir, struct error *err) MUST_USE;
 
 /* Whether `from` now stands for another model than the run began from. An erasure makes no other model, nor does a
