@@ -19,7 +19,7 @@
 struct background {
     size_t stack_bytes; /* may be set before the start; 0: the system's default */
     bool running;       /* the thread was started and not yet joined, even if it has ended */
-    /* This member and those after it are private. */
+    /* The fields from here on are private to background.c. */
     pthread_t id;
     const char *name;
     void *(*run)(void *arg);
@@ -36,8 +36,8 @@ enum status background_start(struct background *t, const char *name, const char 
 /* Waits until the thread has ended. Does nothing if it is not running. */
 void background_join(struct background *t);
 
-/* The signals that the calling thread would block if it were not a background thread, or
- * NULL if it is none. A child process gets these, or it could not be stopped. */
+/* Returns the signals that the calling background thread would block if it were an ordinary one, or NULL if it is no
+ * background thread. A child process gets this mask, or it could not be stopped. */
 const sigset_t *background_outer_mask(void);
 
 /* Initialises a condition variable on which a thread can wait until a time of clock_seconds(). The waiter holds the

@@ -34,8 +34,8 @@ ALWAYS_INLINE void narrow(size_t n, const float *x, uint16_t *restrict y)
     for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
 }
 
-/* Rounds floats to 16 bits, and prefetches the output. A long vector goes into a message, whose memory was last used
- * a step ago. The processor's own prefetching starts anew in each small page of it, and reaches half the speed. */
+/* Rounds floats to 16 bits, and prefetches the output. That is often a message buffer, which has left the cache
+ * since the last step. The processor's own prefetching starts anew in each small page, and reaches half the speed. */
 NARROWING_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {

@@ -25,7 +25,7 @@
 
 /* ---- one value; inline, so that the caller's loop becomes vector code ---- */
 
-/* The upper half of the result is x rounded; the lower half means nothing. x is no NaN. */
+/* Rounds x, which is no NaN, to a bfloat16 in the upper 16 bits of the result. The lower 16 bits mean nothing. */
 ALWAYS_INLINE uint32_t bfloat16_upper_of_number(float x)
 {
     uint32_t u;
@@ -33,8 +33,8 @@ ALWAYS_INLINE uint32_t bfloat16_upper_of_number(float x)
     return u + 0x7fffu + (u >> 16 & 1);
 }
 
-/* Rounds any x, even NaN, into the upper half of the result. A NaN gets its quiet bit, or cutting it might leave an
- * infinity. */
+/* Rounds any x, even NaN, to a bfloat16 in the upper 16 bits of the result. A NaN gets its quiet bit, or dropping
+ * its lower bits might leave an infinity. */
 ALWAYS_INLINE uint32_t bfloat16_upper(float x)
 {
     uint32_t u;

@@ -1,12 +1,12 @@
-/* Finds a thread's share of a list of keys in (bucket, key) order. */
+/* Finds a thread's part of a list of keys, which is sorted by hash bucket (partition.h) and then by key. */
 #ifndef MTPS_BASE_BUCKET_RANGE_H
 #define MTPS_BASE_BUCKET_RANGE_H
 
 #include "common/base/compiler.h"
 #include "common/base/partition.h"
 
-/* About where a bucket begins among n keys that are spread over the buckets `all`. Hashing
- * spreads them evenly, so the error is about sqrt(n) / 2 keys. */
+/* Estimates the index at which a hash bucket begins among n sorted keys that are spread over the buckets `all`.
+ * Hashing spreads them evenly, so the error is about sqrt(n) / 2 keys. */
 static inline size_t bucket_estimate(size_t n, struct range all, size_t bucket)
 {
     return n * (bucket - all.first) / (all.end - all.first);
@@ -22,8 +22,8 @@ ALWAYS_INLINE void bucket_prefetch(const uint64_t *keys, size_t n, struct range 
     for (size_t i = first; i < n && i <= end && i < first + 8 * LINE_KEYS; i += LINE_KEYS) PREFETCH_FAR(keys + i);
 }
 
-/* partition_lower(), by a walk from the estimate. That reads one or two cache lines of a list
- * that another core wrote, where bisection reads log n. */
+/* Returns the index at which a hash bucket begins, like partition_lower(), but by a walk from bucket_estimate().
+ * That reads one or two cache lines of a list that another core wrote, where bisection reads log n. */
 static inline size_t bucket_start(const uint64_t *keys, size_t n, struct range all, size_t bucket)
 {
     if (!bucket || !n) return 0;
@@ -34,10 +34,10 @@ static inline size_t bucket_start(const uint64_t *keys, size_t n, struct range a
     return i;
 }
 
-/* The indices of the keys whose buckets are in `some`. */
+/* Returns the range of the sorted keys whose hash buckets are in `some`. */
 static inline struct range bucket_range(const uint64_t *keys, size_t n, struct range all, struct range some)
 {
-    enum { FEW = 24 }; /* so many keys cost less to hash than a walk's mispredicted branches */
+    enum { FEW = 24 }; /* hashing up to so many keys costs less than the mispredicted branches of a search */
     if (n <= FEW) {
         struct range r = {0, 0};
         for (size_t i = 0; i < n; i++) {

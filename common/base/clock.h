@@ -12,7 +12,7 @@ static inline double clock_seconds(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-/* The time of day, which may jump. Nothing else reads it, so that a simulation can move it. */
+/* The time of day, which may jump. No other function reads the system's date, so that a simulation can move it. */
 static inline double clock_unix_seconds(void)
 {
     struct timespec t;

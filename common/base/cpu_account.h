@@ -13,28 +13,29 @@ enum cpu_use {
     CPU_WAITING /* waiting for other threads or ranks, including the polls that move messages */
 };
 
-/* What a larger job on more hosts does with the work. A pool's threads take this from their caller. */
+/* How a kind of work scales in a larger job on more hosts. A pool's threads inherit the value from their caller. */
 enum cpu_growth {
     CPU_DIVIDED,  /* the work grows, and the hosts that have it divide it; threads begin with this */
-    CPU_LOCAL,    /* divided work that is known to move nothing between the hosts */
+    CPU_LOCAL,    /* like CPU_DIVIDED, and known to move no data between the hosts */
     CPU_REPEATED, /* the work grows, and each host that has it does all of it */
     CPU_CAPPED    /* the work does not grow with the rows, or a large job skips it or takes a sample */
 };
 
 struct cpu_account {
-    double serial_s, capped_s; /* seconds of serial work; the second is CPU_CAPPED */
+    double serial_s, capped_s; /* seconds of serial work: what grows with the job, and what does not (CPU_CAPPED) */
     double pooled_s, waiting_s;
     /* The parts of serial_s and pooled_s that have a certain enum cpu_growth. */
     double local_serial_s, repeated_serial_s, repeated_pooled_s, capped_pooled_s;
     /* The seconds of the longest *piece*: one iteration of parallel_for(), which no threads can share. */
     double longest_s;
-    double unbounded_s; /* the longest of the pieces that grow with the job */
-    double bounded_s;   /* how long the slowest piece of bounded size would take at its bound */
+    double unbounded_s; /* seconds of the longest parallel_for() iteration whose size grows with the job */
+    double
+        bounded_s; /* seconds that the slowest parallel_for() iteration of bounded size would take at its largest size */
 };
 
 void cpu_account_open(void);
-/* The times since the process began. A thread's current use is booked only at its next switch, and
- * counts as serial until then. */
+/* Returns the processor times since the process began. A thread's time since its last cpu_account_switch() is not
+ * booked yet, and counts as serial. */
 struct cpu_account cpu_account_read(void);
 
 /* Each setter says what the calling thread does from now on, and returns what it did before. */
@@ -45,7 +46,8 @@ enum cpu_growth cpu_account_growth(void);
 /* Time one piece, which is an iteration of parallel_for(). Pass the first call's result to the second. */
 double cpu_account_begin_piece(void);
 void cpu_account_end_piece(double began);
-/* Says that the current piece has this share of the largest size that such a piece can have. */
+/* Says that the current iteration of parallel_for() has this fraction of the largest size that such an iteration can
+ * have. */
 void cpu_account_bound_piece(double share);
 
 #endif

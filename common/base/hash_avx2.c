@@ -1,4 +1,4 @@
-/* xxHash chooses its vector instructions when it is compiled, so this file is a second copy. */
+/* Compiles xxHash a second time, for AVX2, because it chooses its vector instructions at compile time. */
 #if defined(__x86_64__)
 #pragma GCC target("avx2")
 #endif

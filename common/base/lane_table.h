@@ -11,8 +11,8 @@
 /* Assigns lanes to workers. It holds each worker's proportion, so it fits any number of lanes. */
 struct lane_table {
     size_t n_workers;
-    /* [n_workers + 1], borrowed: the sum of the shares of all earlier workers. The last is
-     * above 0. NULL gives all workers the same share. */
+    /* [n_workers + 1], borrowed: before[w] is the sum of the proportions of workers 0 to w - 1. The last is above 0.
+     * NULL gives all workers the same proportion of the lanes. */
     const size_t *before;
 };
 

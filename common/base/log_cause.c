@@ -26,7 +26,7 @@ static void write_line(const char *const *members)
     struct buffer line = {0};
     for (; *members; members += 2) put_member(&line, members[0], members[1]);
     buffer_puts(&line, "}\n");
-    /* One write keeps the lines of other ranks out of this one. */
+    /* A single write() keeps other ranks' output from breaking into the line. */
     UNUSED const ssize_t written = line.failed ? 0 : write(STDERR_FILENO, line.text, line.n);
     buffer_close(&line);
 }

@@ -14,10 +14,11 @@
 #include "common/base/status.h"
 
 void log_cause_of_error(const struct error *err, const char *text);
-/* Names the cause of another message. `text` is the message, or its end. */
+/* With MTPS_CAUSES=json, writes the JSON line that names the cause of a message that is no error. `text` is the
+ * message, or its end. */
 void log_cause(const char *cause, const char *subject, const char *text);
-/* Marks words of a coming message that suit only the shell, and gives them back. serve/python/mtps/advice.py has
- * Python's words under the same name. */
+/* Marks advice in a coming log message that suits only the command line, and returns `text`. The Python package
+ * replaces it by the advice of the same name in serve/python/mtps/advice.py. */
 const char *log_remedy(const char *name, const char *text);
 
 #endif

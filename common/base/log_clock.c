@@ -1,5 +1,5 @@
-/* The clock follows one track. A time that is far from it begins or continues a rival track, and a
- * rival that lasts while the believed track stands still takes its place. */
+/* The clock follows one *track*: a series of deliveries whose times follow each other. A time that is far from it
+ * begins or continues a *rival* track. A rival that lasts while the clock stands still becomes the clock's track. */
 #include "common/base/log_clock.h"
 
 #include <assert.h>
@@ -14,8 +14,9 @@ enum {
     LEAST_REACH_S = 2 * HOUR_S,
     PACES_IN_REACH = 3,
     PACES_REMEMBERED = 8,
-    WITNESSES = 3, /* deliveries that confirm a track */
-    /* A jump must last for this part of its length, within these limits. */
+    WITNESSES = 3, /* deliveries whose times must agree before they are trusted */
+    /* The clock follows a jump in time once the new times have gone on for 1 / PARTS_OF_JUMP of the jump's length,
+     * within the next two limits. */
     PARTS_OF_JUMP = 8,
     LEAST_PROOF_S = 90 * 60,
     MOST_PROOF_S = 6 * HOUR_S,
@@ -93,8 +94,8 @@ static double jump_to(const struct log_clock *c, const struct time_track *rival)
     return fabs(rival->first - c->believed.now);
 }
 
-/* Whether a time continues a rival track. Deliveries may have become rarer, so a rival may take steps about as long
- * as its jump. It cannot cross the believed track. */
+/* Whether a time continues `rival`, a series of deliveries far from the clock. Deliveries may have become rarer, so
+ * it may advance by about its distance from the clock. It cannot cross the clock's time. */
 static bool continues(const struct log_clock *c, const struct time_track *rival, double time)
 {
     bool same_side = (time > c->believed.now) == (rival->now > c->believed.now);
@@ -102,7 +103,8 @@ static bool continues(const struct log_clock *c, const struct time_track *rival,
     return rival->steps && same_side && step >= -reach && step <= fmax(reach, 2 * jump_to(c, rival));
 }
 
-/* Moves the rival that the time belongs to, or else a new one, to the front. */
+/* Finds the series of far-off deliveries that the time continues, or begins a new one, and moves it to the front of
+ * c->rivals. */
 static struct time_track *find_rival(struct log_clock *c, double time)
 {
     size_t i = LOG_CLOCK_RIVALS - 1;
@@ -114,16 +116,16 @@ static struct time_track *find_rival(struct log_clock *c, double time)
         nearest = distance;
         found = c->rivals[i = k];
     }
-    /* A long step may be another wrong time, so it gets a new track and the old one is kept. */
+    /* A long advance may be another wrong time, so it begins a new series, and the old series is kept. */
     if (nearest > reach_of(&found)) i = LOG_CLOCK_RIVALS - 1;
     memmove(c->rivals + 1, c->rivals, i * sizeof *c->rivals);
     c->rivals[0] = found;
     return c->rivals;
 }
 
-/* Whether a jump in time is real: several deliveries must have advanced from it, over some hours. Many
- * files of one hour do not prove it, nor does a constant time such as 0. A clock that was never
- * confirmed may go back without the hours, because going back expires nothing. */
+/* Whether a jump in time is real: several deliveries must have advanced from it, over some hours. Many files of one
+ * hour do not prove it, nor does a constant time such as 0. A clock that too few deliveries have confirmed may go
+ * back without waiting for hours, because going back expires nothing. */
 static bool has_lasted(const struct log_clock *c, const struct time_track *rival)
 {
     double proof = fmin(jump_to(c, rival) / PARTS_OF_JUMP, MOST_PROOF_S);
@@ -161,7 +163,7 @@ enum time_verdict log_clock_judge(const struct log_clock *c, double time)
     return ahead < -reach ? TIME_BEHIND : TIME_NEAR;
 }
 
-/* Makes a track the believed one, after so many seconds have passed. */
+/* Sets the clock to this track's time, and forgets its rivals. `passed` is the seconds to add to c->steady. */
 static void believe(struct log_clock *c, struct time_track track, double passed)
 {
     c->believed = track;
@@ -182,7 +184,7 @@ static enum time_verdict advance(struct log_clock *c, double time, double most_p
     if (verdict == TIME_NEAR) {
         if (time <= track.now) return TIME_NEAR;
         step_to(&track, time);
-        /* A few missing deliveries must not widen the reach for the next wrong time. */
+        /* A gap of a few missing deliveries must not make the clock accept the next wrong time as near. */
         track.pace = fmin(track.pace, fmax(HOUR_S, 1.5 * c->believed.pace));
         believe(c, track, time - c->believed.now);
         return TIME_NEAR;

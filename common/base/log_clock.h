@@ -27,18 +27,18 @@ static inline struct time_span time_spans_join(struct time_span a, struct time_s
 bool time_spans_share_half(struct time_span a, struct time_span b);
 
 void times_sort(double *times, size_t n);
-/* The period of most of the sorted times: their densest half, and whatever follows on from it
- * without a silence longer than that half, or than `slack`. Fewer than half of the times cannot
- * move it far, however wrong they are. */
+/* Returns the span that most of the sorted times lie in: their densest half, extended on both sides up to a gap that
+ * is longer than that half, or than `slack`. Fewer than half of the times cannot move it far, however wrong they
+ * are. */
 struct time_span times_span(const double *sorted, size_t n, double slack);
 /* Returns the part of a span from times_span() in which the rows were logged, without a tail of late ones at either
  * end. It is the whole span if the times are few, or evenly spread. */
 struct time_span times_bulk(const double *sorted, size_t n, struct time_span span);
 
-/* A part of a log between two long silences (data/raw/join/stretches.h). */
+/* A part of an event log between two long gaps without events (data/raw/join/stretches.h). */
 struct time_stretch {
     double first, last;
-    double reached; /* how far the stretch shows the log to have come; NaN if it shows nothing */
+    double reached; /* the time up to which the stretch shows the log to have come; NaN if it shows nothing */
     uint64_t n;     /* the number of its times */
     bool heartbeat; /* the stretch begins with a heartbeat, which vouches for the silence before it */
 };
@@ -56,8 +56,8 @@ struct time_spans {
 /* A series of deliveries whose times follow each other. */
 struct time_track {
     double first, now;
-    double pace;    /* the longest of the track's recent steps, in seconds */
-    uint64_t steps; /* deliveries that have advanced it; 0: there is no such track */
+    double pace;    /* the longest recent advance from one delivery to the next, in seconds */
+    uint64_t steps; /* the deliveries that have advanced this track; 0: the track is unused */
 };
 
 enum { LOG_CLOCK_RIVALS = 3 };
@@ -65,25 +65,27 @@ enum { LOG_CLOCK_RIVALS = 3 };
 /* The present time of a log. It is plain data, which checkpoints store. A zeroed clock has seen no delivery. */
 struct log_clock {
     struct time_track believed;
-    /* Tracks that are far from the believed one, the most recently seen first. */
+    /* Series of deliveries whose times are far from the clock's, the most recently seen first. One that lasts
+     * becomes the clock. */
     struct time_track rivals[LOG_CLOCK_RIVALS];
-    double highest; /* the latest time that the clock has shown while it was confirmed */
+    double highest; /* the latest time that the clock has shown while log_clock_is_confirmed() */
     /* A time for measuring ages. It advances with the clock, but never goes back, and does not count a period again
      * after the clock has gone back. */
     double steady;
-    double unbroken; /* how far the log reaches without a gap; only for log_clock_follows_on() */
+    double unbroken; /* the time up to which deliveries have left no gap; only for log_clock_follows_on() */
 };
 
 enum time_verdict {
     TIME_NEAR,
     TIME_AHEAD, /* the time is far ahead of the clock, and has not moved it */
     TIME_BEHIND,
-    TIME_JUMPED /* far times have lasted, and the clock now follows them */
+    TIME_JUMPED /* times far from the clock have kept coming, and it now follows them */
 };
 
 /* Returns the log's present time, or NaN before the first delivery. */
 double log_clock_now(const struct log_clock *c);
-/* Times within so many seconds of the clock are near it: two hours, or three recent steps. */
+/* Returns the seconds within which a time counts as near the clock: two hours, or three recent intervals between
+ * deliveries. */
 double log_clock_reach(const struct log_clock *c);
 /* Whether several deliveries have agreed with the clock. */
 bool log_clock_is_confirmed(const struct log_clock *c);
@@ -95,15 +97,16 @@ bool log_clock_is_doubted(const struct log_clock *c);
 enum time_verdict log_clock_judge(const struct log_clock *c, double time);
 /* Tells the clock the time of a delivery that is accepted. NaN changes nothing. */
 enum time_verdict log_clock_advance(struct log_clock *c, double time);
-/* Tells the clock the period of a delivery that is accepted. One that begins near the clock is near, even if it
- * lasts much longer than those before it, up to a day and a half. */
+/* Advances the clock over the time span of an accepted delivery. A span that begins near the clock is TIME_NEAR,
+ * even if it lasts much longer than earlier ones, up to a day and a half. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
 /* Advances the clock of a log without times, by the host's time of day. Nothing can tell a job that was stopped from
- * a host whose clock was set, so a jump adds at most a day to `steady`, or the clock's reach. */
+ * a host whose clock was set. So a jump adds at most a day, or log_clock_reach(), to c->steady, by which ages are
+ * measured. */
 enum time_verdict log_clock_advance_by_host(struct log_clock *c, double time);
 
-/* Whether a delivery goes on from the clock without a jump, if those that were not accepted count
- * too. Call it for every delivery, before any advance. It changes no other function's result. */
+/* Whether a delivery's times follow those of the earlier deliveries without a jump, even counting deliveries that
+ * were not accepted. Call it for every delivery, before advancing the clock. It changes no other function's result. */
 bool log_clock_follows_on(struct log_clock *c, struct time_span period);
 
 #endif

@@ -12,7 +12,8 @@
 #include "common/base/os/file_calls.h"
 #include "common/base/work.h"
 
-/* Time is counted in ticks, so that a process that was suspended has not waited. */
+/* Waiting time is counted in ticks of the warning thread, so the time in which a process was suspended does not
+ * count. */
 enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
 
 static struct long_wait files; /* watches all of the process's calls in file_calls.h */
@@ -59,7 +60,7 @@ static void *count_ticks(void *wait)
         unsigned ticks = tick(w);
         if (w->ends || !ticks || ticks % TICKS_PER_LINE) continue;
         snprintf(line, sizeof line, "waited %.0f s so far for %s", ticks * tick_s, w->what);
-        log_apart(LOG_WARN, "job", line); /* the log's file may be what hangs */
+        log_apart(LOG_WARN, "job", line); /* not through the log's file, which may be what hangs */
     }
     pthread_mutex_unlock(&w->mutex);
     return NULL;

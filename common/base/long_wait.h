@@ -13,7 +13,7 @@ enum { LONG_WAIT_S = 30 }; /* seconds between two warnings about any wait */
  * private. */
 struct long_wait {
     char what[400];
-    atomic_uint ticks; /* counted by the thread since the last renewal */
+    atomic_uint ticks; /* the waiting time since the last long_wait_renew(), counted by the warning thread */
     struct background thread;
     pthread_mutex_t mutex; /* guards `what` and `ends` */
     pthread_cond_t wake;

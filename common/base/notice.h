@@ -18,7 +18,7 @@ enum notice_kind {
     NOTICE_BAD_ROWS,
     NOTICE_WRITE_FAILED,      /* the run directory cannot be written, as on a full disk */
     NOTICE_STORE_UNAVAILABLE, /* requests to an object store keep failing */
-    NOTICE_MIRROR_BEHIND,     /* the copy of the run at an address cannot be written */
+    NOTICE_MIRROR_BEHIND,     /* the mirror in object storage cannot be written */
 
     /* Notices about joins and time. */
     NOTICE_SIDE_TABLE_REFUSED,
@@ -26,13 +26,13 @@ enum notice_kind {
     NOTICE_LABELS_UNKNOWN, /* rows are learnt without the labels of an event log */
     NOTICE_EVENTS_DELAYED, /* events come after their rows have been learnt */
     NOTICE_WRONG_TIME,     /* some times are far from the clock of the log */
-    NOTICE_CLOCK_JUMPED,   /* far times have lasted, and are believed */
-    NOTICE_COUNTERS_FULL,  /* groups are forgotten for lack of memory */
+    NOTICE_CLOCK_JUMPED,   /* times far from the log's clock have kept coming, and the clock follows them */
+    NOTICE_COUNTERS_FULL,  /* counters forget groups for lack of memory */
 
     /* Notices about passes. */
     NOTICE_PASS_SET_ASIDE,
     NOTICE_PASS_SUSPECT,    /* a pass breaks a rule of the guard, but is learnt */
-    NOTICE_CHANGE_ACCEPTED, /* a broken rule has lasted, and is the new norm */
+    NOTICE_CHANGE_ACCEPTED, /* passes kept breaking a rule of the guard, which now takes that as normal */
     NOTICE_STEP_SKIPPED,
     NOTICE_CONFIG_POSTPONED,
 

@@ -19,7 +19,7 @@ struct loop {
     size_t failed;        /* the iteration that has failed */
     enum status status;
     struct error *err;
-    struct read_warnings *warnings; /* the caller's collection, or NULL */
+    struct read_warnings *warnings; /* where the calling thread collects warnings, or NULL */
 };
 
 static _Atomic size_t limit;

@@ -22,12 +22,13 @@
  * line, which has the first of their paths in alphabetical order and the sum of their counts. */
 struct read_warning {
     const char *subject; /* what the warning is about, such as a column's name */
-    const char *path;    /* a file, or the first entry of a source's `files` */
+    const char *path;    /* the file, or the first entry of a `files` key */
     uint64_t count;
     const char *topic; /* the topic of the log line; "data" by default */
 };
 
-/* Gives the warning to this thread's collection. Without one it is logged, unless that was done before. */
+/* Adds the warning to those that this thread collects (read_warnings_collect()). If it collects none, the warning is
+ * logged, unless that was done before. */
 void read_warn(struct read_warning w, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* ---- collecting ---- */
@@ -51,14 +52,14 @@ struct read_warnings {
 /* Makes `to`, which may be NULL, the collection of this thread, and returns the earlier one.
  * It also gets the warnings of the loops that this thread runs with parallel_for(). */
 struct read_warnings *read_warnings_collect(struct read_warnings *to);
-/* This thread's collection, or NULL. */
+/* Returns where this thread collects its warnings, or NULL. */
 struct read_warnings *read_warnings_current(void);
 
 void read_warnings_add(struct read_warnings *to, const struct collected_warning *w);
 void read_warnings_merge(struct read_warnings *to, const struct read_warnings *from);
 /* Returns the warning with this key, or NULL. */
 struct collected_warning *read_warnings_find(const struct read_warnings *all, uint64_t key);
-/* Logs the warnings that this process has not logged yet. A warning with another count is a new one. */
+/* Logs the warnings that this process has not logged yet. A warning whose count has changed is logged again. */
 void read_warnings_log(const struct read_warnings *all);
 /* Leaves the collection empty. */
 void read_warnings_close(struct read_warnings *all);

@@ -10,8 +10,8 @@ struct row_filter { /* zeroed, it keeps every row */
     uint64_t min_count, min_step;
 };
 
-/* The filter after so many steps, which include those before a hot start. A max_age of 0
- * allows any age. */
+/* Returns the filter that keeps the embedding rows that have occurred min_count times, and within the last max_age
+ * steps; 0 allows any age. `steps` includes those before a hot start. */
 static inline struct row_filter row_filter_at(uint64_t steps, uint64_t min_count, uint64_t max_age)
 {
     bool some_are_too_old = max_age && steps > max_age;

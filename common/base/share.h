@@ -14,8 +14,8 @@
 #include "common/base/partition.h"
 
 struct share {
-    uint64_t at;         /* the cost of the jobs so far */
-    uint64_t first, end; /* this thread's interval of the costs */
+    uint64_t at;         /* the total cost of the jobs that were passed so far */
+    uint64_t first, end; /* the interval of the cumulative cost whose work this thread does */
 };
 
 static inline struct share share_of(const struct share *counted, size_t thread, size_t n)
@@ -24,10 +24,10 @@ static inline struct share share_of(const struct share *counted, size_t thread, 
     return (struct share){0, thread * each, (thread + 1) * each};
 }
 
-/* Gives the cost of a job's first i units. It must rise with i, from 0. */
+/* Gives the cost of the first i units of work of a job. It must rise with i, from 0. */
 typedef uint64_t share_cost(const void *job, size_t i);
 
-/* The number of a job's units whose middle lies before the point. */
+/* Returns how many of a job's units of work have their middle before `point`, if their costs are laid end to end. */
 static inline size_t share_units_before(uint64_t point, size_t units, share_cost *cost, const void *job)
 {
     size_t low = 0, high = units;
@@ -41,7 +41,7 @@ static inline size_t share_units_before(uint64_t point, size_t units, share_cost
     return low;
 }
 
-/* Advances past the next job, and returns this thread's units of it. */
+/* Returns the range of a job's units of work that this thread must do, and adds the job's cost to s->at. */
 static inline struct range share_take_uneven(struct share *s, size_t units, share_cost *cost, const void *job)
 {
     uint64_t first = s->at, end = s->at += cost(job, units);
@@ -57,7 +57,7 @@ static inline uint64_t share_even_cost(const void *each, size_t i)
     return *(const uint64_t *)each * i;
 }
 
-/* Returns this thread's units of the next job, whose units all have one cost. */
+/* Returns the range of a job's units of work that this thread must do, if each has the same `cost`. */
 static inline struct range share_take(struct share *s, size_t units, uint64_t cost)
 {
     return share_take_uneven(s, units, share_even_cost, &cost);

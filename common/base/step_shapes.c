@@ -68,7 +68,7 @@ uint64_t step_shapes_steps(const struct step_shapes *s, uint64_t first, uint64_t
     return step - first + steps_for(nth(s, i), rows);
 }
 
-/* Moves a part on to the epoch of a later step, with the same cut. */
+/* Moves `p` on to the epoch that contains a later step, with unchanged batch settings. An epoch has n rows. */
 static void move_to_epoch(struct epoch_part *p, uint64_t n, uint64_t step)
 {
     uint64_t end = p->first_step + steps_for(&p->cut, p->rows);

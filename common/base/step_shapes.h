@@ -1,6 +1,6 @@
-/* The *shape* of a step is its batch size, lanes, staleness and wire. A run may take another one
- * whenever it resumes. The list of its shapes, which checkpoints store, then says which rows each
- * step has, since every batch but the last of an epoch or a pass is full. */
+/* The *shape* of a step is its batch settings: batch size, lanes, staleness and message precision. A run may change
+ * them whenever it resumes. The list of its shapes, which checkpoints store, then says which rows each step has,
+ * since every batch but the last of an epoch or a pass is full. */
 #ifndef MTPS_COMMON_BASE_STEP_SHAPES_H
 #define MTPS_COMMON_BASE_STEP_SHAPES_H
 
@@ -10,12 +10,13 @@
 
 struct step_shape {
     uint64_t first_step;
-    /* How the rows are *cut* into batches. The lanes divide the batch, and none of the three is 0. */
+    /* The *cut*: the rows of a batch, its lanes, and the rows that are shuffled together. The lanes divide the
+     * batch, and none of the three is 0. */
     uint64_t batch_size, lanes, window_rows;
     uint64_t staleness, network_staleness;
     bool bf16; /* messages are in bf16 */
-    /* How the windows are mixed (data/prepared/stream/mixing.h): a power of two, or 0. It is
-     * chosen when the cut changes, so of several shapes with one cut only the first has a say. */
+    /* How often an epoch sweeps the log to mix its rows (data/prepared/stream/mixing.h): a power of two, or 0. It is
+     * chosen when the batch size, lanes or window_rows change, and only the value of that first shape counts. */
     uint16_t sweeps;
 };
 
@@ -26,10 +27,10 @@ struct step_shapes {
     struct step_shape now;
 };
 
-/* Whether two shapes differ at most in their first step and their sweeps. */
+/* Whether two batch settings are equal, apart from `first_step` and `sweeps`. */
 bool step_shapes_equal(const struct step_shape *a, const struct step_shape *b);
 const struct step_shape *step_shapes_at(const struct step_shapes *s, uint64_t step);
-/* Returns the step since which the batch size, lanes and window have been as they are now. */
+/* Returns the step since which the batch size, lanes and shuffle window have been as they are now. */
 uint64_t step_shapes_last_cut(const struct step_shapes *s);
 
 /* The rows of the steps [first, end), if all their batches are full. */
@@ -39,7 +40,7 @@ uint64_t step_shapes_steps(const struct step_shapes *s, uint64_t first, uint64_t
 
 /* ---- epochs of n > 0 rows ---- */
 
-/* The consecutive steps of one epoch that have the same batch size, lanes and window. */
+/* The consecutive steps of one epoch that have the same batch size, lanes and shuffle window. */
 struct epoch_part {
     struct step_shape cut;
     uint64_t epoch, epoch_step; /* the epoch's number, and its first step */
@@ -48,14 +49,14 @@ struct epoch_part {
 };
 struct epoch_part step_shapes_part(const struct step_shapes *s, uint64_t n, uint64_t step);
 
-/* The rows of the epoch that are left before one of the part's steps. */
+/* Returns the rows of the epoch that are still to be learnt when `step` begins, which is one of the steps of `p`. */
 static inline uint64_t epoch_part_left(const struct epoch_part *p, uint64_t step)
 {
     return p->rows - (step - p->first_step) * p->cut.batch_size;
 }
 
-/* Returns the offset from a step of the present shape to the step at which a run that always had that shape is as
- * far in the data. Epochs and schedules count such steps. */
+/* Returns what to add to a step to get the step at which a run that always had the present batch settings would be
+ * as far in the data. Epochs and schedules count such steps. An epoch has n rows. */
 int64_t step_shapes_shift(const struct step_shapes *s, uint64_t n);
 
 /* Returns step + shift, or 0 if that is negative. */

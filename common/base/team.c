@@ -1,4 +1,4 @@
-/* Collective operations, built on a team's messages between two members. */
+/* Collective operations, built on messages between two processes of a team. */
 #include "common/base/team.h"
 
 #include <stdint.h>
@@ -71,7 +71,7 @@ enum status team_tell(const struct team *t, struct buffer *b, struct error *err)
     return team_agree(t, buffer_status(b, err), err);
 }
 
-/* Receives from every member, also after `take` has failed, and agrees on the outcome. */
+/* Receives from every process of the team, also after `take` has failed, and makes all return the same status. */
 static enum status take_all(const struct team *t, const struct buffer *own, team_take *take, void *arg,
                             struct error *err)
 {

@@ -8,13 +8,14 @@
 
 #include <stdint.h>
 
-/* Nanoseconds that the counted threads have used so far, including those that have ended. */
+/* Returns the CPU nanoseconds that the background threads have used so far, including those that have ended. */
 uint64_t work_done_ns(void);
 
-/* Begins to count the calling thread, which must call work_stop_counting() before it ends. */
+/* Adds the calling thread's CPU time to work_done_ns() from now on. The thread must call work_stop_counting() before
+ * it ends. */
 void work_start_counting(void);
-/* Stops counting the calling thread, if it is counted. A thread that wakes by the clock while it has nothing to do
- * must call this first, or it would hide every hang. */
+/* Stops adding the calling thread's CPU time to work_done_ns(). An idle thread that wakes by the clock must call
+ * this first, or its CPU time would hide every hang. */
 void work_stop_counting(void);
 
 #endif

@@ -20,9 +20,9 @@ static inline double auto_epochs_continued(const struct settings *s, double epoc
     return most > 0 && most < epochs ? most : epochs;
 }
 
-/* Whether a hot start that continues an unchanged model learns the validation rows too. One epoch leaves early
- * stopping little to choose, and no later day would learn them. A run with test rows is an experiment, and keeps
- * them. */
+/* Whether a hot start that continues an unchanged model learns the validation rows too. With one epoch, early
+ * stopping has little to choose, and no later run would learn those rows. A run with test rows is an experiment, and
+ * still holds them out. */
 static inline bool auto_epochs_continue_unsplit(const struct settings *s)
 {
     const struct valid_cfg *valid = &s->data.valid;

@@ -39,8 +39,8 @@ struct decision {
  * The arena remembers a failed allocation, which is reported when the list is stored. */
 void decisions_put(const struct settings *s, struct decision d, const char *reason, ...) PRINTF_LIKE(3, 4);
 
-/* Return the first decision and the one of this name, or NULL. The list is sorted by name, and is valid until
- * settings_destroy(). */
+/* Return the first of all decisions, and the decision of this name; or NULL. The list is sorted by name, and is
+ * valid until settings_destroy(). */
 const struct decision *decisions_first(const struct settings *s);
 const struct decision *decisions_find(const struct settings *s, const char *name);
 

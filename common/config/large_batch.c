@@ -15,7 +15,7 @@ static struct buffer *next_cause(struct large_batch *b)
     return &b->causes;
 }
 
-/* Whether a table has its own value of the key. It inherits what it does not write from the first table. */
+/* Whether a table sets the key itself. Otherwise it inherits the value from the first table. */
 static bool writes_key(const struct settings *s, size_t table, const char *key)
 {
     char path[512];
@@ -59,8 +59,8 @@ static void check_optimizers(const struct settings *s, struct large_batch *b)
                     shape_has_sgd(s) ? "sgd cannot be rescaled safely" : "an optimiser is untested with large batches");
 }
 
-/* Reports a weight decay that is too strong for so many rows. It suggests the value that a draft would have: a third
- * of the limit. */
+/* Reports a weight decay that is too strong for a large batch on so many rows. It suggests the value that `mtps
+ * init` would write: a third of the limit. */
 static void check_decay(const struct settings *s, double rows, struct large_batch *b)
 {
     const struct optimizer_cfg *o = &s->train.optimizer;
@@ -80,7 +80,7 @@ static void count_all_epochs(const struct settings *s, struct large_batch *b)
             set_in_table(b, s->tables[i].name, "evict.each_epoch=false");
 }
 
-/* The epochs that train.max_steps allows, as they can be written. */
+/* Returns the epochs that train.max_steps allows, rounded if above 1 so that they can be suggested as a value. */
 static double limited_epochs(const struct train_cfg *t, double rows)
 {
     if (!t->has_max_steps) return t->epochs;
@@ -88,8 +88,8 @@ static double limited_epochs(const struct train_cfg *t, double rows)
     return fmin(t->epochs, most > 1 ? round(most) : most);
 }
 
-/* Appends options that keep train.max_steps and train.eval_every at the same rows. Those keys count actual steps, so
- * a larger batch needs other values. */
+/* Appends --set options that keep train.max_steps and train.eval_every at the same numbers of rows. Those keys count
+ * actual steps, so a larger batch needs other values. */
 static void keep_lengths(const struct train_cfg *t, double epochs, struct large_batch *b)
 {
     if (epochs < t->epochs) buffer_printf(&b->options, " --set train.max_steps=null --set train.epochs=%g", epochs);
@@ -98,7 +98,8 @@ static void keep_lengths(const struct train_cfg *t, double epochs, struct large_
                       ceil((double)t->eval_every.steps * (double)t->batch_size / (double)b->batch));
 }
 
-/* Whether the run is long enough for a large batch, and lacks one. A small written batch does not make a run long. */
+/* Whether the run is long enough for a large batch, but does not have one. The many steps of a small
+ * train.batch_size do not count as long. */
 static bool may_miss_batch(const struct settings *s, double rows)
 {
     const struct train_cfg *t = &s->train;

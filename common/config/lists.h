@@ -4,7 +4,8 @@
 
 #include "common/config/settings.h"
 
-/* Whether some task has a loss within lists. The rows of a list must then stay together. */
+/* Whether some task has a listwise loss (`list_weight`). The neighbouring rows of one data.group must then stay
+ * together. */
 static inline bool lists_are_learnt(const struct settings *s)
 {
     for (size_t k = 0; s->data.group.text && k < s->n_tasks; k++)
@@ -12,8 +13,8 @@ static inline bool lists_are_learnt(const struct settings *s)
     return false;
 }
 
-/* How many times larger a task's gradients are with its loss within lists. That loss has about the
- * derivative of the task's own, unless few lists have different labels. */
+/* Returns how many times larger a task's gradients are with its listwise loss. That loss has about the derivative of
+ * the task's main loss, unless few lists have different labels. */
 static inline double lists_gain(const struct task_cfg *t)
 {
     return 1 + t->list_weight;

@@ -79,7 +79,7 @@ ALWAYS_INLINE struct key_sort_bins key_sort_choose_bins(struct key_sort_type t, 
         if (key < low) low = key;
         if (key > high) high = key;
     }
-    /* If a second level is needed anyway, its bins are made large enough to repay it. */
+    /* If the bins must be sorted recursively anyway, they are made large enough to repay that. */
     const size_t wanted = n >> KEY_SORT_MOST_BITS < 2 ? 2 * n : n >> (KEY_SORT_MOST_BITS - 1);
     const int range_bits = 64 - __builtin_clzll((high - low) | 1);
     int bits = KEY_SORT_LEAST_BITS;

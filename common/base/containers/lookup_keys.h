@@ -19,7 +19,8 @@ struct lookup_keys {
     const uint64_t *keys;
 };
 
-/* Returns the bits that index the directory of n keys, so that each of its entries has one to two keys. */
+/* Returns how many top bits of a hash index the directory of a set of n keys, so that each directory entry covers
+ * one to two keys. */
 static inline unsigned lookup_bits(size_t n)
 {
     unsigned bits = 0;
@@ -37,7 +38,7 @@ static inline size_t lookup_entry(uint64_t mixed, unsigned bits)
     return bits ? (size_t)(mixed >> (64 - bits)) : 0;
 }
 
-/* lookup_find() for a key whose entry is known. */
+/* Like lookup_find(), for a key whose index in k->directory is already known. */
 static inline size_t lookup_find_in(const struct lookup_keys *k, uint64_t key, size_t entry)
 {
     size_t first = k->directory[entry], end = k->directory[entry + 1];

@@ -68,8 +68,8 @@ static bool grow_keys(struct key_set *s, size_t n)
     return true;
 }
 
-/* Copies the set, and takes out all members after the first n. That is safe because no member's probes pass the slot
- * of a later one. */
+/* Copies the set, and takes out all keys after the first n. That leaves no gap in a chain of probes, because no
+ * key's probes pass the slot of a key that was added later. */
 bool key_set_copy(struct key_set *to, const struct key_set *from, size_t n)
 {
     assert(n <= from->n && !to->max);
@@ -117,7 +117,8 @@ uint32_t key_set_add(struct key_set *s, uint64_t key)
     return add_key(s, key, hash_mix(key) & (s->n_slots - 1));
 }
 
-/* Finds the first slots of a group of keys. All slots are prefetched first, and then the keys that they point to. */
+/* Finds the hash slot at which probing begins for each of n keys. All slots are prefetched first, and then the keys
+ * that they point to. */
 ALWAYS_INLINE void prefetch_group(const struct key_set *s, const uint64_t *keys, size_t n, size_t *slot)
 {
     for (size_t i = 0; i < n; i++) {

@@ -42,7 +42,7 @@ struct text_set {
     size_t n_bytes, max_bytes;
     uint64_t *start; /* [n + 1] offsets in bytes */
     size_t n, max;
-    uint64_t *slots; /* [n_slots] upper half of the hash, index + 1; 0: empty */
+    uint64_t *slots; /* [n_slots] hash table: the upper half of a text's hash, and its index + 1; 0: empty */
     size_t n_slots;
 };
 

@@ -47,13 +47,13 @@ bool address_is(const char *text)
 
 /* ---- secrets ---- */
 
-/* Finds a secret in the n bytes that follow the slashes of a scheme, which may be NULL. */
+/* Finds a password, key or signed query in the n bytes that follow "://" in an address. `scheme` may be NULL. */
 static struct text find_secret(const struct scheme *scheme, const char *s, size_t n)
 {
     const char *slash = memchr(s, '/', n);
     const size_t root = slash ? (size_t)(slash - s) : n;
     const char *colon = memchr(s, ':', root), *at = memrchr(s, '@', n);
-    /* rclone takes options, and so keys, behind the name of a remote. */
+    /* rclone takes options behind the name of a remote, and they may hold secret keys. */
     if (memchr(s, '=', root) && memchr(s, ',', root)) return (struct text){s, n};
     const bool is_port = colon && scheme && scheme->has_port && colon + 1 + strspn(colon + 1, DIGITS) == s + root;
     /* A secret key may contain slashes. */
@@ -86,7 +86,7 @@ void address_redact(char *text)
         if (!scheme && colon[2] != '/') continue;
         char *rest = colon + 1 + strspn(colon + 1, "/");
         size_t n = strcspn(rest, " \t\n");
-        /* The punctuation of the message stays. */
+        /* Punctuation after the secret belongs to the message, and is not hidden. */
         while (n && strchr(":,;'\"", rest[n - 1])) n--;
         const struct text first = find_secret(scheme, rest, n);
         if (!first.n) continue;

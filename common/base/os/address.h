@@ -30,9 +30,9 @@ enum address_store {
 /* A parsed address. The parts point into its text. */
 struct address_parts {
     enum address_store store;
-    struct text root;    /* the bucket, the name node (which may be empty), or the remote */
+    struct text root;    /* the bucket, HDFS's name node (which may be empty), or rclone's remote */
     struct text account; /* the ACCOUNT of abfs://CONTAINER@ACCOUNT.dfs.core.windows.net; else empty */
-    const char *key;     /* the path after the root: "", or from a slash on */
+    const char *key;     /* the path after the bucket or host: "", or from a slash on */
 };
 /* Splits an address into its parts, and fails like address_check(). The text must be an address. */
 enum status address_parse(const char *address, struct address_parts *out, struct error *err) MUST_USE;

@@ -19,13 +19,15 @@
 enum {
     DIGITS = 8,
     LINK_BYTES = 32,
-    /* How long a file stays unchanged before a writer that is out of sight counts as gone. */
+    /* How long a temporary file must stay unchanged to count as abandoned, if its writer's process cannot be seen
+     * from here. */
     ABANDONED_S = 24 * 3600,
-    UNLOCKED_ABANDONED_S = 600, /* the limit for files of releases that did not lock them */
+    UNLOCKED_ABANDONED_S = 600, /* for temporary files of older releases, which did not lock them */
 };
 static const char ENDING[] = ".tmp", HEX[] = "0123456789abcdef";
 
-/* Locks a new temporary file. Returns false if a sweep found the file before it was locked. */
+/* Locks a new temporary file. Returns false if another process's atomic_file_sweep() found the file before it was
+ * locked. */
 static bool lock_new_file(int fd)
 {
     struct stat s;
@@ -63,7 +65,7 @@ static void link_of(int fd, char link[LINK_BYTES])
     snprintf(link, LINK_BYTES, "/proc/self/fd/%d", fd);
 }
 
-/* Creates a named file first, to show before any work that its name can be made. */
+/* First creates a named temporary file, so that a name that cannot be made fails before any work is done. */
 enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f, struct error *err)
 {
     char dir[PATH_MAX], link[LINK_BYTES];
@@ -76,7 +78,7 @@ enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomi
         close(fd);
         return ST_OK;
     }
-    /* The lock is for the moment in which the file has its temporary name. */
+    /* The lock keeps other processes from deleting the file as abandoned while it briefly has a temporary name. */
     (void)file_lock(fd, FILE_LOCK_EXCLUSIVE);
     atomic_file_discard(f);
     f->fd = fd;
@@ -96,8 +98,8 @@ static enum status flush_and_rename(const struct atomic_file *f, enum atomic_syn
 {
     if (sync != ATOMIC_SYNC_NONE && !scratch_sync_unless_declared(f->fd, f->path))
         return file_error(ST_IO, err, "cannot flush it to disk", f->path);
-    /* NFS reports failed writes at close(). Closing a copy asks for them and keeps the
-     * lock until the file has its name. */
+    /* NFS reports failed writes at close(). Closing a duplicate descriptor gets that report, and keeps the lock
+     * until the file is renamed. */
     int copy = fcntl(f->fd, F_DUPFD_CLOEXEC, 0);
     if (copy >= 0 && close(copy)) return file_error(ST_IO, err, "cannot close it", f->path);
     char link[LINK_BYTES];
@@ -135,7 +137,7 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes, 
 /* What the name of a temporary file tells. */
 struct temp_name {
     size_t target_length; /* the length of the final name; 0 if this is no temporary file */
-    const char *holder;   /* the writer's name; NULL in the names of earlier releases */
+    const char *holder;   /* the writing process, as holder_name() names it; NULL in files of earlier releases */
     bool was_locked;
 };
 
@@ -177,7 +179,7 @@ static bool is_abandoned(int fd, const char *dir, const struct temp_name *name)
 {
     if (!name->was_locked) return age_of(fd, dir) > UNLOCKED_ABANDONED_S;
     enum file_lock_result lock = file_lock(fd, FILE_LOCK_EXCLUSIVE);
-    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* without a named holder, the free lock decides */
+    if (!name->holder && lock == FILE_LOCK_TAKEN) return true; /* the name tells no writer, so a free lock decides */
     enum holder_state state = holder_state(name->holder ? name->holder : "", lock);
     if (state == HOLDER_OUT_OF_SIGHT) return age_of(fd, dir) > ABANDONED_S;
     return state == HOLDER_GONE;

@@ -28,8 +28,9 @@ struct atomic_file {
  * takes a path may open f->temp. On ST_CANTCREATE, errno says why. */
 enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *f, struct error *err) MUST_USE;
 
-/* Like atomic_file_open(), for folders that no later job may sweep. The file has no name while it is written, so it
- * ends with a writer that is killed. Where the file system cannot do that, as on NFS, this is atomic_file_open(). */
+/* Like atomic_file_open(), for folders in which no later job may clean up temporary files. The file has no name
+ * while it is written, so it vanishes if the writer is killed. Where the file system cannot do that, as on NFS, this
+ * is atomic_file_open(). */
 enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f, struct error *err) MUST_USE;
 
 /* Ends the writing. With `written` ST_OK the file takes its name. Otherwise, and when that

@@ -65,7 +65,7 @@ static void execute(const struct child_spec *spec, pid_t parent, const sigset_t 
     if (spec->cpu_seconds) setrlimit(RLIMIT_CPU, &cpu);
     if (spec->death_signal) {
         prctl(PR_SET_PDEATHSIG, spec->death_signal);
-        /* A parent that died before this line sends no signal. */
+        /* A parent that has died already will not trigger spec->death_signal, so the child ends itself. */
         if (getppid() != parent) _exit(NOT_STARTED);
     }
     if (!redirect(&spec->in, STDIN_FILENO) || !redirect(&spec->out, STDOUT_FILENO) ||

@@ -24,8 +24,8 @@ static uint64_t read_number(const char *dir, const char *name)
     return n;
 }
 
-/* Returns the bytes of one list of the page cache. They count as used memory, but the kernel frees them when the
- * group needs to. */
+/* Returns the bytes of one of the kernel's lists of cached file pages. They count as used memory, but the kernel
+ * frees them when the cgroup needs to. */
 static uint64_t reclaimable(const char *dir, const char *list)
 {
     char path[PATH + 64], name[64];
@@ -38,10 +38,10 @@ static uint64_t reclaimable(const char *dir, const char *list)
     return found;
 }
 
-/* Gives the limit of one group, or UINT64_MAX when it has none. */
+/* Gives the limit of one cgroup, or UINT64_MAX when it has none. */
 typedef uint64_t (*limit_fn)(const char *dir, bool first_version);
 
-/* Reads a group's memory limit and use. Returns false if it has no limit, for which version 1 writes a huge number. */
+/* Reads a cgroup's memory limit and use. Returns false if it has no limit, for which cgroup v1 writes a huge number. */
 static bool read_memory(const char *dir, bool first_version, uint64_t *limit, uint64_t *used)
 {
     *limit = read_number(dir, first_version ? "memory.limit_in_bytes" : "memory.max");
@@ -58,7 +58,7 @@ static uint64_t memory_in(const char *dir, bool first_version)
     return limit > used ? limit - used : 0;
 }
 
-/* The percentage of the last ten seconds in which the whole group waited for memory; 0 if unknown. */
+/* The percentage of the last ten seconds in which the whole cgroup waited for memory; 0 if unknown. */
 static unsigned stalled_percent(const char *dir)
 {
     char path[PATH + 64];
@@ -70,7 +70,7 @@ static unsigned stalled_percent(const char *dir)
     return percent;
 }
 
-/* Returns a group's memory limit if it is reached, or else UINT64_MAX. Any group that reads large files fills its
+/* Returns a cgroup's memory limit if it is reached, or else UINT64_MAX. Any cgroup that reads large files fills its
  * limit with the page cache, which alone does no harm. */
 static uint64_t reached_in(const char *dir, bool first_version)
 {
@@ -104,13 +104,13 @@ static uint64_t processors_in(const char *dir, bool first_version)
 
 static uint64_t tasks_in(const char *dir, bool first_version)
 {
-    (void)first_version; /* both versions have the same files */
+    (void)first_version; /* cgroup v1 and v2 have the same files */
     const uint64_t limit = read_number(dir, "pids.max"), used = read_number(dir, "pids.current");
     if (limit == UINT64_MAX || used == UINT64_MAX) return UINT64_MAX;
     return limit > used ? limit - used : 0;
 }
 
-/* Limits are inherited, so the smallest of a group and its ancestors applies. */
+/* Returns the smallest limit of a cgroup and its ancestors, since limits are inherited. */
 static uint64_t least_above(char *dir, size_t top, bool first_version, limit_fn limit)
 {
     uint64_t least = UINT64_MAX;
@@ -143,7 +143,7 @@ static uint64_t least_of(const char *root, const char *controller, limit_fn limi
     FILE *f = fopen(dir, "r");
     while (f && fgets(line, sizeof line, f)) {
         line[strcspn(line, "\n")] = '\0';
-        /* "0::/path", or "4:memory:/path" in version 1 */
+        /* A line of /proc/self/cgroup is "0::/path", or "4:memory:/path" in cgroup v1. */
         const char *names = strchr(line, ':'), *path = names ? strchr(names + 1, ':') : NULL;
         if (!path) continue;
         bool first_version = controls(names + 1, (size_t)(path - names - 1), controller);
@@ -182,7 +182,7 @@ uint64_t tasks_left(const char *root)
 
 size_t allowed_cores(void)
 {
-    static _Atomic size_t quota; /* read once: pools ask each time they start */
+    static _Atomic size_t quota; /* the CPU quota; read once, since every new thread pool asks */
     cpu_set_t mask[8];           /* for 8,192 cores; the call fails if it is too small */
     if (!quota) quota = processors_allowed("");
     if (sched_getaffinity(0, sizeof mask, mask)) return 1;
@@ -192,8 +192,8 @@ size_t allowed_cores(void)
 
 size_t usable_cores(void)
 {
-    /* The cores that the thread limits allow. They are read once, or the process's own threads would lower them. The
-     * affinity mask may still grow. */
+    /* The number of cores whose threads fit the limits on memory and processes. It is computed once, or the
+     * process's own threads would lower it. The affinity mask may still grow. */
     static _Atomic size_t fitting;
     if (!fitting) fitting = thread_limits_cores("", CPU_SETSIZE);
     const size_t cores = allowed_cores(), most = fitting;

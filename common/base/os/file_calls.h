@@ -22,8 +22,8 @@ void file_calls_end(struct file_call *call);
 
 /* Turns the recording of calls on or off. It is off at first. */
 void file_calls_record(bool on);
-/* Makes every call one tick older. Gives the age and the file of the oldest, or 0 if there is
- * none. Reads of pipes and sockets do not count. */
+/* Adds one tick to the age of every running call of a file system. Returns the age of the oldest, or 0 if there is
+ * none, and gives its file. Reads of pipes and sockets do not count. */
 unsigned file_calls_tick(char path[PATH_MAX]);
 
 #endif

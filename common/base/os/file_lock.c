@@ -34,7 +34,7 @@ static enum file_lock_result by_fcntl(int fd, enum file_lock_mode mode)
     while (fcntl(fd, command, &all)) {
         if (errno == EINTR) continue;
         if (errno == EAGAIN || errno == EACCES) return FILE_LOCK_HELD;
-        /* A reader cannot have an exclusive lock, but can ask who is in its way. */
+        /* A read-only descriptor cannot take an exclusive lock, but can ask whether another lock is in the way. */
         bool answered = errno == EBADF && !fcntl(fd, F_OFD_GETLK, &all);
         return answered && all.l_type != F_UNLCK ? FILE_LOCK_HELD : FILE_LOCK_UNSUPPORTED;
     }
@@ -48,7 +48,7 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode)
     enum file_lock_result second = by_fcntl(fd, mode);
     if (second == FILE_LOCK_TAKEN) return first;
     if (second == FILE_LOCK_UNSUPPORTED) return second;
-    /* Where one kind is emulated by the other, as on SMB, our own lock may be in the way. */
+    /* Where flock() and fcntl() locks are one kind, as on SMB, our own flock() may be in the way. */
     (void)flock(fd, LOCK_UN);
     return by_fcntl(fd, mode);
 }
@@ -56,7 +56,7 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode)
 /* ---- holders ---- */
 
 struct holder {
-    uint32_t host; /* a hash of the host's name and boot id: one kernel has its locks */
+    uint32_t host; /* a hash of the host's name and boot id; equal values mean one kernel's locks */
     uint32_t pids; /* a hash of the boot id and the pid namespace; 0 if unknown */
     uint32_t pid;
     uint32_t born; /* the start time in ticks since the boot, because pids are used again */
@@ -109,7 +109,7 @@ void holder_name(char name[HOLDER_NAME_SIZE])
     snprintf(name, HOLDER_NAME_SIZE, "%" PRIx32 "-%" PRIx32 "-%" PRIx32 "-%" PRIx32, h.host, h.pids, h.pid, h.born);
 }
 
-/* Parses a holder's name, and returns its length, or 0 if the text does not begin with one. */
+/* Parses a name from holder_name(), and returns its length, or 0 if the text does not begin with one. */
 static int parse_holder(const char *text, struct holder *h)
 {
     uint32_t *const fields[] = {&h->host, &h->pids, &h->pid, &h->born};
@@ -148,6 +148,6 @@ enum holder_state holder_state(const char *name, enum file_lock_result lock)
     if (is_in_sight && !is_running(&h)) return HOLDER_GONE;
     if (h.host != self.host) return HOLDER_OUT_OF_SIGHT;
     if (is_in_sight) return HOLDER_LIVES;
-    /* The holder ran in another container of this host, whose locks this kernel would know. */
+    /* The file's process ran in another container of this host, so this kernel would know its lock. */
     return lock == FILE_LOCK_TAKEN ? HOLDER_GONE : HOLDER_OUT_OF_SIGHT;
 }

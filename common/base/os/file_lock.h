@@ -17,7 +17,7 @@ enum file_lock_mode {
 enum file_lock_result {
     FILE_LOCK_TAKEN,
     FILE_LOCK_HELD,        /* the lock is held through another open file, perhaps of this process */
-    FILE_LOCK_UNSUPPORTED, /* no holder was found, but one could have been missed */
+    FILE_LOCK_UNSUPPORTED, /* no lock of another process was found, but one could have been missed */
 };
 
 /* Takes the locks of both flock() and fcntl() on the whole file. They last until the last
@@ -28,17 +28,17 @@ enum file_lock_result file_lock(int fd, enum file_lock_mode mode);
  * hexadecimal digits and dashes. */
 enum { HOLDER_NAME_SIZE = 36 };
 void holder_name(char name[HOLDER_NAME_SIZE]);
-/* The length of the holder's name with which the text begins, or 0. */
+/* The length of the holder_name() with which the text begins, or 0. */
 int holder_name_length(const char *text);
 
 enum holder_state {
     HOLDER_LIVES,
     HOLDER_GONE,
-    HOLDER_OUT_OF_SIGHT, /* the holder's process cannot be seen; only the file can show that it lives */
+    HOLDER_OUT_OF_SIGHT, /* the process that holds the file cannot be seen; only the file can show that it lives */
 };
 
-/* Tells whether a file's holder still lives. `name` begins with the holder's name, and `lock` is what file_lock()
- * said of the file. */
+/* Tells whether the process that holds a file still lives. `name` begins with that process's holder_name(), and
+ * `lock` is what file_lock() said of the file. */
 enum holder_state holder_state(const char *name, enum file_lock_result lock);
 
 #endif

@@ -16,8 +16,8 @@
 /* A thread reads a range in order, so that the kernel reads ahead, and through a buffer that stays in its cache. */
 enum { READ_BYTES = 16 * FILE_SUM_PIECE, RANGE_BYTES = 32 * READ_BYTES };
 
-/* Sums the hashes of the pieces in `data`. `offset` is the start of a piece. Only the last piece of a file may be
- * short. */
+/* Sums the hashes of the pieces of FILE_SUM_PIECE bytes in `data`. `offset` is its position in the file, at the
+ * start of a piece. Only the last piece of a file may be short. */
 static uint64_t sum_pieces(uint64_t offset, const char *data, size_t bytes)
 {
     uint64_t sum = 0;

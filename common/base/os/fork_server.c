@@ -23,7 +23,7 @@ enum { MOST_WORDS = 1 << 20, ABORT_SIGNAL = SIGALRM };
 
 /* ---- the server ---- */
 
-static pid_t client; /* in a server and its copies; otherwise 0 */
+static pid_t client; /* the pid of the fork server's client, in the server and its children; otherwise 0 */
 
 static _Noreturn void fail(enum status st, const char *what)
 {
@@ -107,7 +107,8 @@ void fork_server_serve_if_asked(int *argc, char ***argv)
     sigset_t all, inherited;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, &inherited);
-    /* The client may have ignored these. Without SIGCHLD, no command would have an exit code. */
+    /* The client may have ignored signals, which the server inherits. Without SIGCHLD, no command would have an exit
+     * code. */
     signal(SIGCHLD, SIG_DFL);
     signal(SIGTERM, SIG_DFL);
     signal(ABORT_SIGNAL, SIG_DFL);
@@ -183,14 +184,15 @@ void fork_server_wait(struct fork_server *s, int milliseconds)
 {
     char answer[32] = "";
     if (!s->is_busy || poll(&(struct pollfd){.fd = s->socket, .events = POLLIN}, 1, milliseconds) <= 0) return;
-    /* Any text before the zero byte is skipped. The loader, for example, warns there of a library's version. */
+    /* The server's answer begins with a zero byte. Text before it, such as a warning of the dynamic loader, is
+     * skipped. */
     if (read(s->socket, answer, 1) == 1 && *answer) return;
     const ssize_t n = read(s->socket, answer, sizeof answer - 1);
     s->is_busy = false;
     if (n >= (ssize_t)sizeof end_mark)
         s->code = (int)strtol(answer + strlen(end_mark), NULL, 10);
     else
-        fork_server_stop(s); /* it has died */
+        fork_server_stop(s); /* the server has died */
 }
 
 void fork_server_stop(struct fork_server *s)

@@ -17,13 +17,13 @@
 
 #include "common/base/status.h"
 
-/* Serves requests if the command line asks for that, and then returns only in a copy, with that copy's command line.
- * main() calls it first, before any thread starts. */
+/* Runs the fork server if the command line asks for that, and then returns only in a forked child, with the command
+ * line that the child is to run. main() calls it first, before any thread starts. */
 void fork_server_serve_if_asked(int *argc, char ***argv);
 /* The process that has started this command: the fork server's client, or else the parent. */
 pid_t fork_server_caller(void);
 
-/* A client's view of a server. A zeroed struct has none yet. Not thread-safe. */
+/* A client's handle of a fork server. A zeroed struct has started none yet. Not thread-safe. */
 struct fork_server {
     pid_t pid;
     int socket;

@@ -50,7 +50,8 @@ static bool is_in_batch_script(void)
     return process_file_read(getpid(), "cgroup", text, sizeof text) && strstr(text, "/step_batch");
 }
 
-/* Whether a Slurm task reads from a terminal. If a container hides the task, this process's own input decides. */
+/* Whether the process of a Slurm task reads from a terminal. If a container hides that process, this process's own
+ * input decides. */
 static bool has_terminal(long task)
 {
     char path[64], target[64] = "";
@@ -59,8 +60,8 @@ static bool has_terminal(long task)
     return raw_text_begins_with(target, "/dev/pts/");
 }
 
-/* Whether a Slurm task is an interactive shell or interpreter. Such a shell gives each command a process group of
- * its own, and other interpreters were given no file. */
+/* Whether the process of a Slurm task is an interactive shell or interpreter. Such a shell gives each command a
+ * process group of its own, and another interpreter is interactive if it was given no file. */
 static bool is_interactive(long task)
 {
     char line[4096];
@@ -76,7 +77,8 @@ static enum slurm_place find_slurm_place(void)
 {
     if (!getenv("SLURM_STEP_NUM_TASKS")) return SLURM_OUTSIDE_OF_STEP;
     if (is_in_batch_script() || launcher_ancestors().daemon) return SLURM_OUTSIDE_OF_STEP;
-    /* Later Slurm steps inherit the variable with the terminal's port, but their tasks have no terminal. */
+    /* Steps started from `srun --pty` inherit Slurm's variable with the terminal's port, but their tasks have no
+     * terminal. */
     const long task = number_of("SLURM_TASK_PID");
     if (!getenv("SLURM_PTY_PORT") || number_of("SLURM_PROCID") != 0 || task == getpid() || !has_terminal(task))
         return SLURM_IN_TASK;
@@ -90,7 +92,7 @@ const struct launcher_start *launcher_start(void)
     if (is_decided) return &start;
     struct launcher_facts facts = {(const char *const *)environ, find_slurm_place(), false};
     start = launcher_table_decide(&facts);
-    /* Most processes are alone, so the scripts above them need not be examined. */
+    /* Most processes have no launcher, and then need not examine their parent scripts' environments. */
     facts.size_was_removed = start.role == LAUNCHER_COPY && size_was_removed();
     if (facts.size_was_removed) start = launcher_table_decide(&facts);
     is_decided = true;
@@ -122,7 +124,7 @@ enum status launcher_refuse_once(enum status st)
 {
     const struct launcher_start *start = launcher_start();
     if (start->role == LAUNCHER_COPY && start->kind == LAUNCHER_NONE && start->size) return st;
-    /* Without a size, rank 0 takes itself for the only one. */
+    /* If the launcher does not tell the number of ranks, rank 0 believes itself alone, so rank 1 reports the error. */
     if (start->rank <= (start->size > 1 ? 0 : 1)) return st;
     sleep(1); /* the launcher ends all processes as soon as one fails */
     _exit(status_exit_code(st));
@@ -225,7 +227,7 @@ bool launcher_bound_unasked(void)
         getenv("PRTE_MCA_rmaps_default_mapping_policy"))
         return false;
     if (launcher_kind() != LAUNCHER_OPEN_MPI_5) return getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
-    /* Open MPI 5 does not tell ranks its options, and only those on mpirun's host can look
-     * them up. So this is limited to the worst case: up to two ranks get one core each. */
+    /* Open MPI 5 does not tell ranks its options, and only ranks on mpirun's host can look them up. So this detects
+     * only the worst binding: in a job of up to two ranks, each gets one core. */
     return launcher_size() <= 2 && !parent_places_ranks();
 }

@@ -25,7 +25,7 @@ enum launcher_role {
 struct launcher_start {
     enum launcher_role role;
     enum launcher_kind kind;
-    const char *name, *variable; /* the launcher's command, and a variable without which it is not seen; or NULL */
+    const char *name, *variable; /* the launcher's command, and the environment variable that reveals it; or NULL */
     long rank;                   /* 0 if the process is alone */
     long size;                   /* the number of ranks; 0 if the launcher does not tell */
 };
@@ -46,9 +46,9 @@ long launcher_size(void);
 /* Returns a launcher's name for messages, such as "Open MPI 5". */
 const char *launcher_name(enum launcher_kind kind);
 
-/* Lets only one process give a refusal that holds for all. It returns `st` in the first that can know of the
- * others. The rest wait a moment for that message, and exit. Under PyTorch's launchers each host has a log of its own,
- * so it returns in all. */
+/* Lets only one of a launcher's processes report an error that all have. It returns `st` in the first process that
+ * can tell that it is not alone. The rest wait a moment for its message, and exit. Under PyTorch's launchers each
+ * host has a log of its own, so it returns in all. */
 enum status launcher_refuse_once(enum status st) MUST_USE;
 
 /* Whether the launcher is known to have bound this process to some cores although the

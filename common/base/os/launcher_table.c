@@ -6,12 +6,12 @@
 
 #include "common/base/text/raw_text.h"
 
-/* When the variables of a launcher are about this process. */
+/* The condition under which a launcher's environment variables describe this process, and are not just inherited. */
 enum condition {
     ALWAYS,
     AFTER_FIRST,      /* the rank is above 0: batch scripts also export these variables, for programs that they start */
     IN_STEP,          /* the process is a task of the Slurm step */
-    PMI_OF_STEP,      /* the process is a task of the step, whose own PMI has set the variables */
+    PMI_OF_STEP,      /* the process is a task of the Slurm step, and srun's PMI has set the variables */
     PMI_NOT_OF_SLURM, /* another launcher than srun has set the variables */
 };
 
@@ -61,8 +61,8 @@ static long number_of(const struct launcher_facts *f, const char *name)
     return text ? strtol(text, NULL, 10) : 0;
 }
 
-/* The JOB.STEP by which srun names the job of a row's PMI. It is empty if the PMI has no name, and NULL if another
- * launcher has named it. */
+/* Returns the Slurm JOB.STEP that the launcher's process manager (PMI) has as its job's name. It is empty if the job
+ * has no name, and NULL if a launcher other than srun has named it. */
 static const char *step_of_pmi(const struct launcher_facts *f, const struct launcher *l)
 {
     static const char prefix[] = "slurm.pmix.";
@@ -86,7 +86,8 @@ static bool fits(const struct launcher_facts *f, const struct launcher *l)
     if (!text_of(f, l->mark) || (l->size && !text_of(f, l->size))) return false;
     if (l->condition == ALWAYS) return true;
     if (l->condition == AFTER_FIRST) return number_of(f, l->rank) > 0;
-    /* A script in the terminal has peers that wait for it in MPI. Without MPI it is the only one that the user sees. */
+    /* A script in the terminal of `srun --pty` counts as a rank only with MPI, where other ranks wait for it.
+     * Without MPI, it is the only process that the user sees. */
     if (l->condition == IN_STEP) return f->place == SLURM_IN_TASK;
     const char *step = step_of_pmi(f, l);
     if (l->condition == PMI_NOT_OF_SLURM) return !step;
@@ -107,7 +108,8 @@ static struct launcher_start start_by(const struct launcher_facts *f, const stru
 
 struct launcher_start launcher_table_decide(const struct launcher_facts *facts)
 {
-    /* A script that removes the size of the job wants this process to run by itself. It often leaves the rank behind. */
+    /* A script that unsets the variable with the job's size wants this process to run by itself. It often leaves the
+     * rank's variable set. */
     const bool runs_apart =
         facts->size_was_removed || (text_of(facts, "OMPI_COMM_WORLD_RANK") && !text_of(facts, "OMPI_COMM_WORLD_SIZE"));
     struct launcher_start innermost = {.role = LAUNCHER_ALONE};

@@ -20,8 +20,7 @@ enum slurm_place {
 struct launcher_facts {
     const char *const *environment; /* NAME=VALUE; ends with NULL */
     enum slurm_place place;
-    bool
-        size_was_removed; /* a script above the process has a variable of launcher_table_sizes that the process lacks */
+    bool size_was_removed; /* a parent script's environment has the MPI job's size, which this process lacks */
 };
 
 /* The variables that give the size of an MPI job. The list ends with NULL. */
@@ -29,7 +28,8 @@ extern const char *const launcher_table_sizes[];
 
 struct launcher_start launcher_table_decide(const struct launcher_facts *facts);
 
-/* The variable by which that row of the table recognises its launcher, or NULL after the last row. */
+/* Returns the environment variable that reveals the launcher in that row of the table of known launchers, or NULL
+ * after the last row. */
 const char *launcher_table_mark(size_t row);
 
 /* Whether a launcher sets this NAME=VALUE for its ranks, or mtps sets it for a launcher. */

@@ -1,5 +1,5 @@
-/* The handler can take no lock, so the records of mappings form a list that only grows. A closed
- * record is used again. */
+/* The SIGBUS handler can take no lock, so the structs of all mappings form a list that only grows. That of a closed
+ * mapping is used again. */
 #include "common/base/os/mapped_file.h"
 
 #include <errno.h>
@@ -16,9 +16,9 @@
 #include "common/base/hash.h"
 
 struct mapped_file {
-    struct mapped_file *next; /* never changes once the record is in the list */
+    struct mapped_file *next; /* never changes once this struct is in the list of all mappings */
     atomic_bool is_taken;
-    char *_Atomic guarded; /* `data` while the handler may replace the mapping, else NULL */
+    char *_Atomic guarded; /* `data` while the SIGBUS handler may replace the mapping by zeros, else NULL */
     char *data;
     _Atomic size_t bytes;
     _Atomic uint64_t lost; /* the offset of the fault plus 1, or 0 */
@@ -33,9 +33,9 @@ static bool replace_by_zeros(uintptr_t address)
     for (struct mapped_file *f = records; f; f = f->next) {
         char *data = f->guarded;
         const size_t bytes = f->bytes, offset = address - (uintptr_t)data;
-        /* Another thread may have given the record to another file between the two loads. */
+        /* Another thread may have reused `f` for another file since `guarded` was first read. */
         if (!data || offset >= bytes || data != f->guarded) continue;
-        f->lost = offset + 1; /* set before any thread can see a zero */
+        f->lost = offset + 1; /* set before any thread can see the zeros that replace the mapping */
         return mmap(data, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
     }
     return false;
@@ -111,7 +111,7 @@ const void *mapped_file_data(const struct mapped_file *f)
     return f->data;
 }
 
-/* If the file cannot be read, the mapping meets the same fault, and reports it. */
+/* Reads with pread(). If that fails, it copies from the mapping, whose SIGBUS then reports the error. */
 void mapped_file_copy(const struct mapped_file *f, const void *from, size_t bytes, void *to)
 {
     const off_t offset = (const char *)from - (const char *)mapped_file_data(f);

@@ -36,15 +36,15 @@ void memory_use_give_back(uint64_t freed);
 /* A callback that is told that the process is about to take so many more bytes. `what` names their contents, such as
  * "the bundle", and `path` their file. Either may be NULL. Any thread may call it. */
 typedef void memory_listener(uint64_t bytes, const char *what, const char *path);
-/* Replaces the listener. A process has none at first. */
+/* Sets the callback that is told of large allocations. A process has none at first. */
 void memory_use_listen(memory_listener *listener);
 /* memory_use_expect() announces an allocation to the listener, unless the bytes are few. Call it before work that
  * takes much memory in many small blocks, or that can name it. mem.h calls it for each block. */
 enum { MEMORY_USE_FEW_BYTES = 8 << 20 };
 void memory_use_expect(uint64_t bytes, const char *what, const char *path);
 
-/* Under a limit, restricts the number of malloc's arenas, each of which reserves 64 MiB. Call
- * it before the first thread starts. */
+/* Under a limit on virtual memory, restricts the number of malloc's arenas, each of which reserves 64 MiB. Call it
+ * before the first thread starts. */
 void memory_use_fit_limit(void);
 
 #endif

@@ -78,7 +78,8 @@ DIR *presence_open_dir(const char *path)
 
 /* ---- warnings ---- */
 
-/* The warning is about this moment and this user, so no cache may collect it. */
+/* Logs directly, and not by read_warn(): the warning is about this moment and this user, so it must not be stored
+ * with cached rows. */
 void presence_warn(const struct error *why, const char *consequence)
 {
     struct read_warnings *collection = read_warnings_collect(NULL);

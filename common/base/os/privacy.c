@@ -12,7 +12,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
 
-enum { MOST_GUARDED = 16 }; /* the most guarded paths; the newest are kept, and a command has a handful */
+enum { MOST_GUARDED = 16 }; /* paths of privacy_guard_folder(); the newest are kept, and a command has a handful */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct readers readers;

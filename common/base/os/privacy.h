@@ -23,7 +23,8 @@ void privacy_note_files(const char *const *paths, size_t n, struct readers *into
 /* Notes who may enter a folder. */
 void privacy_note_folder(const char *path);
 
-/* Has file_mkdirs() limit this folder if it creates it. The path is copied, and may be NULL or an address. */
+/* Makes file_mkdirs() close this folder, if it creates it, to whoever cannot read the process's inputs. The path is
+ * copied, and may be NULL or an address. */
 void privacy_guard_folder(const char *path);
 /* Restricts a folder that file_mkdirs() has just created, if privacy_guard_folder() has named it. */
 void privacy_folder_created(const char *path);

@@ -24,7 +24,7 @@ unsigned long long process_file_field(long pid, enum process_field field)
 {
     char line[1024];
     process_file_read(pid, "stat", line, sizeof line);
-    const char *at = strrchr(line, ')'); /* the name, in place 2, may hold spaces */
+    const char *at = strrchr(line, ')'); /* field 2, the process's name, may hold spaces */
     for (int i = 2; at && i < (int)field; i++) at = strchr(at + 1, ' ');
     return at ? strtoull(at, NULL, 10) : 0;
 }

@@ -29,7 +29,7 @@ static bool visit_folder(const char *path, size_t length)
     return true;
 }
 
-/* The length of the folder above the first `length` bytes, with its slash. */
+/* Returns the length of the parent folder, with its slash, of the path's first `length` bytes. */
 static size_t parent_length(const char *path, size_t length)
 {
     while (length && path[length - 1] == '/') length--;
@@ -102,7 +102,7 @@ int shared_file_stat(const char *path, struct stat *out)
     struct file_call call = {.path = path};
     file_calls_begin(&call);
     int result = stat_afresh(path, out);
-    /* A file server's error may have passed already. */
+    /* An error of a file server may be brief, so the lookup is tried again. */
     if (result != 0 && !presence_is_absent(errno)) result = stat_afresh(path, out);
     file_calls_end(&call);
     return result;

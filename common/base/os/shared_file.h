@@ -15,7 +15,8 @@ int shared_file_stat(const char *path, struct stat *out);
 /* Like open() with O_CREAT, in a folder that another host may just have made. */
 int shared_file_create(const char *path, int flags, mode_t mode);
 
-/* Drops what this host remembers of the path's name, for a caller that opens it in another way. */
+/* Drops what this host's NFS cache remembers of the path's name, for a caller that does not open it with
+ * shared_file_open(). */
 void shared_file_refresh(const char *path);
 
 /* As rename(). NFS repeats a request whose reply was lost, and may then report that `from` is

@@ -67,7 +67,7 @@ static bool has_room(const struct spill_file *f, uint64_t bytes)
     return !fstat(f->local.fd, &local) && !stat(f->fallback.dir, &fallback) && local.st_dev == fallback.st_dev;
 }
 
-/* Opens the local part in a folder. Returns why the folder cannot be used, or NULL. */
+/* Opens f->local, the start of the spill file, in a folder. Returns why the folder cannot be used, or NULL. */
 static const char *open_in(struct spill_file *f, const char *dir)
 {
     f->local.dir = dir;

@@ -20,13 +20,15 @@ struct spill_part {
 };
 
 struct spill_file {
-    struct spill_part local, fallback; /* the file is these two parts, end to end */
+    struct spill_part local,
+        fallback; /* the file is these two, end to end: on this host's disk, then in the fallback folder */
     bool has_left_local;
-    uint64_t allowed; /* the size of the local part at which the room is checked again */
+    uint64_t allowed; /* the size of `local` at which the disk's free space is checked again */
     pthread_mutex_t lock;
 };
 
-/* Prepares a spill file, but creates nothing yet. The name of the fallback folder is borrowed. */
+/* Prepares a spill file, but creates nothing yet. `fallback`, which is borrowed, is the folder to use when the
+ * host's own disk will not do. */
 void spill_file_init(struct spill_file *f, const char *fallback);
 void spill_file_close(struct spill_file *f);
 
@@ -36,7 +38,7 @@ enum status spill_file_append(struct spill_file *f, const void *bytes, size_t n,
 /* Reads the bytes of one call of spill_file_append(). Any threads may read while none appends. */
 enum status spill_file_read(const struct spill_file *f, uint64_t at, void *to, size_t n, struct error *err) MUST_USE;
 
-/* The bytes that this process has written to fallback folders, for `mtps plan`. */
+/* The bytes that this process has spilled to fallback folders instead of the host's own disk, for `mtps plan`. */
 uint64_t spill_file_fallback_bytes(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* A filter for bytes, and stdio streams on top of it. */
+/* Escapes control characters byte by byte, and builds stdio streams on top of that. */
 #include "common/base/os/terminal.h"
 
 #include <errno.h>
@@ -200,7 +200,8 @@ void terminal_tell_ranks(void)
     }
 }
 
-/* The bytes before the last space that fits, or else before the first one that does not. */
+/* Returns the length of the first wrapped line: up to the last space that fits the columns, or else to the first one
+ * that does not. */
 static size_t first_line(const char *text, size_t columns)
 {
     size_t fit = utf8_fit(text, columns), end = 0, i = 0;

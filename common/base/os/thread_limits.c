@@ -14,15 +14,16 @@
 
 enum {
     STACK_BYTES = 8 << 20, /* the default of Linux */
-    /* Computing, reading and saving each have threads, and a worker shares its cores with a server. */
+    /* The threads to allow for each core: computing, reading and saving each have some, and a worker shares its
+     * cores with a server. */
     TASKS_PER_CORE = 6,
     /* The virtual memory that a core needs: its threads' stacks must leave room for the data. */
     BYTES_PER_CORE = 8 * STACK_BYTES,
     PROGRAM_BYTES = 256 << 20
 };
 
-/* Counts the threads of all of this user's processes. A process's folder of tasks has two links, and one more for
- * each thread. */
+/* Counts the threads of all of this user's processes. The link count of /proc/PID/task is two plus the number of
+ * threads. */
 static size_t tasks_of_user(const char *root)
 {
     char pattern[PATH_MAX];

@@ -7,16 +7,17 @@
 
 #include "common/base/status.h"
 
-/* The three functions that change the kept environment must be called before any thread starts. */
+/* The next three functions change the saved copy of the user's environment, and must be called before any thread
+ * starts. */
 
 /* Remembers the present environment. */
 enum status user_environment_keep(struct error *err) MUST_USE;
-/* Replaces the kept environment by the one with which process `pid` has started, unless that cannot be read. */
+/* Replaces the saved environment by the one with which process `pid` has started, unless that cannot be read. */
 void user_environment_take_from(long pid);
-/* Removes the entries that `is_foreign` chooses, unless the environment was taken from another process. */
+/* Removes the saved variables that `is_foreign` chooses, unless user_environment_take_from() has supplied them. */
 void user_environment_drop(bool (*is_foreign)(const char *entry));
 
-/* Returns the kept environment, for child_spec.environment. It is NULL before user_environment_keep(). */
+/* Returns the saved environment of the user, for child_spec.environment. It is NULL before user_environment_keep(). */
 const char *const *user_environment(void);
 
 #endif

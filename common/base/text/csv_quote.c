@@ -71,7 +71,7 @@ void csv_quote(struct text t, char separator, enum csv_quote_mode mode,
         for (size_t i = 0; i < t.n; i++) {
             if (t.s[i] != '"') continue;
             put(arg, t.s + from, i + 1 - from);
-            from = i; /* the quote also begins the next piece, and so is written twice */
+            from = i; /* the next output begins at this quote again, which doubles it */
         }
     put(arg, t.s + from, t.n - from);
     if (quoted) put(arg, "\"", 1);

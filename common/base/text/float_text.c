@@ -20,7 +20,7 @@ static uint32_t nine_digits(double magnitude, int *decimals)
     };
     uint64_t bits;
     memcpy(&bits, &magnitude, sizeof bits);
-    /* 1233 / 4096 is about the logarithm of 2, so this is right or one too large. */
+    /* Estimates the number of decimals. 1233 / 4096 is about log10(2), so the estimate is right or one too large. */
     int n = 8 + 50 - ((((int)(bits >> 52) - 1023) * 1233 + 50 * 4096) >> 12);
     n -= magnitude * powers[n] >= 1e9;
     *decimals = n;
@@ -41,18 +41,18 @@ static uint64_t spread_digits(uint32_t number)
     return tens | (twos - 10 * tens) << 8;
 }
 
-/* Weights have random signs and lengths, so neither decides a branch. */
+/* Avoids branches on a number's sign and length, which are random for a model's weights. */
 size_t float_text(float value, char out[FLOAT_TEXT_BYTES])
 {
     const double magnitude = fabs((double)value);
     int decimals = 8;
     const uint32_t digits = magnitude > 0 && magnitude < 1e9 ? nine_digits(magnitude, &decimals) : 0;
     if (!digits && value != 0) return (size_t)snprintf(out, FLOAT_TEXT_BYTES, "%.9g", (double)value);
-    const int exponent = decimals > EXACT_DECIMALS ? decimals - 8 : 0; /* which is negative */
+    const int exponent = decimals > EXACT_DECIMALS ? decimals - 8 : 0; /* the magnitude of a negative exponent, or 0 */
     decimals -= exponent;
     const char first = (char)('0' + digits / 100000000);
     const uint64_t rest = spread_digits(digits % 100000000), text = rest | UINT64_C(0x3030303030303030);
-    const int zeros = rest ? __builtin_clzll(rest) / 8 : 8; /* at the end */
+    const int zeros = rest ? __builtin_clzll(rest) / 8 : 8; /* the trailing zeros of the digits */
     *out = '-';
     char *at = out + (signbit(value) != 0);
     if (decimals > 8) {

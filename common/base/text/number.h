@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A period: any of the three may be set (0 = not). */
+/* An interval between repeated actions, in steps, epochs or seconds. Any of the three may be set; 0 means unset. */
 struct every_cfg {
     uint64_t steps;
     double epochs;

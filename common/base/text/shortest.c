@@ -47,7 +47,8 @@ struct shortest shortest_of(double x, size_t width)
 {
     double size = fabs(x);
     if (size == 0) return (struct shortest){0, 0, x};
-    /* Decimals of so few digits are all different floats, so at most one of them fits. */
+    /* Starts at the number of digits that the float type always preserves: at most one decimal of that length rounds
+     * to x. */
     int n = width == 8 && size >= DBL_MIN ? DBL_DIG : width == 4 && size >= (double)FLT_MIN ? FLT_DIG : 1;
     struct shortest s = with_digits(size, n);
     while (n < DBL_DECIMAL_DIG && round_to_width(s.value, width) != size) s = with_digits(size, ++n);

@@ -75,7 +75,7 @@ static size_t width_of_names(const struct text_table *t, size_t width)
 
 enum { MAX_BLOCK_COLUMNS = 64 };
 
-/* The columns that stand side by side. The first is that of the names. */
+/* The columns that are printed side by side, if the whole table is too wide. The first has the rows' names. */
 struct column_block {
     size_t n;
     size_t column[MAX_BLOCK_COLUMNS], width[MAX_BLOCK_COLUMNS];

@@ -1,5 +1,4 @@
-/* Rules of the two corrections for what a log leaves out or distorts: sampled negatives, and
- * features for training only. */
+/* Checks the settings of two corrections for a biased log: sampled negatives, and features for training only. */
 #include <string.h>
 
 #include "common/config/config.h"

@@ -19,7 +19,7 @@ static bool is_valid_name(const char *name)
     return word > 0 && strlen(name) <= MAX_BLOCK_NAME;
 }
 
-/* The tensors outside the graph of blocks begin with these words. */
+/* Whether a block's name begins with a word that is reserved for the tensors outside model.blocks. */
 static bool is_reserved(const char *name)
 {
     static const char *const reserved[] = {"bias", "balance", "own_dim"};

@@ -1,4 +1,4 @@
-/* Validates calibration.tasks. Only a schema knows the feature of calibration.by. */
+/* Validates calibration.tasks. calibration.by names a feature, which cannot be checked without the data's schema. */
 #include <string.h>
 
 #include "common/config/config.h"

@@ -56,7 +56,7 @@ static enum status check_periods(const struct counter_cfg *c, struct error *err)
     return ST_OK;
 }
 
-/* The longest time after a row in which an event log can still change what the row says. */
+/* Returns the longest time after a row in which a joined event log can still change the row's values. */
 static double longest_wait(const struct data_cfg *d)
 {
     double wait = 0;
@@ -95,8 +95,8 @@ bool counters_read_earlier_rows(const struct data_cfg *data)
     return false;
 }
 
-/* Warns of a feature that drops a history's newest values. The default of `keep` cannot depend on the column
- * instead: the same file must go on resuming the runs that it has started. */
+/* Warns of a feature whose max_len drops the newest values of a list counter. `keep` cannot simply default to `last`
+ * for such features: an unchanged file must go on resuming the runs that it has started. */
 static enum status warn_of_cut_history(struct settings *s, size_t feature, struct error *err)
 {
     const struct feature_cfg *f = &s->features[feature];

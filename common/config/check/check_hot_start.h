@@ -1,5 +1,5 @@
-/* The mode of a hot start that the file leaves open. Loading knows no checkpoint, so it assumes `all`.
- * common/config/load/hot_mode.h corrects that. */
+/* Sets hot_start.mode where the configuration does not. Loading has not read the checkpoint yet, so it assumes
+ * `all`. common/config/load/hot_mode.h corrects that. */
 #ifndef MTPS_CONFIG_CHECK_CHECK_HOT_START_H
 #define MTPS_CONFIG_CHECK_CHECK_HOT_START_H
 

@@ -18,8 +18,8 @@ static void default_user(struct data_cfg *d)
     d->user = d->group;
 }
 
-/* Gives a later retrieval task the keys that all share: the items, their vectors and the negatives. A stored
- * configuration has those keys only in the first task, so that one --set changes them for all. */
+/* Copies from the first retrieval task to `t` the keys that all share: the items, their vectors and the negatives. A
+ * stored configuration has those keys only in the first task, so that one --set changes them for all. */
 static enum status take_shared_keys(struct settings *s, const struct task_cfg *t, struct error *err)
 {
     const char *first_name = s->tasks[s->n_ranking_tasks].name;
@@ -54,8 +54,8 @@ static void put_ranking_first(struct settings *s)
     }
 }
 
-/* Names the feature of a retrieval task's item biases. The first task's biases are those of all, and a later task
- * adds its own to them. */
+/* Names the feature that holds a retrieval task's bias for each item. The first retrieval task's biases apply to
+ * all, and a later task adds its own to them. */
 static enum status name_biases(struct settings *s, struct task_cfg *t, struct error *err)
 {
     struct retrieve_cfg *r = &t->retrieve;

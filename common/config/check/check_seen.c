@@ -6,8 +6,8 @@
 #include "common/config/seen.h"
 #include "common/upgrade/config.h"
 
-/* The least `gap` of the list of retrieve.seen. Evaluation's own search does not restart that list, so a `gap` there
- * may only let go of users who have left. */
+/* The least `gap` that the list counter of retrieve.seen may have. Evaluation does not restart that list after a
+ * gap, so `gap` may only serve to forget users who have left. */
 static const double LEAST_GAP_S = 30 * 86400;
 
 const struct counter_cfg *seen_items(const struct data_cfg *data)
@@ -116,7 +116,7 @@ static enum status check_named(struct settings *s, const struct retrieve_cfg *r,
     return error_hint(err, ST_USAGE, "name a counter with 'last' and value: %s, or write seen: none", r->item_column);
 }
 
-/* Appends a list without times of the user's items, and makes it retrieve.seen. */
+/* Adds a list counter of the user's items, without times, and names it in retrieve.seen. */
 static enum status add_list(struct settings *s, struct retrieve_cfg *r, size_t last, struct error *err)
 {
     struct data_cfg *data = &s->data;

@@ -1,5 +1,5 @@
-/* The list counters that stand side by side in a `sequence` block. Those that count the same rows
- * are aligned: place k of each then comes from one row (data/counters/arithmetic/state.h). */
+/* Aligns the list counters that one `sequence` block reads, if they count the same rows: element k of each list then
+ * comes from one row (data/counters/arithmetic/state.h). */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -24,8 +24,8 @@ static bool block_reads(const struct block_cfg *b, const char *name)
 
 /* ---- the lists of a sequence ---- */
 
-/* Marks a sequence and the blocks that hand their items on to it. A block without `of` reads the
- * one before it. */
+/* Marks in a->is_read a `sequence` block and the blocks that hand their items on to it. A block without `of` reads
+ * the one before it. */
 static void mark_sources(struct alignment *a, size_t sequence)
 {
     const struct block_cfg *blocks = a->s->model.blocks;
@@ -97,7 +97,7 @@ static bool have_same_groups(const struct counter_cfg *a, const struct counter_c
     return true;
 }
 
-/* The key by which two lists take different rows, or NULL. */
+/* Returns the name of a setting that makes two list counters count different rows, or NULL. */
 static const char *differing_key(const struct counter_cfg *a, const struct counter_cfg *b)
 {
     if (!have_same_groups(a, b)) return "of";
@@ -130,8 +130,8 @@ static enum status align_pair(struct alignment *a, const struct block_cfg *seque
     return ST_OK;
 }
 
-/* Aligns the list counters of one sequence block. Each list joins the first one that has the same rows, or else is
- * reported with the very first. */
+/* Aligns the list counters of one sequence block. Each is aligned with the first that counts the same rows. If there
+ * is none, its difference from the block's first list is reported. */
 static enum status align_sequence(struct alignment *a, size_t block, size_t *lists, struct error *err)
 {
     const struct data_cfg *data = &a->s->data;
@@ -165,7 +165,8 @@ static void insert_once(struct list_cfg *sorted, const char *text)
     sorted->v[at] = text;
 }
 
-/* Fills in `beside` and `filler` of an aligned list counter. Lists of one and the same value need neither. */
+/* For a list counter that is aligned with others, records the `value` of each in `beside`, and in `filler` the id
+ * for a row that has only the others' values. Lists that all have one `value` need neither. */
 static enum status fill_beside(struct alignment *a, size_t counter, struct error *err)
 {
     struct data_cfg *data = &a->s->data;

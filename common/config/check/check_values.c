@@ -27,7 +27,8 @@ static void link_source(struct source_cfg *source, const struct settings *s)
     source->n_features = s->n_features;
 }
 
-/* Only binding gives a source its key, and link_source() then points it into the settings. */
+/* Finds the settings that a source belongs to. Only a source that was read from a configuration has a key, and
+ * link_source() has pointed it into the settings. */
 const struct settings *source_settings(const struct source_cfg *source)
 {
     if (!source->key || !source->values) return NULL;

@@ -1,5 +1,5 @@
-/* Tables whose rows are the vectors of a side table. Nothing trains or evicts them, so they
- * take none of the keys for that from tables.default. */
+/* Checks the tables whose rows are the vectors of a side table. Nothing trains or evicts them, so they inherit no
+ * keys for training or eviction from tables.default. */
 #include "common/config/check/check_vectors.h"
 
 #include "common/config/presets/presets.h"

@@ -5,18 +5,20 @@
 
 #include "common/config/settings.h"
 
-/* The names of enum hot_mode, and then the words. It ends with NULL. */
+/* The values that hot_start.mode takes: the names of enum hot_mode, and then the shorthands of `--load`. It ends
+ * with NULL. */
 extern const char *const hot_words[];
 
 /* The mode's own name for a word that only names a mode, such as "sparse" for "embeddings"; otherwise the word. */
 const char *hot_words_plain(const char *word);
 
-/* Comes before any check that reads the mode. */
+/* Replaces a shorthand in hot_start.mode, such as `embeddings`, by its mode and patterns. Call it before any check
+ * that reads the mode. */
 enum status hot_words_resolve(struct settings *s, struct error *err) MUST_USE;
 
-/* Whether the settings are those of `embeddings` or `embeddings+experts`, which leave the towers new. */
+/* Whether the hot start is that of `--load embeddings` or `embeddings+experts`, which do not load the towers. */
 bool hot_words_leave_towers(const struct settings *s);
-/* Whether they exclude all tables, as `network` does. */
+/* Whether the hot start excludes all embedding tables, as `--load network` does. */
 bool hot_words_leave_tables(const struct settings *s);
 
 #endif

@@ -5,7 +5,8 @@
 
 #include "common/config/config.h"
 
-/* Separates a written condition from the resolved one. No expression has these signs outside a string. */
+/* Separates a `where` as it was written from its text with newest() resolved. No expression has these signs outside
+ * a string. */
 static const char MARK[] = " #= ";
 
 static const char *find_mark(const char *text)
@@ -14,7 +15,8 @@ static const char *find_mark(const char *text)
     return call ? strstr(call, MARK) : NULL;
 }
 
-/* The mapping that has this condition, or NULL for any other expression. */
+/* Returns the YAML mapping of data.train, data.eval or data.valid that has this `where`, or NULL for any other
+ * expression. */
 static struct node *source_of(const struct settings *s, const struct text_cfg *where)
 {
     const struct data_cfg *d = &s->data;
@@ -39,7 +41,7 @@ enum status splits_resolve(struct settings *s, struct text_cfg *where, const cha
     assert(source);
     const struct text written = splits_written(s, where);
     const char *both = arena_printf(s->arena, "%.*s%s%s", (int)written.n, written.s, MARK, resolved);
-    /* Makes a new node, because the old one may be a part of the written tree too. */
+    /* Makes a new node, because the old one may also belong to the tree of what the user wrote. */
     struct node *value = both ? node_scalar(s->arena, both, strlen(both), false, where->at) : NULL;
     if (!value || !node_put(s->arena, source, "where", where->at, value)) return config_no_memory(err);
     where->text = both + written.n + strlen(MARK);

@@ -12,11 +12,12 @@
 /* The text of any expression of these settings, as the user wrote it. */
 struct text splits_written(const struct settings *s, const struct text_cfg *expression);
 
-/* Gives the `where` of data.train, data.eval or data.valid a resolved text, which is copied. */
+/* Gives the `where` of data.train, data.eval or data.valid its text with newest() resolved on the data. The text is
+ * copied. */
 enum status splits_resolve(struct settings *s, struct text_cfg *where, const char *resolved,
                            struct error *err) MUST_USE;
 
-/* Uses the resolved conditions that a stored configuration has. */
+/* Makes each `where` use the text with newest() resolved that a stored configuration has. */
 void splits_adopt(struct settings *s);
 
 #endif

@@ -8,7 +8,8 @@
 #include "common/config/same_meaning.h"
 #include "common/kinds/loss.h"
 
-/* The origins that mark replaced keys. The checkpoint may still change a task whose origin is CHOSEN. */
+/* What replaced keys of train.early_stop have as their origin, in place of a file's name. The hot start's checkpoint
+ * may still change a task whose origin is CHOSEN. */
 static const char CHOSEN[] = "the hot start", RENAMED[] = "hot_start.rename";
 
 const char *stop_rule_metric(bool is_binary)
@@ -45,7 +46,7 @@ static bool has_origin(const struct settings *s, const char *key, const char *or
     return file && !strcmp(file, origin);
 }
 
-/* Sets `task` or `metric` in the effective tree, and gives *member the text. */
+/* Sets `task` or `metric` of train.early_stop in the effective configuration, and points *member to the text. */
 static enum status put_key(struct settings *s, const char *key, const char *text, const char *origin,
                            const char **member, struct error *err)
 {
@@ -100,7 +101,8 @@ static const char *old_name(const struct settings *s, size_t task)
     return old ? old : name;
 }
 
-/* The score that had this name before hot_start.rename, or NULL. That of a funnel, like `buy|click`, names two tasks. */
+/* Returns the score that had this name before hot_start.rename, or NULL. A funnel's score, like `buy|click`, has two
+ * tasks in its name. */
 static const struct score_cfg *score_once_named(const struct settings *s, const char *name)
 {
     for (const struct score_cfg *c = s->scores; c < s->scores + s->n_scores; c++) {

@@ -20,7 +20,8 @@ struct stop_rule {
 /* The metric by which a ranking task stops a hot start. */
 const char *stop_rule_metric(bool is_binary);
 
-/* Whether the hot start has replaced the written task or metric, which a run from scratch would refuse. */
+/* Whether a hot start has replaced the written task or metric of train.early_stop, which a run from scratch would
+ * refuse. */
 bool stop_rule_is_replaced(const struct settings *s);
 
 /* ---- inside common/config ---- */
@@ -28,9 +29,11 @@ bool stop_rule_is_replaced(const struct settings *s);
 /* check.c: refuses an early stopping whose task is unknown, or does not have its metric. */
 enum status check_stop_task(const struct settings *s, struct error *err) MUST_USE;
 
-/* In a hot start, replaces what check_stop_task() would refuse. It leaves a mistyped task as it is. */
+/* In a hot start, replaces a task or metric of train.early_stop that does not suit the tasks. It leaves a mistyped
+ * task as it is. */
 enum status stop_rule_adapt(struct settings *s, struct error *err) MUST_USE;
-/* Whether the written rule gives no task to follow, so that the checkpoint may still choose one. */
+/* Whether train.early_stop, as written, gives no task to follow, so that the hot start's checkpoint may still choose
+ * one. */
 bool stop_rule_is_open(const struct settings *s);
 
 struct stop_rule stop_rule_of(const struct settings *s);
@@ -39,7 +42,8 @@ struct stop_rule stop_rule_of(const struct settings *s);
 struct stop_rule stop_rule_for_task(const struct settings *s, const struct task_cfg *t);
 /* Whether an early stopping rule suits the tasks. Its metric must be a known one. */
 bool stop_rule_suits(const struct settings *s, struct stop_rule rule);
-/* Copies the rule into the settings and their effective tree. stop_rule_is_open() is then true. */
+/* Sets the task and metric of train.early_stop, in the settings and their effective tree. stop_rule_is_open() is
+ * then true. */
 enum status stop_rule_put(struct settings *s, struct stop_rule rule, struct error *err) MUST_USE;
 
 #endif

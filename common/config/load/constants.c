@@ -1,4 +1,4 @@
-/* Constants that an expression accepts, but that no user can mean. */
+/* Finds constants in expressions that are valid, but that no user can have meant. */
 #include <string.h>
 
 #include "common/base/text/number.h"

@@ -1,6 +1,6 @@
-/* A feature's `dim` is short for the `dim` of its table, so one value can be written in several
- * places. Where they disagree, the highest layer wins, as it does for any other key, and the
- * others are removed. Places of one layer that disagree stay, for check_features() to report. */
+/* A feature's `dim` is short for the `dim` of its table, so one value can be written in several places. Where they
+ * disagree, the highest *layer* wins, as --set does over a file, and the others are removed. Values of one layer
+ * that disagree stay, for check_features() to report. */
 #include "common/config/load/dims.h"
 
 #include <fnmatch.h>
@@ -14,7 +14,7 @@
 struct dims {
     struct arena *arena;
     struct text_set tables;
-    struct node *winner; /* [tables.n] copies of the dims of the highest layers */
+    struct node *winner; /* [tables.n] a copy of each table's `dim` of the highest precedence */
     size_t n, capacity;
     struct error *err;
 };
@@ -25,7 +25,8 @@ static const struct node *scalar_of(const struct node *map, const char *key)
     return value && value->kind == NODE_SCALAR ? value : NULL;
 }
 
-/* Records a dim of a table. *loses is set if a higher layer that was recorded has another value. */
+/* Records a `dim` that is written for a table. *loses is set if a recorded one of higher precedence has another
+ * value. */
 static enum status enter(struct dims *d, const char *table, const struct node *dim, bool *loses)
 {
     uint32_t at = text_set_add(&d->tables, raw_text_of(table));
@@ -53,8 +54,8 @@ static enum status enter_tables(struct dims *d, struct node *tables)
     return ST_OK;
 }
 
-/* Records the dim of features[*at]. A name whose dim is overridden leaves its group; *at is then its place, and the
- * rest of the group is the next element. */
+/* Records the dim of features[*at], an element that may name several features. A feature whose dim is overridden
+ * gets an element of its own; *at is then its index, and the next element has the remaining names. */
 static enum status enter_feature(struct dims *d, struct node *features, size_t *at)
 {
     const struct node *element = features->items[*at];
@@ -87,7 +88,8 @@ static enum status enter_all(struct dims *d, struct node *root)
 enum status dims_override(struct arena *a, struct node *root, struct error *err)
 {
     struct dims d = {.arena = a, .err = err};
-    /* The first round finds every winner, and the second removes the losers before them. */
+    /* The first call finds the winning dim of each table, and the second removes the overridden dims that come
+     * before it. */
     enum status st = enter_all(&d, root);
     if (st == ST_OK) st = enter_all(&d, root);
     text_set_close(&d.tables);

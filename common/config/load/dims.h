@@ -10,9 +10,10 @@ struct table_dim {
     size_t dim;
 };
 
-/* Whether the settings come from a file, which does not set hot_start.resize. */
+/* Whether a hot start may take the tables' dims from imported vectors: the settings come from a file, which does not
+ * set hot_start.resize. */
 bool dims_may_follow_source(const struct settings *s);
-/* Whether that file gives this very table a dim, itself or through one of its features. */
+/* Whether the configuration file gives this very table a dim, itself or through one of its features. */
 bool dims_is_written(const struct settings *s, const char *table);
 /* Makes the settings anew, as if the file had these dims. */
 enum status dims_write(struct settings *s, const struct table_dim *dims, size_t n, struct error *err) MUST_USE;
@@ -20,7 +21,8 @@ enum status dims_write(struct settings *s, const struct table_dim *dims, size_t 
 /* ---- inside common/config ---- */
 
 struct node;
-/* Gives the tables without a dim in `root` those of `earlier`, the stored tree of the same run, if that was a hot start. */
+/* Gives each table without a dim in `root` its dim in `earlier`, the stored configuration of the same run, if that
+ * run was a hot start. */
 enum status dims_keep(struct arena *a, struct node *root, const struct node *earlier, struct error *err) MUST_USE;
 
 #endif

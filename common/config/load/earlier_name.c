@@ -24,7 +24,7 @@ static const char *declared_name(const struct node *root, const char *task)
     return NULL;
 }
 
-/* An entry of hot_start.rename no longer applies if the checkpoint has it too. */
+/* Ignores an entry of hot_start.rename that the checkpoint's configuration has too, since it was applied then. */
 const char *earlier_task_name(const struct node *written, const struct node *earlier, const char *task)
 {
     const char *old = declared_name(written, task), *spent = declared_name(earlier, task);

@@ -1,4 +1,5 @@
-/* Follows hot_start.rename in trees that are not bound to settings yet. same_meaning.h does so in settings. */
+/* Applies hot_start.rename to YAML trees that are not converted to settings yet. same_meaning.h does so for
+ * settings. */
 #ifndef MTPS_CONFIG_LOAD_EARLIER_NAME_H
 #define MTPS_CONFIG_LOAD_EARLIER_NAME_H
 

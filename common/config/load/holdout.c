@@ -4,7 +4,8 @@
 #include "common/config/decisions.h"
 #include "common/store/run_dir.h"
 
-/* Turns off the outputs of the first training, which only gives figures, and is repeated if they are lost. */
+/* The outputs to turn off in the first training of data.holdout. It only gives test metrics, and is repeated if they
+ * are lost. */
 static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
 
 /* Gives the source a `where` that holds if both its own and `condition` do. */
@@ -46,7 +47,7 @@ static enum status derive(const struct settings *s, struct node *root, const cha
     TRY(holdout_split(s->arena, data, &s->data.holdout, err));
     TRY(derived_put_text(s->arena, root, "run_dir", dir, s->data.holdout.at, err));
     TRY(derived_bind(&start, root, out, err));
-    (*out)->pretrain = s->pretrain; /* one pretraining serves both */
+    (*out)->pretrain = s->pretrain; /* one pretraining serves both trainings of data.holdout */
     decisions_copy(*out, s);
     return ST_OK;
 }
