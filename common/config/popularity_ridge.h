@@ -1,4 +1,5 @@
-/* The penalty of the regression of retrieve.popularity, which training fits and mtps init tests. */
+/* The ridge penalty of the regression that predicts an item's popularity (retrieve.popularity). Training fits that
+ * regression, and `mtps init` tests it. */
 #ifndef MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
 #define MTPS_COMMON_CONFIG_POPULARITY_RIDGE_H
 

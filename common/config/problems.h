@@ -10,8 +10,8 @@
 
 enum { PROBLEMS_MAX = 20, PROBLEMS_PATHS = 4 * PROBLEMS_MAX, PROBLEMS_PATH = 256 };
 
-/* The errors of a configuration, and the keys that they spoil. A zeroed struct is empty. Once it is full, every key
- * counts as spoilt. */
+/* The errors of a configuration, and the keys that they *spoil*, which later checks skip. A zeroed struct is empty.
+ * Once it is full, every key counts as spoilt. */
 struct problems {
     struct error errors[PROBLEMS_MAX];
     size_t n;
@@ -19,17 +19,17 @@ struct problems {
     size_t n_spoilt;
 };
 
-/* Notes an ST_USAGE and gives ST_OK. Any other status is given back, and so is every status if `p`
- * is NULL. `key` is what the error spoils, or NULL. */
+/* Records a configuration error (ST_USAGE) and returns ST_OK, so that loading goes on. Any other status is returned
+ * as it is, and so is every status if `p` is NULL. `key` is the key that later checks must skip, or NULL. */
 enum status problems_note(struct problems *p, enum status st, const char *key, const struct error *err) MUST_USE;
 /* Marks a key as spoilt, so that whatever reads it is skipped. The key "" is the whole configuration. */
 void problems_spoil(struct problems *p, const char *key);
-/* Whether the key, a key inside it or a mapping around it is spoilt. `p` may be NULL. */
+/* Whether the key, a key inside it or a mapping around it has a recorded error. `p` may be NULL. */
 bool problems_touch(const struct problems *p, const char *key);
 
-/* Loads a file as settings_load() does, and fills `p`. Both are borrowed.
- * In *out, only the keys that no problem
- * touches have a meaning, and members that checking fills in may be empty. */
+/* Loads a file as settings_load() does, but records its errors in `p` and goes on. The arguments are borrowed. In
+ * *out, only the keys for which problems_touch() is false have a meaning, and fields that checking fills in may be
+ * empty. */
 enum status settings_load_with_problems(const char *file, const char *const *sets, size_t n_sets, struct problems *p,
                                         struct settings **out, struct error *err) MUST_USE;
 

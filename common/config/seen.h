@@ -8,7 +8,7 @@
 
 #define SEEN_ITEMS_NAME "seen_items"
 
-/* The `last` of the seen items. No configuration can have it, and no user reaches it. */
+/* The `last`, or list length, of the counter of seen items. No configuration can have it, and no user reaches it. */
 enum { SEEN_ITEMS_LAST = INT32_MAX };
 
 static inline bool counter_is_seen_items(const struct counter_cfg *c)
@@ -36,14 +36,15 @@ bool counter_adds_candidates(const struct settings *s, const char *name);
 /* Whether the counter is a list of the user's items. The settings have a retrieval task. */
 bool counter_lists_own_items(const struct settings *s, const struct counter_cfg *c);
 
-/* ---- models without states of the seen items (common/upgrade/config.h) ---- */
+/* ---- older models, which have no counter of the seen items (common/upgrade/config.h) ---- */
 
-/* The longest list of the user's items, or NULL. It is also NULL if the settings have no seen items. */
+/* Returns the longest list counter of the user's items, or NULL. It is also NULL if the settings have no counter of
+ * seen items. */
 const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
-/* Whether a model without states of the seen items would not have had this counter. The hashes that a run must keep
- * in order to resume leave it out. */
+/* Whether an older model, which stores no seen items, would not have had this counter. The hashes that must match
+ * for a run to resume leave such a counter out. */
 bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
-/* For a model that has no states of the seen items: the longest list takes their place. */
+/* Makes an older model, which stores no seen items, use its longest list counter of the user's items instead. */
 void seen_use_longest_list(struct settings *s);
 
 #endif

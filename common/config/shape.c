@@ -36,7 +36,7 @@ bool shape_batch_is_auto(const struct settings *s)
     return is_auto(s, "train.batch_size");
 }
 
-/* put_text() replaces a written `auto`, but leaves its key with the place in the file. */
+/* Asks where the key, and not its value, was written, because shape_set() replaces a written `auto` by a number. */
 bool shape_batch_is_named(const struct settings *s)
 {
     const struct node *train = config_node(s, "train");
@@ -48,8 +48,8 @@ static bool names_auto(const struct settings *s)
     return shape_batch_is_auto(s) && config_given(s, "train.batch_size");
 }
 
-/* Sets a key in the effective tree. A key that was open stays open. A new key goes behind the one that precedes it
- * in the option table. */
+/* Sets a key in the effective configuration. If the file left it out or had auto, shape_is_open() still says so. A
+ * new key goes behind the one that precedes it in the option table. */
 static enum status put_text(struct settings *s, const char *section, const char *key, const char *text,
                             struct error *err)
 {
@@ -121,8 +121,9 @@ size_t shape_shared_window(const struct settings *s)
     return (rows * SHAPE_LEAST_FACTOR + t->lanes - 1) / t->lanes;
 }
 
-/* Sets the rows of a lane's shuffle window. Lanes share only the default window, which is known by its value,
- * because a run's config.yaml lists the defaults too, and must give the same model. */
+/* Sets the rows of a lane's shuffle window. Only the default of data.shuffle_window shrinks when there are many
+ * lanes. It is recognised by its value, because a run's config.yaml lists the defaults too, and must give the same
+ * model. */
 static void fill_window(struct settings *s)
 {
     const size_t rows = s->data.shuffle_window;
@@ -178,7 +179,8 @@ enum status shape_reopen(struct settings *s, struct error *err)
     return shape_reopen_lanes(s, err);
 }
 
-/* Releases have had other thresholds, but only these factors. */
+/* Tests only the batch's ratio to the base batch. Releases have raised the batch at other run lengths, but by the
+ * same factors. */
 bool shape_may_be_automatic(struct run_shape shape)
 {
     const size_t k = shape.batch / shape.base;
@@ -196,8 +198,8 @@ bool shape_asks_for_auto(const struct settings *s, const struct settings *then, 
 
 /* ---- loading ---- */
 
-/* Whoever writes a number of steps has a batch in mind. The periods of logs and checkpoints do not
- * count, because they must not change the model. */
+/* A user who writes a number of steps has a batch size in mind. The intervals of logs and checkpoints do not count,
+ * because they must not change the model. */
 const char *shape_key_in_steps(const struct settings *s)
 {
     static const char *const if_written[] = {"hot_start.new_task.open", "train.fresh_steps",
@@ -293,8 +295,8 @@ double shape_counted_epochs(const struct settings *s, bool continues_model)
     return counts_one ? fmin(epochs, 1) : epochs;
 }
 
-/* A larger batch learns a little later. That costs most in a shorter run, whose model still improves
- * quickly at its end, and with the largest batch (tests/bench/studies.md). */
+/* A larger batch learns a little later, so it needs enough steps. The delay costs most in a shorter run, whose model
+ * still improves quickly at its end, and with the largest batch (tests/bench/studies.md). */
 size_t shape_least_steps(size_t factor)
 {
     if (factor <= 8 || factor > 64) return 4000;
@@ -319,8 +321,8 @@ static size_t factor_for(const struct settings *s, struct shape_facts facts)
     return shape_factor(s->train.base_batch_size, facts, shape_counted_epochs(s, facts.continues_model));
 }
 
-/* Returns the lanes of a raised batch. Many lanes can be dealt evenly, but merging their keys takes a notable part
- * of a small model's step. */
+/* Returns the lanes of a batch of `factor` base batches. Many lanes divide evenly among workers, but merging their
+ * embedding keys takes a notable part of a small model's step. */
 static size_t lanes_for(size_t factor, size_t params)
 {
     enum { FEW_PARAMS = 1 << 15 };
@@ -350,8 +352,8 @@ struct run_shape shape_for(const struct settings *s, struct shape_facts facts, s
     return shape;
 }
 
-/* Returns the lanes after a change of the batch. No worker loses its lane, unless the lanes would get very small. A
- * larger batch gets more of them. */
+/* Returns the lanes after a change of the batch size. A smaller batch keeps them all, so that no worker falls idle,
+ * unless they would get very small. A larger batch gets more of them. */
 static size_t lanes_after(struct run_shape then, size_t batch)
 {
     enum { LEAST_LANE_ROWS = 64 };

@@ -9,22 +9,23 @@
 
 struct small_batch {
     struct run_shape shape;
-    /* The setting that prevents a smaller batch, as a clause; or NULL. `wanted` is the batch without it. */
+    /* `obstacle` names the setting that prevents a smaller batch, as a clause, or is NULL. `wanted` is the batch
+     * size that would be chosen without it. */
     const char *obstacle;
     size_t wanted;
 };
 
-/* Lowers the batch of `shape`, which shape_for() has given a new run on so many rows. The result has at
- * least `least` rows, unless `shape` has fewer. */
+/* Lowers the batch for a small log. `shape` has the batch settings that shape_for() has given a new run on so many
+ * rows. The new batch has at least `least` rows, unless that of `shape` has fewer. */
 struct small_batch small_batch_choose(const struct settings *s, uint64_t rows, size_t least, size_t workers,
                                       struct run_shape shape);
 
 /* Whether the configuration leaves both the batch and the base batch to mtps. */
 bool small_batch_is_allowed(const struct settings *s);
 
-/* Returns the factor on the network's learning rate after the first epoch, if a resume adds epochs to a run whose
- * batch was lowered for one; otherwise 1. In so many steps, the network would learn to trust what the embeddings
- * have memorised. `then` is the checkpoint's configuration. */
+/* Returns the factor on the network's learning rate after the first epoch. It is 1, unless a resume adds epochs to a
+ * run that got a small batch because it had only one. In the many steps of small batches, the network would learn to
+ * trust what the embeddings have memorised. `then` is the checkpoint's configuration. */
 double small_batch_later_rate(const struct settings *s, const struct settings *then);
 
 #endif

@@ -8,13 +8,13 @@
  * a configured source must keep its `values`, or else drop its `key`. */
 const struct settings *source_settings(const struct source_cfg *source);
 
-/* Returns the `settings` without a tree that a source may have while `init` drafts it, or NULL for other sources.
- * Their data.train.columns stand for the names in the future draft, and data.train.delimiter is NULL if it stays
- * open. */
+/* While `mtps init` writes a configuration, returns the partial `settings` that a source of rows may have; otherwise
+ * NULL. Their data.train.columns are the names that the configuration will use, and data.train.delimiter is NULL if
+ * it will set none. */
 const struct settings *source_draft(const struct source_cfg *source);
 
-/* Whether a configuration or draft leaves the delimiter of its source open. `format: csv` does,
- * because it is the default, which every stored configuration spells out. */
+/* Whether a configuration leaves the delimiter of these files to be detected. `format: csv` does not fix it, because
+ * that is the default, which every stored configuration spells out. */
 bool source_delimiter_is_open(const struct source_cfg *source);
 
 /* Whether data.typed_values is `unwrapped` (data/feature/wrapped_values.h). */

@@ -8,8 +8,9 @@
 
 #include "common/base/log.h"
 
-/* Whether the filters divide rows by a hash, whoever wrote them. That must include every split of a draft
- * (serve/python/mtps/splits.py). Equal filters take a sample, and those of dates suit other files too. */
+/* Whether the `where` of the training rows and of the test rows split one log by a hash, whoever wrote them. That
+ * must include every such split of `mtps init` (serve/python/mtps/splits.py). Equal conditions only take a sample,
+ * and conditions on dates suit other files too. */
 static bool are_split(const char *train, const char *eval)
 {
     if (!train || !eval || !strcmp(train, eval)) return false;
@@ -26,7 +27,7 @@ static bool covers(const char *pattern, const char *path)
 
 static const char *find_other_file(const struct list_cfg *train, const struct list_cfg *eval)
 {
-    /* Long lists mostly have the same order, so each search goes on from the last. */
+    /* The lists of training and test files mostly have the same order, so each search goes on from the last match. */
     for (size_t i = 0, at = 0; i < eval->n; i++, at++) {
         const size_t end = at + train->n;
         while (at < end && !covers(train->v[at % train->n], eval->v[i])) at++;

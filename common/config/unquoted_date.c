@@ -27,7 +27,7 @@ static size_t date_length(const char *text)
         part[n++] = strtol(text + at, NULL, 10);
         end = at + length;
     }
-    /* Of a year and a month, only a leading zero shows that no arithmetic is meant. */
+    /* With only two numbers, as in 2024-03, only the month's leading zero shows that no subtraction is meant. */
     if (n == 2) return sign != '.' && is_year(part[0]) && text[5] == '0' && is_day(part[1], 1) ? end : 0;
     if (is_year(part[0]) && is_day(part[1], part[2])) return end;
     return is_year(part[2]) && (is_day(part[0], part[1]) || is_day(part[1], part[0])) ? end : 0;

@@ -31,17 +31,17 @@ struct loss_entry {
     /* The loss of one example, which is never negative. *dz gets its derivative by z. */
     double (*value)(double parameter, double z, double y, double *dz);
 
-    /* The members from here on are optional in a loss's entry. */
+    /* The fields from here on are optional. */
     const char *key;   /* the task's key that gives the loss's parameter */
     size_t key_offset; /* the offset of that parameter, a double, in struct task_cfg */
     bool has_duration; /* the target is the label's share of the task's `duration` */
     bool is_squared;   /* the loss is (z - y)^2 */
-    /* With LINK_IDENTITY: about the loss of errors of this size, by which a standardised loss is
-     * divided. The default is the error itself. */
+    /* With LINK_IDENTITY: returns about the loss that errors of this size have. The loss of a standardised task is
+     * divided by that. The default is the error itself. */
     double (*of_error)(double parameter, double error);
-    /* With LINK_IDENTITY: the limit of |dz|, if it has one. */
+    /* With LINK_IDENTITY: the limit of the loss's derivative by the output, in magnitude, if it has one. */
     double (*largest_slope)(double parameter);
-    /* With LINK_EXP: the factor by which labels with this mean enlarge dz, compared with a mean
+    /* With LINK_EXP: the factor by which labels with this mean enlarge the loss's derivative, compared with a mean
      * of 1. Training divides the loss by it. */
     double (*unit)(double parameter, double mean);
 };
@@ -88,13 +88,13 @@ static inline double loss_value(enum loss_kind kind, double parameter, double z,
     return loss_entries[kind]->value(parameter, z, y, dz);
 }
 
-/* The optional parts of a task's entry, with their defaults. */
+/* These four functions give the optional parts of the struct loss_entry of a task's loss, or their defaults. */
 double loss_parameter(const struct task_cfg *t); /* 0 by default */
 double loss_of_error(const struct task_cfg *t, double error);
 double loss_largest_slope(const struct task_cfg *t);     /* infinite by default */
 double loss_unit(const struct task_cfg *t, double mean); /* 1 by default, and with a loss_expression */
 
-/* The `value` functions that several losses share. Training computes the cross entropy with vectors. */
+/* The functions for loss_entry.value that several losses share. Training has a vectorised cross entropy of its own. */
 double loss_squared_error(double parameter, double z, double y, double *dz);
 double loss_cross_entropy(double parameter, double z, double y, double *dz);
 

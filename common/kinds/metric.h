@@ -11,7 +11,7 @@ enum { MOST_METRICS = 24 };
 
 enum metric_better { BETTER_HIGHER, BETTER_LOWER, BETTER_NEAR_ONE };
 
-/* An example within its group. */
+/* One scored row of a group of data.group, for a metric that ranks the group. */
 struct metric_example {
     float score; /* not NaN */
     float label;
@@ -27,19 +27,21 @@ struct metric_totals {
  * distributed sorts of model/metrics/metric_rank.c. */
 struct metric_entry {
     const char *help;
-    unsigned labels;       /* enum loss_labels: the tasks that report the metric */
+    unsigned labels;       /* bits of enum loss_labels: tasks with such labels report the metric */
     bool needs_log_target; /* only tasks that learn log(1 + label) report the metric */
     enum metric_better better;
     bool by_group;      /* a ranking task needs data.group for the metric */
-    bool has_k;         /* a metric by group is NAME@K, for each K of metrics.top_k */
+    bool has_k;         /* the metric is reported as NAME@K, for each K of metrics.top_k */
     bool needs_classes; /* a metric by group is undefined unless every label is 0 or 1 */
 
-    /* Returns one example's term. The metric is their weighted mean, or else what `finish` makes of their sum. */
+    /* Returns one example's term. The metric is the weighted mean of the terms, or else what `finish` makes of their
+     * sum. */
     double (*of_example)(double prediction, double logit, double label);
     double (*finish)(struct metric_totals totals);
 
-    /* Returns one group's value. The metric is the mean over the groups whose labels differ. NaN leaves a group out.
-     * The best score comes first, and the value must not depend on the order of equal scores. k is 0 without has_k. */
+    /* Returns the metric's value for one group of rows, which `ranked` has with the best score first. The metric is
+     * the mean over the groups whose labels differ. NaN leaves a group out. The value must not depend on the order
+     * of equal scores. k is 0 without has_k. */
     double (*of_group)(const struct metric_example *ranked, size_t n, size_t k);
 };
 

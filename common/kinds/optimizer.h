@@ -12,8 +12,8 @@
 
 enum { OPTIM_MAX_SLOTS = 2, OPTIMIZER_HELP_BYTES = 512 };
 
-/* An optimiser's coefficients for one step. optim_make() sets kind, lr, eps, batches and shrink, and the entry's
- * `prepare` sets what else its update reads. */
+/* An optimiser's coefficients for one step. optim_make() sets kind, lr, eps, batches and shrink, and the optimiser's
+ * own `prepare` function sets what else its update reads. */
 struct optim {
     enum optimizer_kind kind;
     float lr; /* adam: lr / (1 - beta1^t) */
@@ -26,7 +26,8 @@ struct optim {
     float shrink;       /* lr * weight_decay */
 };
 
-/* An optimiser for the embedding tables and the wide part, or for the network. */
+/* The help text and the keys that an optimiser has in one use: for the embedding tables and the wide part, or for
+ * the network. */
 struct optimizer_use {
     char help[OPTIMIZER_HELP_BYTES]; /* an array, so that the option table can point to it */
     struct option_group keys;        /* fields of struct optimizer_cfg */
@@ -34,39 +35,42 @@ struct optimizer_use {
 };
 
 struct optimizer_slot {
-    const char *name; /* the slot's name in checkpoints; NULL if it is not used */
-    bool has_squares; /* the slot has squares of gradients; otherwise it grows in proportion to them */
+    const char *name; /* the name of this state array in checkpoints; NULL if it is not used */
+    bool has_squares; /* the state holds squares of gradients; otherwise it grows in proportion to the gradients */
 };
 
 struct optimizer_entry {
     struct optimizer_use tables, network;
     struct optimizer_slot slots[OPTIM_MAX_SLOTS]; /* the state: a float for each weight */
-    /* The two update functions, which OPTIMIZER_KERNELS makes from one loop. `update` has n weights with their
-     * slots, and `update_rows` is optim_rows(). */
+    /* The two update functions, which OPTIMIZER_KERNELS makes from one loop. `update` takes n weights with their two
+     * arrays of state, and `update_rows` takes embedding rows, as optim_rows() does. */
     void (*update)(const struct optim *o, size_t n, const float *g, float *w, float *first, float *second);
     void (*update_rows)(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
 
-    /* The members from here on are optional in an optimiser's entry. */
+    /* The fields from here on are optional. */
     /* Completes the coefficients of update t, from 1, whose scheduled rate is lr. */
     void (*prepare)(struct optim *o, const struct optimizer_cfg *cfg, double lr, uint64_t t);
     /* Adapts the coefficients to an id that occurs in only this fraction of the step's base batches. */
     void (*for_id)(struct optim *o, float share);
-    /* If this is set, the only slot has one float for a whole row, and dense weights use the entry that it points
-     * to. */
+    /* If this is set, the optimiser's state is one float for a whole embedding row, and dense weights use the
+     * optimiser that it points to. */
     const struct optimizer_entry *rowwise_of;
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state is valid only together with the number of updates */
-    bool raises_rate;     /* the rate rises with the batch: it sets `rise`, and obeys train.rescale_beta2 */
-    bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
+    bool
+        raises_rate; /* the learning rate rises with the batch: `prepare` sets optim.rise, and obeys train.rescale_beta2 */
+    bool is_sgd;     /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
-    /* The remaining functions convert the state in a hot start (common/math/optim_convert.h). */
-    /* The key with which `now` reads the state of `then` differently, or NULL. */
+    /* The remaining functions convert the optimiser's state in a hot start (common/math/optim_convert.h). */
+    /* Returns a setting whose change from `then` to `now` gives the optimiser's stored state another meaning, or
+     * NULL. */
     const char *(*other_meaning)(const struct optimizer_cfg *now, const struct optimizer_cfg *then);
-    /* Multiplies the factor of each slot by what makes up for the changed keys that other_meaning() finds. */
+    /* Multiplies factor[s], by which state array s is converted, by what makes up for the changed settings that
+     * other_meaning() finds. */
     void (*convert)(const struct optim *now, const struct optim *then, double *factor);
-    /* Returns the value of the first slot that keeps the weight w, for an optimiser that computes weights anew from
-     * its state. */
+    /* For an optimiser that computes weights anew from its state: returns the value of the first state array with
+     * which the weight stays w. */
     float (*anchor)(const struct optim *o, float w, float first, float second);
 };
 

@@ -1,5 +1,5 @@
-/* The relu of one value, for loops that fuse it with other work, and the gates of scoring.
- * vec.h has the other activations of arrays. */
+/* The relu of one value, for loops that fuse it with other work, and the sigmoid and softmax that scoring uses for
+ * gates. vec.h has the other activations of arrays. */
 #ifndef MTPS_MATH_ACTIVATION_H
 #define MTPS_MATH_ACTIVATION_H
 

@@ -4,7 +4,7 @@
 
 enum { FEWEST_USERS = 20, FEWEST_OUTLIERS = 4 };
 
-/* The amount is found bit by bit, which needs no sorted copy. */
+/* Finds the wanted count bit by bit, which needs no sorted copy of the counts. */
 double busy_users_ordinary(const uint32_t *amounts, size_t n)
 {
     if (n < FEWEST_USERS) return INFINITY;

@@ -15,7 +15,7 @@ enum {
 };
 #define DIGIT_BASE (INT64_C(1) << DIGIT_BITS)
 
-/* Leaves every digit but the highest between 0 and the base. */
+/* Propagates the carries, so that every digit of the sum but the highest is between 0 and the base. */
 static void carry(struct exact_sum *s)
 {
     for (size_t i = 0; i + 1 < EXACT_SUM_DIGITS; i++) {

@@ -6,7 +6,7 @@
 
 double optim_rescaled_rate(const struct optimizer_cfg *cfg)
 {
-    enum { AFTER_RISING = 1000 }; /* a number of updates after which the rate has stopped rising */
+    enum { AFTER_RISING = 1000 }; /* the updates after which Adam has reached its raised rate for a large batch */
     if (!optimizer_entry(cfg)->raises_rate) return cfg->lr;
     return cfg->lr * (double)optim_make(cfg, cfg->lr, AFTER_RISING).rise;
 }
@@ -37,7 +37,8 @@ float optim_convert(const struct optimizer_cfg *now, const struct optim_conversi
 {
     assert(slot < OPTIM_MAX_SLOTS);
     double learnt = (double)saved - c->old_initial;
-    /* An earlier run of a chain may have begun with a smaller accumulator. */
+    /* The saved sum may be below old_initial, if an earlier run that it was hot-started from began with a smaller
+     * accumulator. */
     if (c->old_initial > 0 && learnt < 0) learnt = 0;
     double x = (double)optim_initial_state(now) + c->factor[slot] * learnt;
     return (float)fmax(-(double)FLT_MAX, fmin(x, (double)FLT_MAX));

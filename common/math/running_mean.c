@@ -3,7 +3,8 @@
 #include "common/math/tiny.h"
 #include "common/math/vec_impl.h"
 
-/* The step starts from the weight, so that a share of 1 copies it exactly. */
+/* Computes the new mean starting from the weight, and not from the old mean, so that a fraction of 1 copies the
+ * weight exactly. */
 VECTOR_CLONES void running_mean_add(size_t n, float count, float limit, const float *weights, float *mean)
 {
     const float t = count < limit ? count : limit;

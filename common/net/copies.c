@@ -40,7 +40,7 @@ static void copy_share(void *arg, size_t thread)
 {
     const struct copies *c = arg;
     struct range own = partition_part(c->bytes / LINE, thread, threads_size(copiers(c)));
-    size_t at = 0; /* lines before the copy */
+    size_t at = 0; /* the total size of the earlier copies in the list, in units of LINE bytes */
     for (const struct copy *x = c->v; at < own.end; at += lines_of(x->bytes), x++) {
         size_t first = own.first > at ? (own.first - at) * LINE : 0, end = (own.end - at) * LINE;
         if (first < x->bytes) copy_part(x, first, end < x->bytes ? end : x->bytes);

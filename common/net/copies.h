@@ -17,7 +17,7 @@ enum copy_kind {
     COPY_BYTES,
     COPY_PACK,  /* floats to bfloat16, rounded */
     COPY_WIDEN, /* bfloat16 to floats */
-    COPY_DELTA  /* applies a delta; see copies_add_delta() */
+    COPY_DELTA  /* applies a delta encoding of parameters; see copies_add_delta() */
 };
 
 enum { COPIES_CAPACITY = 2048 };
@@ -34,7 +34,7 @@ struct copies {
     } v[COPIES_CAPACITY];
 };
 
-/* Begins an empty list of copies. `threads` is a pool that is not in a run, or NULL for the caller alone. */
+/* Begins an empty list of memory copies. `threads` is an idle thread pool, or NULL for the caller alone. */
 void copies_begin(struct copies *c, struct threads *threads);
 /* Adds a copy to the list. `bytes` is the size of the destination. */
 void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from, size_t bytes);

@@ -1,5 +1,5 @@
-/* Each side makes one pass over the vector, without branches. The rare patches are handled
- * while their block is in the nearest cache. */
+/* The sender and the receiver each make one pass over the vector, without branches. The rare differences that need a
+ * second byte are handled while their block is in the nearest cache. */
 #include "common/net/dense_delta.h"
 
 #include <assert.h>
@@ -122,7 +122,8 @@ ALWAYS_INLINE void add(size_t n, const int8_t *restrict differences, float *rest
     for (size_t i = 0; i < n; i++) add_bits(x + i, (uint32_t)(int32_t)differences[i], x + i);
 }
 
-/* Prefetches a block, since the mispredicted end of each block's patches keeps the processor from reading ahead. */
+/* Prefetches a block of the vector. The loop over each block's two-byte differences ends with a mispredicted branch,
+ * which keeps the processor from reading ahead. */
 ALWAYS_INLINE void prefetch_block(const int8_t *differences, const float *x)
 {
     for (size_t i = 0; i < DENSE_DELTA_BLOCK; i += LINE_BYTES) PREFETCH(differences + i);

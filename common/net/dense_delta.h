@@ -18,9 +18,9 @@ enum { DENSE_DELTA_BLOCK = 256 }; /* elements of a block; an index in it fits in
 struct dense_delta {
     size_t n, n_patches;
     const int8_t *differences; /* [n] */
-    const uint16_t *counts;    /* [blocks] the number of patches in each block */
-    /* [n_patches] by block. The low byte is an index in the block, and the rest is added to
-     * that element. */
+    const uint16_t *counts; /* [blocks] the number of elements in each block whose difference needs more than a byte */
+    /* [n_patches] corrections for the differences that do not fit in a byte, by block. The low byte is an index in
+     * the block, and the rest is added to that element. */
     const uint16_t *patches;
 };
 
@@ -34,16 +34,17 @@ struct dense_delta_encoder {
     uint16_t *last; /* [n] the current vector */
     int8_t *differences;
     uint16_t *counts;
-    uint16_t *patches; /* [n] until encoding, a block's patches begin at its first element */
+    uint16_t
+        *patches; /* [n] the differences' high bytes; until encoding, those of a block begin at its first element */
 };
 /* Prepares an encoder of n elements. The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);
 
-/* Sets the elements [first, first + n), which are whole blocks, to x rounded. Every element
- * must be set once for each message. Threads may set different ranges at the same time. */
+/* Sets the elements [first, first + n) of the vector to send, which are whole blocks, to x rounded to bfloat16.
+ * Every element must be set once for each message. Threads may set different ranges at the same time. */
 void dense_delta_update(struct dense_delta_encoder *s, size_t first, size_t n, const float *x);
-/* Gives the delta; call it once after all elements are set. It is valid until the next update.
- * False: it would be no smaller than the vector, so send s->last instead. */
+/* Gives the vector's difference from the one sent last; call it once after all elements are set. It is valid until
+ * the next update. False: it would be no smaller than the vector, so send s->last instead. */
 bool dense_delta_encode(struct dense_delta_encoder *s, struct dense_delta *out) MUST_USE;
 
 /* Whether a received delta may be applied: its counts and indices are within bounds. */

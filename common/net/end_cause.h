@@ -5,8 +5,8 @@
 
 #include "common/net/transport.h"
 
-/* The message of a rank that has lost another without hearing a reason has these words. `mtps launch` looks
- * for them, because it sees only the ranks' stderr. */
+/* Words of the error message of a rank that has lost another rank without hearing a reason. `mtps launch` looks for
+ * them, because it sees only the ranks' stderr. */
 #define END_CAUSE_UNKNOWN "its process has ended while"
 
 /* Sets the failure that this rank's last heartbeats report. Call it before transport_take_word(). */

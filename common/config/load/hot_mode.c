@@ -14,7 +14,7 @@ static enum status set_for_both_trainings(struct settings *s, enum hot_mode mode
     return hot_mode_set(s, mode, err);
 }
 
-/* An unreadable configuration is left for the plan of the hot start to report. */
+/* An unreadable `config` is no error here, because the hot start reports it later. */
 enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err)
 {
     struct settings *then = NULL;
@@ -43,9 +43,9 @@ static bool share_a_file(const struct list_cfg *a, const struct list_cfg *b)
     return false;
 }
 
-/* Whether the run adds a task, and trains for several epochs on new files. Under a loaded network, an added task
- * memorises its rows in the second epoch. A fresh network takes longer to, but only on new files, which the
- * embeddings have not learnt. */
+/* Whether the run adds a task, and trains for several epochs on new files. On top of a loaded network, an added task
+ * memorises its rows in the second epoch. A fresh network memorises more slowly, but only if the files are new to
+ * the loaded embeddings. */
 static bool repeats_added_task(const struct settings *s, const char *config)
 {
     struct settings *then = NULL;

@@ -5,12 +5,14 @@
 
 #include "common/config/settings.h"
 
-/* Chooses the mode of a new hot start. Call it after the other keys are inherited. */
+/* Chooses hot_start.mode for a new hot start. Call it after the other keys are inherited from `config`, the
+ * checkpoint's configuration. */
 enum status hot_mode_choose(struct settings *s, const char *config, struct error *err) MUST_USE;
-/* Gives a run that goes on the mode that it began with. `then` may be NULL. */
+/* Gives a run that goes on the hot_start.mode of its stored settings `then`, which may be NULL. */
 enum status hot_mode_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
-/* Whether the checkpoint's network can be loaded, and computes what it did. */
+/* Whether the network of the checkpoint with the configuration `config` can be loaded into this model, and still
+ * computes the same there. */
 enum status hot_mode_network_fits(const struct settings *s, const char *config, bool *out, struct error *err) MUST_USE;
 
 #endif

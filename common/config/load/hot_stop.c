@@ -27,7 +27,7 @@ static const struct task_cfg *first_new_task(const struct settings *s, const str
     return NULL;
 }
 
-/* Whether the checkpoint's rule suits the run, which must also have the keys that its metric reads. */
+/* Whether the checkpoint's early stopping suits the run, which must also have the keys that its metric reads. */
 static bool old_rule_suits(const struct settings *s, const struct settings *then)
 {
     if (!then->train.early_stop) return false;
@@ -36,8 +36,8 @@ static bool old_rule_suits(const struct settings *s, const struct settings *then
            (!has_k || node_equal(config_node(s, "metrics.top_k"), config_node(then, "metrics.top_k")));
 }
 
-/* Chooses the early stopping rule. Without a new task, the checkpoint's rule goes on. So a run resumes with the rule
- * that it began with, and the days after an added task stop like the first one. */
+/* Chooses the task and metric of early stopping. Without a new task, those of the checkpoint go on. So a resume
+ * keeps them, and the daily runs after an added task stop like the run that added it. */
 static struct stop_rule choose(const struct settings *s, const struct settings *then, enum inheritance how)
 {
     if (!then) return stop_rule_for_task(s, s->tasks);
@@ -66,7 +66,8 @@ enum status hot_stop_inherit(struct settings *s, const char *config, enum inheri
     return st;
 }
 
-/* The rule as the user has written it. The member of an absent key is NULL, and so is the task `mean`. */
+/* Returns the task and metric of train.early_stop as the user has written them. Each is NULL if its key is absent,
+ * and so is the task `mean`. */
 static struct stop_rule written_rule(const struct settings *s)
 {
     if (!s->tree->written) return (struct stop_rule){0};

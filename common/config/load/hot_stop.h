@@ -7,11 +7,12 @@
 #include "common/config/load/retrieval_defaults.h"
 #include "common/config/settings.h"
 
-/* Chooses the early stopping rule again if loading has chosen its task. settings_inherit() calls it. */
+/* Chooses the task and metric of a hot start's early stopping again, now that the checkpoint's configuration is
+ * known, if mtps and not the user has chosen the task. settings_inherit() calls it. */
 enum status hot_stop_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
-/* Logs which task and metric stop the training, if they differ from the written ones or from the
- * checkpoint's. A replaced rule also goes to the run's decisions. */
+/* Logs which task and metric stop the training, if they differ from the written ones or from the checkpoint's. If
+ * they replace the written ones, that also goes to the run's decisions. */
 void hot_stop_tell(const struct settings *s, const char *config);
 
 #endif

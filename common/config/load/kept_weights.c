@@ -1,10 +1,11 @@
-/* The weights that a begun run keeps (auto_weight.h). This reads YAML, which the scoring library does not link. */
+/* Keeps the task weights with which a run has begun (auto_weight.h). It is a file of its own because it reads YAML,
+ * which the scoring library does not link. */
 #include <string.h>
 
 #include "common/config/auto_weight.h"
 #include "common/config/config.h"
 
-/* Sets a task's key in the tree, and adds it to *kept unless `kept` is NULL. */
+/* Sets a task's key in the configuration's tree, and appends the key's name to the text *kept unless `kept` is NULL. */
 static enum status write_key(struct settings *s, const char *task, const char *key, const char *text, const char **kept,
                              struct error *err)
 {

@@ -1,5 +1,5 @@
-/* Fills in the keys that a file leaves open. What was found in the rows has the form of a stored configuration, so
- * one code reads both. */
+/* Fills in the keys that a short file leaves out. The values that were inferred from the data are kept in the form
+ * of a stored configuration, so the same code reads them and a checkpoint's. */
 #include "common/config/load/open_keys.h"
 
 #include <assert.h>
@@ -19,7 +19,7 @@
 
 #define HASH_BEGIN "hash(concat("
 #define HASH_END ")) % 1000000 < "
-#define FINDINGS "the data"      /* names the origin of values that the rows have settled */
+#define FINDINGS "the data"      /* stands for a file's name in the origin of values that were inferred from the data */
 #define AS_NUMBER "%s_as_number" /* the second feature of a column that may hold ids or quantities */
 enum { HASH_PARTS = 1000000 };
 
@@ -46,7 +46,7 @@ double open_keys_share_of(const struct node *value)
 {
     double x;
     bool percent;
-    /* Merging takes `eval: 0.2` for the name of a file. */
+    /* Merging the files has turned `eval: 0.2` into `eval: {files: 0.2}`. */
     if (value && value->kind == NODE_MAP && value->n == 1) value = node_get(value, "files");
     return text_of(value) && number_share(value->text, &x, &percent) && x > 0 && x < 1 ? x : 0;
 }
@@ -63,7 +63,8 @@ static bool is_computed(const struct node *feature)
     return node_get(feature, "expr") || node_get(feature, "cross") || node_get(feature, "column");
 }
 
-/* Whether the rows must still settle a feature's kind. A higher layer may have said what a plain column is. */
+/* Whether a feature's kind must still be inferred from the data. A later file or --set may have given the kind of a
+ * feature that was only named. */
 static bool is_open_feature(const struct node *entry)
 {
     return entry->is_open && !is_computed(entry) && !node_get(entry, "kind") && !node_get(entry, "bucketize") &&
@@ -269,7 +270,8 @@ enum status open_keys_note_newest(struct settings *s, const char *time, const ch
 struct filling {
     const struct settings *s;
     struct arena *arena;
-    const struct node *earlier, *found; /* the checkpoint's tree, and the findings; each may be NULL */
+    const struct node *earlier,
+        *found; /* the checkpoint's configuration, and the values inferred from the data; each may be NULL */
     struct error *err;
 };
 
@@ -299,7 +301,8 @@ static const char *loss_of(const struct node *task)
     return loss ? loss : "bce";
 }
 
-/* Records an open key's value as a decision. `used` is the checkpoint's entry or the `found` one. Each may be NULL. */
+/* Records a feature's kind or a task's loss, which the file left out, as a decision. `found` is the entry that was
+ * inferred from the data, and `used` is that or the checkpoint's entry. Each may be NULL. */
 static void record(const struct filling *f, struct decision d, const char *(*value_of)(const struct node *),
                    const struct node *used, const struct node *found)
 {
@@ -314,7 +317,7 @@ static void record(const struct filling *f, struct decision d, const char *(*val
         decisions_put(f->s, d, "%s", node_get(found, "reason")->text);
 }
 
-/* The value that record() has stored, or "". */
+/* Returns the value of the run's decision SECTION.NAME.KEY, or "". */
 static const char *recorded(const struct settings *s, const char *section, const char *name, const char *key)
 {
     const char *path = arena_printf(s->arena, "%s.%s.%s", section, name, key);
@@ -347,7 +350,8 @@ void open_keys_warn_of_kept(const struct settings *s)
 {
     const struct node *features = child(s->tree->found, "features");
     const struct node *tasks = child(s->tree->found, "tasks");
-    /* A small day may make numbers or lists look like ids, which does no harm. */
+    /* Warns only where the checkpoint has ids and the data suggests another kind. The reverse does no harm: a day
+     * with few rows may make numbers or lists look like ids. */
     for (size_t i = 0; features && i < features->n; i++) {
         const char *name = node_get(features->items[i], "name")->text;
         const char *found = kind_of(features->items[i]);
@@ -385,8 +389,8 @@ static enum status index_features(const struct filling *f, const struct node *ro
     return ST_OK;
 }
 
-/* Appends an entry for each of the `known` features that an open pattern matches and that is not
- * `taken` yet. Any other entry is appended as it is. */
+/* Expands an element of `features` that is only a pattern: appends to `list` an entry for each `known` feature that
+ * matches and is not `taken` yet. Any other element is appended as it is. */
 static enum status expand_pattern(const struct filling *f, struct node *entry, const struct node *known,
                                   struct node *taken, struct node *list)
 {
@@ -406,7 +410,8 @@ static enum status expand_pattern(const struct filling *f, struct node *entry, c
     return node_append(f->arena, list, NULL, entry) ? ST_OK : config_no_memory(f->err);
 }
 
-/* Appends the column's second feature if `source` has one, which is where its first has come from. */
+/* Appends the feature NAME_as_number to `list` if `source` has it. `source` has the features, of the checkpoint or
+ * inferred from the data, from which `name` got its kind. */
 static enum status add_number(const struct filling *f, const char *name, const struct node *source,
                               const struct node *taken, struct node *list)
 {
@@ -481,14 +486,15 @@ static enum status fill_repeats(const struct filling *f, struct node *root)
     return copy_missing(f, earlier ? earlier : child(f->found, "data"), keys, find_retrieve(root));
 }
 
-/* The condition of a tree's share without its limit. Its `s` is NULL if there is none. */
+/* Returns the hash expression by which a configuration chooses its fraction of test rows, without the threshold. Its
+ * `s` is NULL if there is none. */
 static struct text find_hash(const struct node *root)
 {
     const struct node *data = child(root, "data");
     const char *text = text_of(child(data, "holdout"));
     if (!text) text = text_of(child(child(data, "eval"), "where"));
     const char *end = text ? strstr(text, HASH_END) : NULL;
-    /* Searches backwards, because the source's own filter comes first and may have a hash too. */
+    /* Searches backwards, because the user's own `where` comes first in the condition, and may have a hash too. */
     for (size_t i = end ? (size_t)(end - text) : 0; i-- > 0;)
         if (!strncmp(text + i, HASH_BEGIN, strlen(HASH_BEGIN)))
             return (struct text){text + i, (size_t)(end - text) - i + strlen(HASH_END)};
@@ -508,8 +514,8 @@ static enum status share_condition(const struct filling *f, double share, const 
     return *out ? ST_OK : config_no_memory(f->err);
 }
 
-/* Copies the checkpoint's definition of the test rows. Scoring reads no training rows, so that stands for a split by
- * time. */
+/* Copies the checkpoint's data.eval or data.holdout. Scoring reads no training rows, so it cannot find the cutoff of
+ * a split by time itself. */
 static enum status take_earlier_rows(const struct filling *f, struct node *data)
 {
     const char *const keys[] = {node_get(data, "eval") ? "eval" : "holdout", NULL};
@@ -532,8 +538,8 @@ static enum status fill_share(const struct filling *f, struct node *root)
     return derived_put_text(f->arena, data, "holdout", chosen.text, chosen.at, f->err);
 }
 
-/* Sets data.decimal to comma if the checkpoint or else the rows say so. A model that matches by spelling has had no
- * such finding. */
+/* Sets data.decimal to comma if the checkpoint has that, or without a checkpoint if the data suggests it. A model
+ * with data.match_spelling is left as it is. */
 static enum status fill_decimal(const struct filling *f, struct node *data)
 {
     const struct node *from = child(f->earlier ? f->earlier : f->found, "data");

@@ -18,25 +18,29 @@
 
 /* Whether the file of these settings leaves any keys for the rows to settle, filled in or not. */
 bool open_keys_exist(const struct settings *s);
-/* Whether the file leaves a feature's kind, or a task's loss, to the rows. Both are valid until the keys are filled
- * in, which expands patterns. */
+/* Whether the configuration file leaves a feature's kind, or a task's loss, to be inferred from the data. The
+ * answers are valid only until those keys are filled in, which expands patterns. */
 bool open_keys_has_feature(const struct settings *s, const struct feature_cfg *f);
 bool open_keys_has_loss(const struct settings *s, const struct task_cfg *t);
-/* Whether the file of a feed with data.user leaves out both retrieve.keep_seen and retrieve.seen. */
+/* Whether a retrieval model with data.user leaves out both retrieve.keep_seen and retrieve.seen, so that the data
+ * decides keep_seen. */
 bool open_keys_has_repeats(const struct settings *s);
-/* Whether the rows have been asked about a feature or a task. */
+/* Whether some feature's kind or task's loss has been inferred from the data already. */
 bool open_keys_are_noted(const struct settings *s);
-/* Whether the model finds its features without naming this one, so that it would also read one that is added. */
+/* Whether the feature NAME_as_number may be added beside this one. The model must not list its inputs or name this
+ * feature, so that it reads the added one too. */
 bool open_keys_may_add_number(const struct settings *s, const char *name);
-/* Whether the file leaves out data.decimal, and its model can use a finding. */
+/* Whether data.decimal is left to be inferred from the data: the file leaves it out, and the model does not read
+ * values by their spelling. */
 bool open_keys_has_decimal(const struct settings *s);
-/* Whether the key at this path has been filled in for the file. */
+/* Whether the key at this path was left out by the configuration file, and has been filled in from the data or a
+ * checkpoint. */
 bool open_keys_is_found(const struct settings *s, const char *path);
-/* Where the file asks for a share of test rows, or NULL. */
+/* Where the configuration gives the test rows as a fraction, such as `holdout: 0.2`; or NULL. */
 const struct origin *open_keys_share(const struct settings *s);
 
-/* Notes the keys that the rows suggest for a feature. `keys` is a mapping as flow text, such as {bucketize: 32}. The
- * reason goes to the run's decisions. */
+/* Notes the settings that were inferred from the data for a feature. `keys` is a mapping in flow-style YAML, such as
+ * {bucketize: 32}. The reason goes to the run's decisions. */
 enum status open_keys_note_feature(struct settings *s, const char *name, const char *keys, const char *reason,
                                    struct error *err) MUST_USE;
 /* Adds the feature NAME_as_number, which reads the same column with these keys. */
@@ -47,7 +51,7 @@ enum status open_keys_note_comma(struct settings *s, struct error *err) MUST_USE
 enum status open_keys_note_repeats(struct settings *s, struct error *err) MUST_USE;
 enum status open_keys_note_task(struct settings *s, const char *name, const char *keys, const char *reason,
                                 struct error *err) MUST_USE;
-/* Stores a message about the loss that was noted for this task. It waits for open_keys_tell_losses(), because a
+/* Stores a message about the loss that was inferred for this task. open_keys_tell_losses() logs it later, because a
  * checkpoint may still bring another loss. */
 enum status open_keys_note_message(struct settings *s, const char *task, const char *text, bool is_warning,
                                    struct error *err) MUST_USE;
@@ -57,15 +61,17 @@ enum status open_keys_note_hash(struct settings *s, const char *values, struct e
 /* Notes that the newest rows are the test rows. `time` and `list`, which may be NULL, are the arguments of newest(). */
 enum status open_keys_note_newest(struct settings *s, const char *time, const char *list, struct error *err) MUST_USE;
 
-/* Logs the noted messages of the tasks whose loss comes from the rows. Without `knows_checkpoint`,
- * the messages of a hot start say that its checkpoint comes first. */
+/* Logs the stored messages about the losses that were inferred from the data. Without `knows_checkpoint`, the
+ * messages of a hot start say that its checkpoint's losses take precedence. */
 void open_keys_tell_losses(const struct settings *s, bool knows_checkpoint);
-/* Logs the noted message about the loss of one task, which no checkpoint has. */
+/* Logs the stored message about the inferred loss of one task, which no checkpoint has. */
 void open_keys_tell_loss(const struct settings *s, const char *task);
-/* Warns where a checkpoint's choice has replaced a finding, and may not suit the new rows. */
+/* Warns where a feature's kind or a task's loss is taken from the checkpoint, although the new data suggests
+ * another. */
 void open_keys_warn_of_kept(const struct settings *s);
 
-/* "a random 20% of the rows" for the condition of a share, and otherwise "the rows where ...". */
+/* Describes the test rows for a message: "a random 20% of the rows" for a condition that mtps made from a fraction,
+ * and otherwise "the rows where ...". */
 const char *open_keys_describe_rows(const char *condition, char *out, size_t size);
 
 /* ---- inside common/config ---- */
@@ -75,7 +81,8 @@ struct node;
 bool open_keys_among(const struct node *entries);
 /* Returns a node's number if it is between 0 and 1, and otherwise 0. `value` may be NULL. */
 double open_keys_share_of(const struct node *value);
-/* Fills in a copy of the written tree. `earlier` is the tree of a stored configuration, or NULL. */
+/* Fills in the keys that a short file leaves out, in `root`, a copy of its tree. The values come from `earlier`, the
+ * tree of a stored configuration or NULL, or else from the data. */
 enum status open_keys_fill(const struct settings *s, struct node *root, const struct node *earlier,
                            struct error *err) MUST_USE;
 

@@ -26,7 +26,7 @@ static size_t dim_after(const struct settings *s, const char *task, const struct
     const char *renamed = is_hot_start ? rename_old_name(&s->hot_start, &then->hot_start, "task/", task) : NULL;
     for (size_t k = 0; k < then->n_tasks; k++)
         if (!strcmp(then->tasks[k].name, renamed ? renamed : task)) return then->tasks[k].own_dim;
-    /* Pretrained embeddings are made for the tasks that follow. */
+    /* After pretraining, a new task gets no embeddings of its own, since the pretrained ones are made for it. */
     const bool is_pretrained = s->pretrain.given && !then->pretrain.given;
     return is_hot_start && !is_pretrained ? OWN_DIM_ADDED : 0;
 }
@@ -38,7 +38,8 @@ static enum status set_dims(struct settings *s, const struct settings *then, boo
         const size_t dim = then ? dim_after(s, s->tasks[k].name, then, is_hot_start) : 0;
         TRY(set_dim(s, k, dim, err));
         if (!s->holdout) continue;
-        /* The first training must measure the run's model, whatever it starts from. */
+        /* The first training of data.holdout must test the same model as the run trains, so it gets the same
+         * own_dim. */
         s->holdout->tasks[k].own_dim_is_auto = false;
         TRY(set_dim(s->holdout, k, dim, err));
     }

@@ -7,11 +7,12 @@
 
 #include "common/config/settings.h"
 
-/* What an added task gets. A hidden layer soon learns which ids matter to the task. A mere bias for each id does not. */
+/* The own_dim of a task that a hot start adds. A hidden layer soon learns from such embeddings which ids matter to
+ * the task. A mere bias for each id does not. */
 enum { OWN_DIM_ADDED = 4 };
 
-/* Each task takes the value of its namesake in the stored settings `then`. Without one, or
- * if `then` is NULL, it takes 0. */
+/* Gives each task with `own_dim: auto` the value of the task of its name in the stored settings `then`. Without such
+ * a task, or if `then` is NULL, it gets 0. */
 enum status own_dim_keep(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* Settles each task's own_dim for a hot start from the stored text `config`: old tasks keep theirs, also through

@@ -1,4 +1,4 @@
-/* Derives the settings of the pretraining run, with the steps of derived.c. */
+/* Derives the settings of the pretraining run from those of the main run, with the helpers of derived.c. */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -10,7 +10,7 @@ struct rewrite {
     struct arena *arena;
     const struct settings *main;
     const struct node *pretrain; /* the section `pretrain`, with its defaults filled in */
-    struct node *root;           /* the copy that is rewritten */
+    struct node *root;           /* a copy of the user's configuration, which is rewritten for pretraining */
     struct name_match features;  /* matches the names of pretrain.features */
     struct error *err;
 };
@@ -63,7 +63,7 @@ static enum status write_tasks(const struct rewrite *w)
     return ST_OK;
 }
 
-/* Appends the element to `kept` with only the names that pretrain.features lists. */
+/* Appends an element of `features` to `kept`, with only the names that pretrain.features lists. */
 static enum status keep_names(const struct rewrite *w, struct node *element, struct node *kept)
 {
     struct name_list names = {0};
@@ -117,7 +117,7 @@ static enum status rewrite(const struct rewrite *w)
 {
     TRY(derived_assign(w->arena, w->root, fixed_changes, sizeof fixed_changes / sizeof *fixed_changes, w->err));
     struct node *model = node_get(w->root, "model");
-    /* A rule may have reset the members that are written. */
+    /* Copies the main run's effective model.members, since a rule of rules.def may have reset the written number. */
     if (w->main->model.members > 1) TRY(put(w, model, "members", config_node(w->main, "model.members")));
     TRY(copy_key(w, node_get(model, "bottom"), "layers"));
     TRY(copy_key(w, node_get(w->root, "train"), "epochs"));

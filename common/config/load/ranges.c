@@ -1,5 +1,5 @@
-/* Expands ranges such as C1..26 in the keys that list columns. This happens before binding,
- * so checkpoints and bundles store the single names, and a stored name is never expanded. */
+/* Expands ranges such as C1..26 in the keys that list columns. This happens before the tree becomes settings, so
+ * checkpoints and bundles store the single names, and a stored name is never expanded. */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -7,7 +7,7 @@
 struct expansion {
     struct arena *arena;
     const struct node *root;
-    const char *stored; /* nodes from this file stay as they are; NULL: there are none */
+    const char *stored; /* a stored configuration's file, whose names are not expanded; or NULL */
     struct error *err;
 };
 
@@ -34,7 +34,7 @@ static bool is_read(const struct node *node, const char *name)
     return false;
 }
 
-/* Appends the entry, or the names of its range, to the list. */
+/* Appends a column's name to the list, or all names of a range such as C1..26. */
 static enum status add_entry(const struct expansion *x, struct node *entry, struct node *list, bool *expanded)
 {
     struct name_list names = {0};

@@ -70,7 +70,7 @@ const struct retrieval_trait_text retrieval_traits[] = {
 struct filling {
     struct arena *arena;
     struct node *root;
-    const struct node *earlier; /* the checkpoint's tree, or NULL */
+    const struct node *earlier; /* the checkpoint's configuration, or NULL */
     enum inheritance how;
     const struct node *tasks;
     size_t first; /* the index of the first retrieval task */
@@ -127,7 +127,7 @@ static bool any_has(const struct node *elements, const char *key)
     return false;
 }
 
-/* The place of the first task with `retrieve`, or the number of tasks. */
+/* Returns the index of the first task with `retrieve`, or the number of tasks. */
 static size_t first_retrieving(const struct node *tasks)
 {
     size_t k = 0;
@@ -173,8 +173,8 @@ static unsigned traits_of_rates(const struct filling *f)
     return init ? RETRIEVES_UNTUNED : RETRIEVES_UNTUNED | RETRIEVES_AT_USUAL_RATES;
 }
 
-/* Whether the default width of embeddings may change. Both sides must be equally wide, and a file may rely on the
- * general dim for that. */
+/* Whether the default width of embeddings may change. The user's and the item's vectors must be equally wide, and a
+ * file may rely on the general default dim for that. */
 static bool has_free_width(const struct filling *f)
 {
     const struct node *features = child(f->root, "features");
@@ -224,14 +224,14 @@ static unsigned find_traits(const struct filling *f)
 
 enum { MAX_PARTS = 4 };
 
-/* Names of tasks and tables may have dots, so a key is kept in parts. */
+/* The path of a key. It is kept in parts, because names of tasks and tables may have dots. */
 struct place {
     const char *part[MAX_PARTS];
     size_t n;
 };
 
-/* Whether a default's key applies to this task. Later retrieval tasks take the keys of `retrieve` from the first
- * one. */
+/* Whether the default for `key` applies to this task. Retrieval tasks after the first take the keys of `retrieve`
+ * from the first, and get no defaults for them. */
 static bool is_for_task(const struct filling *f, const char *key, size_t task)
 {
     bool is_first = task == f->first;
@@ -302,7 +302,8 @@ static enum status put_at(const struct filling *f, const struct place *p, struct
 
 /* ---- which value it is ---- */
 
-/* The name of a retrieval task in the checkpoint, or NULL. The first one is found under any name. */
+/* Returns the name that a retrieval task has in the checkpoint, or NULL. The first retrieval task matches the
+ * checkpoint's first, whatever their names. */
 static const char *earlier_task(const struct filling *f, size_t task)
 {
     const struct node *tasks = child(f->earlier, "tasks");
@@ -350,8 +351,8 @@ static enum status add_row(const struct filling *f, const struct retrieval_defau
     return put_at(f, &place, value);
 }
 
-/* Gives the added entries of bias tables the keys of the item's table. Without an entry, biases are admitted and
- * evicted as the item's embeddings are, and adding one must not end that. */
+/* Copies the keys of the item's table into the entries of `tables` that were added for item biases. Without an
+ * entry, biases are admitted and evicted as the item's embeddings are, and adding one must not end that. */
 static enum status complete_bias_tables(const struct filling *f, size_t n_written)
 {
     const struct node *tables = child(f->root, "tables");

@@ -14,21 +14,23 @@
 
 enum inheritance {
     INHERIT_RUN,    /* inherits from the same run: a resume, a replay, or scoring */
-    INHERIT_WEIGHTS /* a hot start, which has its own epochs and schedule */
+    INHERIT_WEIGHTS /* inherits for a hot start, which has its own epochs and schedule */
 };
 
-/* Makes the settings anew, with the values of the stored configuration `config` for the keys of
- * retrieval_defaults[] that the file leaves out, for its open keys (open_keys.h), and where a default
- * has changed (common/upgrade/config.h). A NULL `config` gives the defaults back.
+/* Makes the settings anew, taking from the stored configuration `config` some keys that the file leaves out: those
+ * of retrieval_defaults[], those that the data would settle (open_keys.h), and those whose default has changed
+ * (common/upgrade/config.h). A NULL `config` gives the defaults back.
  *
- * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
- * settings stay valid. Nothing happens after a failure, without such keys, or to settings
- * that were not loaded from a file. INHERIT_RUN includes own_dim_keep(), for any settings. */
+ * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier settings stay valid.
+ * Nothing happens after a failure, without such keys, or to settings that were not loaded from a file. INHERIT_RUN
+ * includes own_dim_keep(), for any settings. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how, struct error *err) MUST_USE;
 
-/* The stored configurations from which each kind of keys is inherited. Each may be NULL. */
+/* The stored configurations from which a run takes the keys that its file leaves out, one for each kind of key. Each
+ * may be NULL. */
 struct inherited {
-    const char *open_keys; /* with the defaults of retrieval, if former_defaults is set too */
+    const char
+        *open_keys; /* gives the keys of open_keys.h, and the defaults of retrieval if former_defaults is set too */
     const char *former_defaults;
 };
 enum status settings_inherit_apart(struct settings *s, struct inherited from, enum inheritance how,
@@ -43,7 +45,8 @@ enum retrieval_trait {
     RETRIEVES_BESIDE_RANKING = 1 << 1,
     RETRIEVES_FINISHED = 1 << 2,
     RETRIEVES_FOLLOWED = 1 << 3,
-    /* The remaining traits describe the file, and a checkpoint's value holds without them. */
+    /* The traits from here on describe what the configuration file writes. A value from a checkpoint is inherited
+     * without them. */
     RETRIEVES_UNTUNED = 1 << 4,
     RETRIEVES_AT_USUAL_RATES = 1 << 5,
     RETRIEVES_WITH_OTHER_OPTIMIZER = 1 << 6,
@@ -54,8 +57,8 @@ enum retrieval_trait {
 };
 
 struct retrieval_default {
-    /* The key's path. TASK stands for each retrieval task, ITEM_bias for the table of the first one's biases, and
-     * ITEM_bias_TASK for that of each later one's. */
+    /* The key's path. TASK stands for each retrieval task, ITEM_bias for the table of the first retrieval task's
+     * item biases, and ITEM_bias_TASK for that of each later one's. */
     const char *key;
     const char *value; /* as flow-style YAML */
     unsigned traits;
@@ -69,8 +72,8 @@ struct retrieval_trait_text {
 };
 extern const struct retrieval_trait_text retrieval_traits[];
 
-/* Adds the missing keys to the written tree. `earlier` is the tree of a stored configuration, or
- * NULL. The tree is not checked yet, and whatever is wrong in it is left for binding to report. */
+/* Adds the defaults of retrieval to the user's configuration tree, where it lacks those keys. `earlier` is the tree
+ * of a stored configuration, or NULL. The tree is not checked yet, and its errors are reported later. */
 enum status retrieval_defaults_add(struct arena *a, struct node *written, const struct node *earlier,
                                    enum inheritance how, struct error *err) MUST_USE;
 

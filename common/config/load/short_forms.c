@@ -102,7 +102,8 @@ static enum status expand_tasks(struct arena *a, struct node **place, struct err
     for (size_t i = 0; i < tasks->n; i++) {
         struct node **task = &tasks->items[i];
         bool truth;
-        /* `like: 0.5` may mean a weight, and would be a constant label. */
+        /* A task with a number, such as `like: 0.5`, is not expanded: the user may mean a weight, and would get a
+         * constant label. */
         if (!is_word(*task) || is_number(*task) || number_bool((*task)->text, &truth)) continue;
         TRY(wrap(a, task, "label", err));
         (*task)->is_open = true;

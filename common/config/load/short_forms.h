@@ -1,18 +1,20 @@
-/* What a file may shorten or leave out. All of it is written out before binding, so checkpoints and
- * bundles have only the long forms, which every release reads. The trees are not checked yet, and
- * whatever is wrong in them is left for binding to report. Inside common/config only. */
+/* Expands what a configuration file may shorten or leave out. All of it is written out before the tree becomes
+ * settings, so checkpoints and bundles have only the long forms, which every release reads. The trees are not
+ * checked yet, and their errors are reported later. Inside common/config only. */
 #ifndef MTPS_CONFIG_LOAD_SHORT_FORMS_H
 #define MTPS_CONFIG_LOAD_SHORT_FORMS_H
 
 #include "common/config/config.h"
 
-/* Gives one layer the long forms of `model`, `features`, `tasks` and data.valid. */
+/* Expands the short forms of `model`, `features`, `tasks` and data.valid in one layer of a configuration, such as a
+ * file. */
 enum status short_forms_expand(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
 /* Reads a task without a value, `like:`, as `like: {}`. Only a written null removes a task. */
 enum status short_forms_keep_bare_tasks(struct arena *a, struct node *layer, struct error *err) MUST_USE;
 
-/* Adds the labels, the version and the formats that follow from the merged layers. */
+/* Adds the tasks' labels, the version and the data formats that follow from the configuration, once its files and
+ * options are merged. */
 enum status short_forms_complete(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
 /* presets/model_sizes.c: adds the sizes that the model's type needs and the file leaves out. */

@@ -1,4 +1,4 @@
-/* The written tree is changed before it is bound, so a stored configuration has the result. */
+/* Changes the user's configuration tree before it becomes settings, so a stored configuration has the result. */
 #include "common/config/load/vector_features.h"
 
 #include <string.h>
@@ -40,7 +40,7 @@ static struct node *find_entry(const struct node *list, const char *key, const c
 
 /* ---- as a dense feature ---- */
 
-/* The vector feature of table t, or NULL. */
+/* Returns the feature that is named after the column of vectors of table t, or NULL. */
 static struct node *feature_of(const struct node *root, size_t t)
 {
     const struct node *tables = child(root, "tables");
@@ -84,7 +84,8 @@ static enum status put_dense_keys(struct arena *a, struct node *feature, struct 
     return ok ? ST_OK : config_no_memory(err);
 }
 
-/* Rewrites the vector feature of table t. The table stays only if other features read it. */
+/* Rewrites the feature that looks up the vectors of table t as a dense feature. The table stays only if other
+ * features read it. */
 static enum status make_dense(struct settings *s, struct node *root, size_t t, bool has_side_vectors, struct error *err)
 {
     struct node *tables = child(root, "tables"), *table = tables->items[t], *feature = feature_of(root, t);
@@ -114,7 +115,8 @@ static struct node *input_block(const struct node *model)
     return find_entry(child(model, "blocks"), "name", text_at(child(model, "bottom"), "of"));
 }
 
-/* Whether the blocks are those of a draft: the network reads all features, some through a layer of their own. */
+/* Whether model.blocks is as `mtps init` writes it: the network reads all features, some through a layer of their
+ * own. */
 static bool only_shortens(const struct node *model)
 {
     const struct node *blocks = child(model, "blocks"), *input = input_block(model);
@@ -127,8 +129,8 @@ static bool only_shortens(const struct node *model)
     return n && except && n == except->n && n + 1 == blocks->n && child(input, "concat") && lists(of, "*");
 }
 
-/* Removes model.bottom.of if a later file or --set adds cross layers. A network that reads those inputs would bypass
- * the cross layers. */
+/* Removes model.bottom.of if a later file or --set adds cross layers. With `of`, the network would read its inputs
+ * directly, and bypass the cross layers. */
 static void give_way_to_cross(const struct node *model, const char *feature)
 {
     struct node *bottom = child(model, "bottom");
@@ -252,7 +254,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
         return copy_preparation(s->arena, then, feature, err);
     }
     if (!found) return ST_OK;
-    /* Test rows are no reason to give up trained weights. */
+    /* If only the test files have the vectors as a column, the feature keeps the checkpoint's lookup by id, and so
+     * its trained weights. */
     if (then && !is_in_log) {
         kind.text = "id";
         decisions_put(s, kind, "the checkpoint looks the vectors up by id");
@@ -262,8 +265,8 @@ static enum status choose_kind(struct settings *s, struct node *root, size_t t, 
     return make_dense(s, root, t, !is_in_log, err);
 }
 
-/* Removes the blocks in front of dense vectors that the checkpoint's network has read directly. It would lose those
- * weights behind a new block. */
+/* Removes the blocks in front of dense vector features that the checkpoint's network has read directly. Behind a new
+ * block, the network would lose its weights for them. */
 static void keep_direct_inputs(const struct settings *s, struct node *root, const struct node *earlier)
 {
     struct node *model = child(root, "model");

@@ -6,20 +6,21 @@
 #include "common/config/config.h"
 #include "common/config/load/retrieval_defaults.h"
 
-/* Rewrites such a feature as a dense one where the model or its own keys need that. If the feature
- * was removed, the blocks that read only it go too. The tree is not checked yet, and whatever is
- * wrong in it is left for binding to report. */
+/* Rewrites a feature that looks up a side table's vectors as a dense feature, where the model or the feature's keys
+ * need that. If the feature was removed, the blocks that read only it go too. The tree is not checked yet, and its
+ * errors are reported later. */
 enum status vector_features_adapt(struct settings *s, struct node *root, struct error *err) MUST_USE;
 
-/* Whether some vector feature, or the named one, has no written `kind`, so that the rows or a checkpoint may still
- * make it dense (open_keys.h). */
+/* Whether some feature that looks up a side table's vectors, or the named one, has no written `kind`. The data or a
+ * checkpoint may then still make it dense (open_keys.h). */
 bool vector_features_are_open(const struct settings *s);
 bool vector_feature_is_open(const struct settings *s, const char *name);
-/* Notes that the source "train", "valid" or "eval" has the feature's column itself. The first note counts. */
+/* Notes that the files of "train", "valid" or "eval" hold the feature's vectors themselves, as a column. The first
+ * note counts. */
 enum status vector_feature_note_column(struct settings *s, const char *name, const char *source,
                                        struct error *err) MUST_USE;
-/* Decides which vector features become dense, in a copy of the written tree. `earlier` is the tree of a stored
- * configuration, or NULL. */
+/* Decides which features that look up a side table's vectors become dense features. It changes `root`, a copy of the
+ * user's configuration. `earlier` is a stored configuration, or NULL. */
 enum status vector_features_inherit(struct settings *s, struct node *root, const struct node *earlier,
                                     enum inheritance how, struct error *err) MUST_USE;
 

@@ -32,8 +32,9 @@ static bool is_in(const struct need_site *site, const char *section)
     return !strcmp(site->section, section);
 }
 
-/* Returns the lowest writer to be warned about a need that `cause` decides. Whoever types that key, as in --set
- * hot_start.mode=cold, means to turn off the keys of the file that depend on it. */
+/* Returns whose values are warned of if the key `cause` leaves them without effect: only typed ones if `cause` is
+ * typed, and else those of files too. Whoever types --set hot_start.mode=cold means to turn off the file's keys that
+ * depend on it. */
 static enum writer unless_typed(const struct node *cause)
 {
     return value_is_typed(cause) ? WRITER_TYPED : WRITER_IN_FILE;
@@ -41,7 +42,8 @@ static enum writer unless_typed(const struct node *cause)
 
 /* ---- data ---- */
 
-/* Whether the key's source has the format. All sources inherit the keys of `data` itself, so any of them counts then. */
+/* Whether the data that the key belongs to has this format. A key of `data` itself is inherited by all files, so any
+ * of them counts then. */
 static bool reads_format(const struct need_site *site, enum source_format format)
 {
     const struct settings *s = site->s;
@@ -70,8 +72,9 @@ static bool reads_only_jsonl(const struct need_site *site)
     return true;
 }
 
-/* Returns the lowest writer to be warned about a need that the format of the key's source decides. Python and `train
- * --from` type the format of the rows that replace those of the file. */
+/* Returns whose values are warned of if the data's format leaves them without effect: only typed ones if a format is
+ * typed, and else those of files too. Python and `train --from` type the format of the data that replaces the
+ * file's. */
 static enum writer unless_format_is_typed(const struct need_site *site)
 {
     static const char *const formats[] = {"data.format", "data.train.format", "data.eval.format", "data.valid.format"};
@@ -85,21 +88,21 @@ static bool scores_test(const struct need_site *site)
     return site->command->scored && !strcmp(site->command->scored, "data.eval");
 }
 
-/* Whether the command reads only the test rows. Beside those, only counters and retrieval read the training and
- * validation rows. */
+/* Whether the command reads only the test rows. It does so when it scores them, unless counters or retrieval also
+ * need the training and validation rows. */
 static bool scores_only_test_rows(const struct need_site *site)
 {
     return scores_test(site) && !site->s->data.n_counters && !site->s->retrieve;
 }
 
-/* Whether named files leave the key's source unread. */
+/* Whether the data that the key describes stays unread, because the command line names other files. */
 static bool is_replaced(const struct need_site *site)
 {
     if (!site->command->files.n) return false;
     return is_in(site, site->command->scored) || scores_only_test_rows(site);
 }
 
-/* Whether the value has a file that the command line replaces by others. */
+/* Whether the key's value names a file that the command line replaces by others. */
 static bool names_other_files(const struct need_site *site)
 {
     const struct list_cfg *named = &site->command->files;
@@ -151,7 +154,8 @@ static bool may_shape_scoring(const struct need_site *site)
 
 /* ---- values that tables and tasks inherit ---- */
 
-/* Whether `own` has a value for each written key of `general`. With only_typed, those of files do not count. */
+/* Whether `own` overrides every written key of `general`, the mapping that it inherits from. With only_typed, only
+ * the keys from the command line count. */
 static bool overrides(const struct node *own, const struct node *general, bool only_typed)
 {
     if (only_typed && !value_is_typed(general)) return true;
@@ -166,7 +170,7 @@ static bool takes(const struct node *own, const struct node *general)
     return !overrides(own, general, value_is_typed(general));
 }
 
-/* Whether some table uses the site, which is an entry of `tables`. */
+/* Whether some embedding table uses the key's value, which is an entry of `tables`. */
 static bool some_table_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -192,7 +196,7 @@ static bool has_shared_gate(const struct settings *s)
     return !preset_uses(&s->model, option_find(&option_task, "gate")) || s->model.expert_levels > 1;
 }
 
-/* Whether some task inherits the site, which is model.towers, model.gates, model.output or model.experts.own. */
+/* Whether some task inherits the key, which is model.towers, model.gates, model.output or model.experts.own. */
 static bool some_task_takes(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -218,7 +222,8 @@ static bool has_tower(const struct need_site *site)
     return false;
 }
 
-/* Whether the site is in a copy of the first retrieval task's user_side, which a later task without its own gets. */
+/* Whether the key lies in a copy of the first retrieval task's user_side. A later retrieval task without its own
+ * gets such a copy. */
 static bool is_copied_side(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -260,7 +265,8 @@ static bool is_only_wide(const struct settings *s, const struct feature_cfg *f, 
     return is_wide;
 }
 
-/* Whether anything but the type's own blocks may give a feature embeddings. A hot start gives them to a new task. */
+/* Whether anything but the blocks of model.type may give a feature embeddings, such as retrieval or a task's
+ * own_dim. A hot start gives an added task its own embeddings. */
 static bool has_other_embeddings(const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks && !preset_lacks_embeddings(&s->model); k++)
@@ -268,8 +274,8 @@ static bool has_other_embeddings(const struct settings *s)
     return s->model.n_blocks || s->retrieve || s->pretrain.given;
 }
 
-/* Whether the table of the site, which is in a feature or a table, may have embeddings. False if only the wide part
- * of wide_deep reads it. */
+/* Whether the table that the key belongs to, itself or through a feature, may have embeddings. False if only the
+ * wide part of wide_deep reads it. */
 static bool may_be_embedded(const struct need_site *site)
 {
     const struct settings *s = site->s;
@@ -297,8 +303,8 @@ static bool has_id_feature(const struct settings *s)
     return open_keys_exist(s);
 }
 
-/* Whether the model may have matrix products. The types without a place for cross layers have no dense layers,
- * except for blocks. */
+/* Whether the model may have matrix products. The types that ignore model.cross have no dense layers, except for
+ * `blocks`. */
 static bool may_multiply_matrices(const struct settings *s)
 {
     if (!preset_lacks_cross(&s->model) || has_other_embeddings(s) || has_bias_tower(s)) return true;
@@ -339,8 +345,9 @@ static bool has_schedule(const struct settings *s)
     return s->train.schedule.warmup_steps || s->train.schedule.decay != DECAY_NONE;
 }
 
-/* Returns the lowest writer to be warned about a need that the epochs decide. The file may also be that of a hot
- * start or a followed job, which the command line has turned off. */
+/* Returns whose values are warned of if the number of epochs leaves them without effect: only typed ones if the
+ * epochs, the schedule, `hot_start` or `follow` is typed, and else those of files too. The file may be written for a
+ * hot start or a followed job that the command line has turned off. */
 static enum writer unless_epochs_are_typed(const struct need_site *site)
 {
     static const char *const causes[] = {"train.epochs", "train.schedule", "hot_start", "follow"};

@@ -1,4 +1,4 @@
-/* Evaluates the rows of needs.def for one key of a configuration. */
+/* Tests whether a key of a configuration can have an effect, by the conditions in needs.def. */
 #ifndef MTPS_CONFIG_NEEDS_CONDITIONS_H
 #define MTPS_CONFIG_NEEDS_CONDITIONS_H
 
@@ -8,17 +8,18 @@
 /* What the settings do not say about the command that reads them. */
 struct need_command {
     bool retrains; /* the command is `mtps retrain`, which publishes and may start hot on later days */
-    /* The source that a stored model scores: "data.eval", "data.valid" or "data.train". NULL: the command trains. */
+    /* Which data the command scores with a stored model: "data.eval", "data.valid" or "data.train". NULL: the
+     * command trains. */
     const char *scored;
-    struct list_cfg files; /* the files that the command line names in place of the scored source's */
+    struct list_cfg files; /* files that the command line names in place of those of `scored` */
     bool has_config;       /* the command has -c, so its options may repeat those of the training */
 };
 
-/* A key of a configuration whose needs are being checked, with its surroundings. */
+/* A key of a configuration, with its surroundings, while it is checked for having an effect. */
 struct need_site {
     const struct settings *s;
     const struct need_command *command;
-    /* The path of the mapping around the key, without the names of elements: "tasks.tower". */
+    /* The path of the mapping around the key, without the name of any task, feature or table: "tasks.tower". */
     const char *section;
     const char *key;
     const struct node *map, *value; /* the mapping around the key, and the key's value */
@@ -26,10 +27,11 @@ struct need_site {
     unsigned shapes;                /* the key's enum option_shapes; 0 for a mapping of keys */
 };
 
-/* Whether a key's need (need.h) is met. A command that scores is asked only for the needs that concern commands, so
- * all others hold. */
+/* Whether a condition holds under which the key has an effect (need.h). For a command that only scores, all
+ * conditions count as met, except those about the command itself. */
 bool need_holds(enum need need, const struct need_site *site);
-/* Returns the lowest enum writer (writers.h) whose value gets a warning if the need does not hold. */
+/* Returns whose values are warned of if the key has no effect for lack of `need`: those of this enum writer
+ * (writers.h) and of higher ones. */
 enum writer need_least_writer(enum need need, const struct need_site *site);
 
 #endif

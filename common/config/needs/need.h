@@ -16,7 +16,7 @@ enum need {
 /* The parts of the message "KEY has no effect WHEN, because REASON; HINT". */
 struct need_words {
     const char *when, *reason, *hint;
-    const char *name; /* such as "HOT_START"; the Python package knows some needs by it */
+    const char *name; /* such as "HOT_START"; the Python package recognises some warnings by it */
 };
 extern const struct need_words need_words[N_NEEDS];
 

@@ -15,11 +15,11 @@ struct search {
     struct unmet_keys *found;
 };
 
-/* A mapping, or a value in it, as messages and conditions name it. */
+/* Where a key or a mapping is in the configuration, as messages and the conditions of needs.def name it. */
 struct place {
-    const char *owner;   /* the element around the key, such as "tasks.click"; or "" */
-    const char *path;    /* the key's path within the owner */
-    const char *section; /* the mapping's path without element names, as in struct need_site */
+    const char *owner;   /* the task, feature or table around the key, such as "tasks.click"; or "" */
+    const char *path;    /* the key's path below `owner` */
+    const char *section; /* the mapping's path without names of tasks or features, as in struct need_site */
     size_t element;
     struct option_effect effect;
 };
@@ -28,9 +28,9 @@ struct place {
 struct key {
     const struct option *o;
     const struct node *map, *value;
-    const char *section; /* the section of the key's mapping */
+    const char *section; /* the path of the mapping around the key, as in struct need_site */
     struct place place;
-    enum need shared_need; /* what all keys of its group need; see struct option_group */
+    enum need shared_need; /* a condition without which no key of its mapping has an effect; see struct option_group */
 };
 
 static const char *joined(const struct search *x, const char *outer, const char *inner)
@@ -42,7 +42,8 @@ static const char *joined(const struct search *x, const char *outer, const char 
 
 /* ---- messages ---- */
 
-/* Goes down to the innermost key that has all values of this writer or a later one. */
+/* Narrows a mapping to the innermost key that holds all its values whose enum writer is at least `least`, such as
+ * all typed ones. */
 static struct key narrowed(const struct search *x, struct key k, enum writer least)
 {
     if (k.value->kind != NODE_MAP || !k.o->group) return k;
@@ -93,7 +94,7 @@ static void add(struct search *x, const struct key *k, enum need need, enum writ
 
 /* ---- one key ---- */
 
-/* Adds the key if it lacks the need. */
+/* Adds the key to the list of keys without effect, if the condition `need` does not hold for it. */
 static bool lacks(struct search *x, const struct key *k, enum need need)
 {
     const bool has_keys = k->o->group && k->o->type != OPTION_CHOICE;
@@ -104,7 +105,8 @@ static bool lacks(struct search *x, const struct key *k, enum need need)
     return true;
 }
 
-/* The row of the word that a choice names, or NULL. Its needs are those of the whole choice. */
+/* Returns the option table's row for the alternative that a key chooses, such as `adam`, or NULL. That row's
+ * conditions for having an effect apply to the whole key. */
 static const struct option *chosen_row(const struct key *k)
 {
     if (k->o->type != OPTION_CHOICE) return NULL;
@@ -117,8 +119,8 @@ static bool is_in_same_file(const struct node *a, const struct node *b)
     return a && a->at.file && b->at.file && !strcmp(a->at.file, b->at.file);
 }
 
-/* Whether a file names a model type, and sizes only the parts of other types. It has then mistaken the key, whereas
- * one file may well hold the sizes of several types. */
+/* Whether a file names a model type, but gives sizes only for the parts of other types. The user has then mistaken
+ * the key. If the file also has sizes for its own type, those of others are no mistake. */
 static bool sizes_only_other_types(const struct search *x, const struct key *k)
 {
     const struct node *model = config_node(x->s, "model");
@@ -132,7 +134,7 @@ static bool sizes_only_other_types(const struct search *x, const struct key *k)
     return true;
 }
 
-/* Adds the key with the first cause for which it has no effect, if there is one. */
+/* Adds the key to the list of keys without effect, with the first cause that applies, if there is one. */
 static bool lacks_any(struct search *x, const struct key *k)
 {
     if (lacks(x, k, NEED_TRAINING) || lacks(x, k, k->shared_need)) return true;
@@ -153,8 +155,8 @@ static bool lacks_any(struct search *x, const struct key *k)
 
 static void visit_mapping(struct search *x, const struct option_group *group, const struct node *map, struct place p);
 
-/* Returns an element's index in the settings. They have the retrieval tasks last, so a task's index is not its place
- * in the tree. */
+/* Returns the index in the settings of a feature, task or the like that is at `place` in the YAML tree. They differ
+ * for tasks, since the settings have the retrieval tasks last. */
 static size_t number_of(const struct settings *s, const struct option *o, const char *name, size_t place)
 {
     for (size_t k = 0; o->group == &option_task && k < s->n_tasks; k++)
@@ -171,8 +173,8 @@ static const char *name_of(const struct search *x, const struct key *list, size_
     return text ? text : "";
 }
 
-/* Visits each element of a list of features, tasks or the like. The needs of `tables` are asked for each entry,
- * because they concern only one of them. */
+/* Looks for keys without effect in each element of a list of features, tasks or the like. The conditions of `tables`
+ * are tested for each entry, because they concern only one of them. */
 static void visit_elements(struct search *x, const struct key *list)
 {
     for (size_t i = 0; i < list->value->n; i++) {

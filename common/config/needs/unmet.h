@@ -6,7 +6,7 @@
 #include "common/config/needs/conditions.h"
 
 struct unmet_key {
-    enum need need; /* what the key lacks; NEED_NOTHING if the model's type does not use it */
+    enum need need; /* the unmet condition; NEED_NOTHING if the model's type does not use the key */
     struct origin at;
     const char *path; /* the key's path */
     const char *text; /* a message with the key, the reason and the remedy */

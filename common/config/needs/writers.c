@@ -67,9 +67,9 @@ static const char *file_with_default(const struct writers *w, const struct setti
     return is_default(w, option_path(path, &group, bad, sizeof bad), value) ? value->at.file : NULL;
 }
 
-/* Finds the configuration file that mtps has printed, if any. It has no mark of its own, but it lists even the
- * defaults that people seldom write. Every release prints at least six of these keys. Some may have other values, or
- * come from another file. */
+/* Finds the configuration file that mtps itself has printed, such as a run's config.yaml, if any. It has no mark of
+ * its own, but it lists even defaults that people seldom write. Every release prints at least six of the keys below.
+ * Some may have other values, or come from another file. */
 static const char *find_printed_file(const struct writers *w, const struct settings *s)
 {
     static const char *const rare_keys[] = {
@@ -108,9 +108,10 @@ enum writer writers_of(const struct writers *w, const struct option *o, const st
         return is_empty_list || is_default(w, o, value) ? WRITER_NOBODY : writer_by_place(w, value);
     }
     enum writer latest = WRITER_NOBODY;
-    /* The word of a choice is a value too, as in {sgd: {}}. */
+    /* Choosing an alternative other than the default counts as writing a value, even without keys, as in {sgd: {}}. */
     if (o->type == OPTION_CHOICE && !strstr(o->def, value->keys[0]->text)) latest = writer_by_place(w, value);
-    /* Whoever writes model.bias_tower asks for that tower, even with its defaults. A printed file always has it. */
+    /* A user who writes model.bias_tower asks for that tower, even with its defaults. A file that mtps has printed
+     * always has the key, and does not count. */
     if (o->needs[0] == NEED_TRAINING_ONLY && writer_by_place(w, value) != WRITER_PRINTED)
         latest = writer_by_place(w, value);
     const struct option element = {.type = OPTION_GROUP, .group = o->group};

@@ -25,9 +25,10 @@ struct writers {
 
 struct writers writers_open(struct arena *a, const struct settings *s);
 
-/* The latest writer of a value of the effective tree, or of the keys inside it. */
+/* Returns who has written a value of the effective configuration. For a mapping, it is the highest enum writer among
+ * the keys inside. */
 enum writer writers_of(const struct writers *w, const struct option *o, const struct node *value);
-/* Returns the latest writer of one key of the option table, given its path. */
+/* Returns who has written the key at this path. For a mapping, it is the highest enum writer among the keys inside. */
 enum writer writers_of_key(const struct settings *s, const char *path);
 
 #endif

@@ -47,8 +47,8 @@ static enum status empty_expert(const struct settings *s, struct error *err)
                       "use type share_bottom");
 }
 
-/* Checks that the towers of aitm's steps end in one width: what a step hands on is as wide as what the next tower
- * makes of it. */
+/* Checks that the towers of aitm's funnel tasks all end in one width, since each task hands its tower's output on to
+ * the next. */
 static enum status check_widths(const struct settings *s, struct error *err)
 {
     size_t width = 0;
@@ -60,7 +60,7 @@ static enum status check_widths(const struct settings *s, struct error *err)
     }
     for (size_t i = 0; i < s->model.steps.n; i++) {
         const struct task_cfg *t = &s->tasks[s->model.steps.v[i]];
-        if (t->retrieve.given) continue; /* a retrieval task has no tower, and a rule refuses it as a step */
+        if (t->retrieve.given) continue; /* a retrieval task has no tower, and rules.def refuses it in a funnel */
         size_t last = t->tower.layers.v[t->tower.layers.n - 1];
         if (!width) width = last;
         if (last == width) continue;
@@ -160,8 +160,9 @@ static bool is_id_feature(const struct settings *s, const char *name)
     return false;
 }
 
-/* Removes absent features from model.interactions. Drafts name their ids there, and an ablation changes only
- * `features`. So a removed feature takes its products with it, as it does its entry of `tables`. */
+/* Removes absent features from model.interactions, with a warning. `mtps init` lists id features there, and a user
+ * who drops one edits only `features`. So a removed feature takes its products with it, as it does its entry of
+ * `tables`. */
 static enum status drop_absent_interactions(struct settings *s, struct error *err)
 {
     const struct list_cfg written = s->model.interactions;

@@ -17,14 +17,14 @@ struct writer {
     size_t n_tasks; /* the number of tasks, without the retrieval task */
     const struct preset_features *features;
     struct definition *out;
-    struct origin at; /* the origin of what the preset itself says */
+    struct origin at; /* where messages locate the blocks that the model type adds by itself */
     struct error *err;
 };
 
 /* An entry of model.blocks, before it is added to the definition. */
 struct entry {
     const char *name, *kind;
-    const char *options; /* a YAML flow mapping without its braces; NULL: none */
+    const char *options; /* the block's options as a YAML flow mapping without its braces; NULL: none */
     struct list_cfg of, except;
     size_t count;
     bool for_tasks;
@@ -71,7 +71,7 @@ static const char *real(const struct writer *w, double x)
     return TEXT(w, "%s", text);
 }
 
-/* The options of a stack of layers, followed by `rest`. Defaults are left out. */
+/* Returns the options of an mlp block as YAML, followed by `rest`. Defaults are left out. */
 static const char *stack(const struct writer *w, const struct mlp_cfg *mlp, const char *rest)
 {
     struct buffer b = {0};
@@ -103,7 +103,8 @@ static enum status push(const struct writer *w, struct block_cfg block)
     return ST_OK;
 }
 
-/* Adds a block. `task` is the only task that it is for, or NULL. Errors point at the user's `of`, if any. */
+/* Adds a block to the model. `task` is the only task that it is for, or NULL. Errors in the block point at its list
+ * of inputs, `of`, if the user wrote one. */
 static enum status add_to(const struct writer *w, struct entry e, const char *task)
 {
     const char *text = TEXT(w, "{%s}", or_empty(e.options));
@@ -133,7 +134,8 @@ static bool is_same(const struct entry *a, const struct entry *b)
     return strcmp(a->options, b->options) == 0;
 }
 
-/* each[n_tasks] becomes one entry if all tasks agree, and otherwise one for each task. */
+/* Adds a block for each task, from each[n_tasks]. If all are equal, they become a single entry of model.blocks that
+ * is for all tasks. */
 static enum status add_each(const struct writer *w, struct entry *each)
 {
     bool agree = true;
@@ -182,7 +184,8 @@ static enum status add_bottom(const struct writer *w, const char **x)
     return add(w, bottom);
 }
 
-/* A tower for each task that has no output yet. `out` is its last option, or NULL. */
+/* Adds a tower over the block `x` for each task that has no output yet. `out` is appended to the tower's options, or
+ * is NULL. */
 static enum status add_towers(const struct writer *w, const char *x, const char *out)
 {
     struct entry *each;
@@ -220,8 +223,8 @@ static bool has_interactions(const struct writer *w)
     return w->model->interactions.n > 0 && !preset_lacks_interactions(w->model);
 }
 
-/* Adds the products of model.interactions. Their block comes before those of the type, whose names could hide a
- * feature. */
+/* Adds the products of model.interactions. Their block comes before those of the model type, since a block's name
+ * would hide a feature of that name from later blocks. */
 static enum status add_pairs(const struct writer *w)
 {
     struct list_cfg features;
@@ -245,7 +248,7 @@ static enum status set_logits(const struct writer *w, const char *network)
 struct level {
     size_t index;
     size_t n_shared;  /* shared experts */
-    bool has_own;     /* tasks have the experts that tasks.TASK.own says */
+    bool has_own;     /* each task has its own experts, as many as tasks.TASK.own says */
     bool task_gates;  /* each task has a gate over its own and the shared experts */
     bool shared_gate; /* one gate mixes all experts */
     const char *task_input, *shared_input;
@@ -266,7 +269,7 @@ static struct entry experts(const struct writer *w, const struct level *l, const
     return (struct entry){name, "mlp", stack(w, mlp, NULL), of, .count = count, .is_absent = !count};
 }
 
-/* Adds one level of experts and gates. Afterwards the level's inputs name its outputs. */
+/* Adds one level of experts and gates. It then sets the inputs in `l` to this level's outputs, for the next level. */
 static enum status add_level(const struct writer *w, struct level *l)
 {
     const char *expert = TEXT(w, "expert/level%zu", l->index);
@@ -389,7 +392,7 @@ static enum status define_ple(const struct writer *w)
     return add_extraction(w, w->model->expert_levels);
 }
 
-/* Adds one side of two_tower. Tasks share its hidden layers, and each has its own last layer. */
+/* Adds the user's or the item's tower of two_tower. Tasks share its hidden layers, and each has its own last layer. */
 static enum status add_side(const struct writer *w, const char *name, const struct side_cfg *side)
 {
     const struct model_cfg *m = w->model;
@@ -409,7 +412,8 @@ static enum status add_side(const struct writer *w, const char *name, const stru
     return add(w, (struct entry){name, "mlp", TEXT(w, "out: %zu", width), NAMES(w, x), .for_tasks = true});
 }
 
-/* Huang et al. 2013 (DSSM). Both inputs come first, because a feature may be called `user`. */
+/* Two towers (Huang et al. 2013, DSSM). The inputs of both are added first, because the block `user` would hide a
+ * feature of that name. */
 static enum status define_two_tower(const struct writer *w)
 {
     const struct model_cfg *m = w->model;
@@ -488,8 +492,8 @@ static enum status add_score(const struct writer *w, size_t task, const char *ow
     return ST_OK;
 }
 
-/* Adds the regression of an item's popularity. The softmax sends no gradient to it, since it has a loss of its own.
- * *bias names the items' own biases or is NULL, and then names the sum. */
+/* Adds the blocks that predict an item's popularity. The softmax sends no gradient to them, since they have a loss
+ * of their own. *bias names the items' learnt biases or is NULL, and afterwards names their sum with the prediction. */
 static enum status add_popularity(const struct writer *w, const struct popularity_cfg *p, const char **bias)
 {
     const char *content = "retrieve/content", *input = "retrieve/content/direction", *fixed = "retrieve/predicted",
@@ -505,7 +509,8 @@ static enum status add_popularity(const struct writer *w, const struct popularit
     return own ? add(w, (struct entry){*bias, "add", .of = NAMES(w, own, term)}) : ST_OK;
 }
 
-/* Adds a later retrieval task, which has a user's vector of its own, and adds its biases to the first task's. */
+/* Adds the blocks of a retrieval task after the first. It has a user vector of its own, and adds its item biases to
+ * `shared`, those of the first task. */
 static enum status add_later_retrieval(struct writer w, size_t task, const char *shared)
 {
     const struct retrieve_cfg *r = &w.tasks[task].retrieve;
@@ -516,8 +521,9 @@ static enum status add_later_retrieval(struct writer w, size_t task, const char 
     return add_score(&w, task, own, bias);
 }
 
-/* Adds the blocks of retrieval (Covington et al. 2016, Yi et al. 2019). They come before those of the type, whose
- * names could hide a feature. model/blocks/retrieval.c finds the sides by the form of the score. */
+/* Adds the blocks of retrieval (Covington et al. 2016, Yi et al. 2019). They come before those of the model type,
+ * whose names could hide a feature. model/blocks/retrieval.c finds the user's and the item's tower by the form of
+ * the score. */
 static enum status add_retrieval(struct writer w, size_t n_all_tasks)
 {
     const struct retrieve_cfg *r = &w.tasks[w.n_tasks].retrieve;
@@ -593,8 +599,8 @@ bool preset_lacks_interactions(const struct model_cfg *model)
     return lacks_key(model, "interactions");
 }
 
-/* Whether an output is a block of the kind `match`. An output names an entry, or one copy of it as NAME/TASK. A
- * later entry hides an earlier one. */
+/* Whether an output is a block of the kind `match`. An output names an entry of model.blocks, or that entry's block
+ * for one task as NAME/TASK. A later entry hides an earlier one of the same name. */
 static bool is_match(const struct model_cfg *model, const char *output)
 {
     for (size_t i = model->n_blocks; i-- > 0;) {

@@ -10,7 +10,8 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Refuses a feature without an embedding that model.interactions names. A pattern only passes over such a feature. */
+/* Refuses a feature without an embedding if model.interactions names it exactly. One that only matches a pattern is
+ * skipped. */
 static enum status check_not_named(const struct list_cfg *written, const char *feature, struct error *err)
 {
     for (size_t i = 0; i < written->n; i++) {

@@ -42,7 +42,7 @@ static unsigned type_of(const struct node *model)
     return 0;
 }
 
-/* Whether some ranking task would lack this size. */
+/* Whether some ranking task needs the model's default for this size, because it does not set its own. */
 static bool is_needed(const struct model_size *size, const struct node *model, const struct node *tasks)
 {
     const struct node *part = node_get(model, size->part);

@@ -40,8 +40,8 @@ static inline size_t preset_ranking_tasks(const struct task_cfg *tasks, size_t n
 /* Appends a definition as YAML that gives the same model (print/print.c). */
 void definition_print(const struct definition *d, const struct task_cfg *tasks, size_t n_tasks, struct buffer *out);
 
-/* Whether the model reads model.blocks: as its type, or through the `of` of one of its parts or
- * of a side of the retrieval task. */
+/* Whether the model reads model.blocks: because its type is `blocks`, or through the `of` of one of its parts or of
+ * a retrieval tower. */
 bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks, size_t n_tasks);
 /* Whether the model's type reads this key. */
 bool preset_uses(const struct model_cfg *model, const struct option *key);
@@ -58,13 +58,14 @@ bool preset_lacks_interactions(const struct model_cfg *model);
 /* only[i]: nothing but the wide part of wide_deep reads feature i. */
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model, const struct preset_features *features,
                              bool **only, struct error *err) MUST_USE;
-/* What graph_has_vectors() will say of the model, for rules that apply before it has a graph. */
+/* Whether every logit will be just the match of a user's and an item's vector. It predicts graph_has_vectors(), for
+ * checks that run before the graph of blocks is built. */
 bool preset_has_vectors(const struct settings *s);
 
-/* Called by check_settings(): the type has the keys that it needs, and they fit together. */
+/* Checks that the model type has the keys that it needs, and that they fit together. check_settings() calls it. */
 enum status preset_check(struct settings *s, struct error *err) MUST_USE;
-/* The rules for the type's lists of features. preset_check() has applied them unless `features`
- * has patterns, which only the data's columns expand. */
+/* Checks the model type's lists of features. preset_check() has done so already, unless `features` has patterns,
+ * which only the data's columns expand. */
 enum status preset_check_features(const struct settings *s, const struct preset_features *features,
                                   struct error *err) MUST_USE;
 
@@ -76,9 +77,9 @@ enum status preset_check_wide(const struct settings *s, const struct preset_feat
 /* interactions.c: the features of model.interactions, in order of name. */
 enum status preset_interactions(struct arena *a, const struct model_cfg *model, const struct preset_features *features,
                                 struct list_cfg *out, struct error *err) MUST_USE;
-/* check_sides.c: both sides of two_tower are there, with vectors of one width. */
+/* Checks that two_tower has both the user's and the item's tower, with vectors of one width (check_sides.c). */
 enum status preset_check_sides(struct settings *s, struct error *err) MUST_USE;
-/* check_sides.c: each feature is on exactly one side. */
+/* Checks that each feature of two_tower is in exactly one of the user's and the item's tower (check_sides.c). */
 enum status preset_check_side_features(const struct settings *s, const struct preset_features *features,
                                        struct error *err) MUST_USE;
 

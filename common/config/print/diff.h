@@ -30,8 +30,8 @@ enum status settings_needed_resize(const struct settings *checkpoint, const stru
                                    struct needed_resize *out, struct error *err) MUST_USE;
 
 enum diff_part {
-    /* DIFF_FILES and DIFF_BESIDE_FILES make up settings_diff_resume(). A resume accepts other lists of files if they
-     * give the digest of its data. */
+    /* The lists of data files. With DIFF_BESIDE_FILES, they are the keys that settings_diff_resume() compares. A
+     * resume accepts other lists of files if their data has the same hash as before. */
     DIFF_FILES,
     DIFF_BESIDE_FILES,
     DIFF_HOT_START,

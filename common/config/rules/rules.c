@@ -26,7 +26,8 @@ static bool is_counted_list(const struct settings *s, const struct feature_cfg *
     return false;
 }
 
-/* Whether a task writes layers of its own. It inherits those keys otherwise, so only the tree shows that. */
+/* Whether a task sets layers of its own. Otherwise it inherits the model's, so only the YAML tree shows the
+ * difference, and not the settings. */
 static bool has_own_layers(const struct settings *s, const struct task_cfg *t)
 {
     const struct node *written = node_get(config_node(s, "tasks"), t->name);
@@ -80,7 +81,7 @@ static const struct {
 #undef TRAIT
 };
 
-/* The rows name traits without their prefix. */
+/* Short names for the traits, since rules.def writes them without the prefix TRAIT_. */
 enum {
 #define TRAIT(name, scope, label, condition) name = TRAIT_##name,
 #include "common/config/rules/traits.def"
@@ -91,7 +92,8 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* lists of traits, each ended by TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1],
+        objects[MOST_TRAITS + 1]; /* the two sides of "A excludes B" or "A needs B"; each ends with TRAIT_NONE */
     const char *reason, *hint;
 };
 
@@ -111,11 +113,11 @@ struct check {
     const struct settings *s;
     const struct rule_facts *facts;
     struct error *err;
-    skipped_key_fn *found; /* if given, only the rules that skip are applied, and otherwise only the others */
+    skipped_key_fn *found; /* if set, the search is for ignored keys; otherwise for settings that are refused */
     void *arg;
 };
 
-/* What a subject belongs to: the job, or an element of one of its lists. */
+/* What a rule is applied to: the whole job, or one feature, task, table, side table or counter. */
 struct owner {
     size_t index;
     char path[300]; /* begins a message, as "features.price: "; empty for the job */
@@ -129,7 +131,8 @@ static bool set_owner(struct owner *o, const char *list, const char *name, struc
     return true;
 }
 
-/* Fills in the element o->index. False after the last one. */
+/* Fills in `o` for the feature, task or the like with the index o->index in this scope. Returns false after the last
+ * one. */
 static bool find_owner(const struct check *c, enum scope scope, struct owner *o)
 {
     const size_t i = o->index;
@@ -166,7 +169,8 @@ static void put_label(const struct check *c, enum trait t, struct buffer *out)
         if (*label != '`') buffer_add(out, label, 1);
 }
 
-/* Where the subject was written. The file is NULL if the configuration does not have it. */
+/* Returns where the configuration sets the key behind a trait. The file is NULL if the configuration does not have
+ * it. */
 static struct origin place_of(const struct check *c, enum trait t, const struct owner *o)
 {
     char key[64];
@@ -175,8 +179,8 @@ static struct origin place_of(const struct check *c, enum trait t, const struct 
     return config_node(c->s, key)->at;
 }
 
-/* Adds the rule's hint to the error. A hot start is not offered a share of its training rows to
- * validate on, because its source may have learnt them, and rules read no rows. */
+/* Adds the rule's hint to the error. In a hot start, it suggests data.valid.files before data.valid.fraction,
+ * because the checkpoint may have learnt the training rows. That cannot be checked here, where no rows are read. */
 static enum status add_hint(const struct check *c, const struct rule *r)
 {
     const char *offer = strstr(r->hint, OFFER_FRACTION);
@@ -187,7 +191,7 @@ static enum status add_hint(const struct check *c, const struct rule *r)
                       (int)(offer - r->hint), r->hint);
 }
 
-/* Returns the value of the configuration key behind a rule's subject, or NULL. */
+/* Returns the value of the configuration key behind a trait, or NULL. */
 static const struct node *value_of(const struct check *c, enum trait t, const struct owner *o)
 {
     char key[64], path[sizeof o->path + sizeof key];

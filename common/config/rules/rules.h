@@ -17,28 +17,29 @@ enum trait {
     N_TRAITS
 };
 
-/* When a rule is applied. Checkpoints and bundles are loaded too, so a new refusal at LOADING can lock stored models
- * out. */
+/* When a rule about incompatible settings is applied. Checkpoints and bundles are loaded too, so a new refusal at
+ * RULES_LOADING can lock stored models out. */
 enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTING };
 
-/* What the caller knows beyond the settings. */
+/* What the caller knows about a job beyond its settings, for the rules of what does not go together. */
 struct rule_facts {
     bool has[N_TRAITS];
-    const char *feature; /* the feature that the facts are about, or NULL */
-    struct origin at;    /* where the rule's subject is written, if that is known */
+    const char *feature; /* the feature that `has` describes, or NULL */
+    struct origin at;    /* where the setting that a rule may refuse is written, if that is known */
     bool is_published;   /* messages name publish.rows in place of --rows */
 };
 
-/* Applies the rules of a stage. Without settings, only the facts count. ST_USAGE with the place, the
- * reason and the hint of the first rule that refuses. */
+/* Checks the rules of one stage for settings that do not go together (rules.def). If `s` is NULL, only `facts`
+ * counts. Returns ST_USAGE with the position, the reason and the hint of the first rule that refuses. */
 enum status rules_check(enum rule_stage stage, const struct settings *s, const struct rule_facts *facts,
                         struct error *err) MUST_USE;
-/* Gives the table's refusal of a list that has `pool: attention` and the trait `with`. */
+/* Returns the error that rules.def gives for a list feature that has `pool: attention` together with the property
+ * `with`. */
 enum status rules_refuse_attention(enum trait with, const char *list, struct origin at, struct error *err) MUST_USE;
-/* Applies the rules of the stage RULES_LOADING. */
+/* Checks the rules for settings that do not go together, as far as they apply at loading. */
 enum status rules_check_settings(const struct settings *s, struct error *err) MUST_USE;
 
-/* A key that a training ignores, by a rule with the effect SKIPPED_WITH. */
+/* A key that a training ignores because of another setting, by a rule of rules.def with the effect SKIPPED_WITH. */
 struct skipped_key {
     const struct node *value; /* the key's value, or NULL */
     const char *text, *hint;  /* the text lasts only for the call */
@@ -47,7 +48,8 @@ typedef enum status skipped_key_fn(void *arg, const struct skipped_key *key);
 /* Calls `found` for each key that training ignores, until a call fails. */
 enum status rules_find_skipped(const struct settings *s, skipped_key_fn *found, void *arg, struct error *err) MUST_USE;
 
-/* Whether the settings have the trait. Outside the scope JOB, `element` is a number in the scope's list. */
+/* Whether the settings have the property `t` (traits.def). If it is a property of a feature, a task or the like,
+ * `element` is that one's index. */
 bool rules_trait_holds(enum trait t, const struct settings *s, size_t element);
 
 #endif

@@ -18,25 +18,25 @@ struct origin {
 /* ST_USAGE with the place, "FILE:LINE:COLUMN" or "--set", in front of a text. */
 enum status config_fail(struct error *err, struct origin at, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
-/* How the values of the data are interpreted (data/feature/values/values.h). Sources and expressions point to the
- * values_cfg of `data`; NULL is as_written. */
+/* How the values of the data are interpreted (data/feature/values/values.h). The settings of files and of
+ * expressions point to the values_cfg of `data`; a NULL pointer means READ_AS_WRITTEN. */
 enum value_reading { READ_AS_WRITTEN, READ_NORMALIZED };
 enum decimal_sign { DECIMAL_OPEN, DECIMAL_POINT, DECIMAL_COMMA };
 enum date_order { DATES_OPEN, DATES_DAY_FIRST, DATES_MONTH_FIRST };
 struct values_cfg {
     enum value_reading reading;
-    enum decimal_sign decimal; /* this and the later members apply only to READ_NORMALIZED */
+    enum decimal_sign decimal; /* this and the later fields apply only to READ_NORMALIZED */
     enum date_order dates;
     bool hex_ids;          /* 12e4 is an id of its own, not 120000 */
-    bool typed;            /* typed numbers and timestamps are ids by value, not by spelling */
-    bool matches_spelling; /* the marker -1 is not -1.0, and the id 17,0 is not 17 */
+    bool typed;            /* numbers and timestamps of typed formats are ids by value, not by spelling */
+    bool matches_spelling; /* `missing: -1` does not match -1.0, and the id 17,0 is not 17 */
 };
 
 /* An expression or other text that is parsed later: errors point into it. */
 struct text_cfg {
     const char *text; /* NULL = not given */
     struct origin at;
-    const struct values_cfg *values; /* filled in: how the expression reads columns */
+    const struct values_cfg *values; /* set by loading: how the expression reads columns */
 };
 
 struct list_cfg {

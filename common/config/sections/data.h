@@ -53,20 +53,21 @@ struct items_cfg {
     struct pairs_cfg in;           /* each new column's name, and the list in which it looks for the item */
     const char *count;             /* side tables: the column with the number of rows, or NULL */
     double smooth;                 /* side tables: the pseudo-rows with the overall rate that each key gets */
-    const struct source_cfg *rows; /* while the new rows are read: the source with the lists */
+    const struct source_cfg *rows; /* while the items are read as rows: the files that hold the lists */
 };
 
-/* What is known of the files that a command names for a trained model, whose keys were set for other files. */
+/* What is known of the files that a command line names for a trained model, whose settings were written for other
+ * files. */
 struct named_files {
     bool given;
-    enum decimal_sign decimal; /* as the command states them; open: the files' values decide */
+    enum decimal_sign decimal; /* as the command line states; DECIMAL_OPEN: the files' values decide */
     enum date_order dates;
     bool doubts_decimal; /* the files' delimiter suggests another decimal sign than the model's */
     bool mixes_markers;  /* only some of the files belong to data.eval, which has its own `missing` */
 };
 
-/* One of train, eval, valid, or a join. Keys not written are inherited from
- * `data`, already filled in here. */
+/* A source of rows: data.train, data.eval, data.valid or a side table. Keys that it does not write are inherited
+ * from `data`, and already filled in here. */
 struct source_cfg {
     const char *key;         /* the source's path as --set takes it, such as "data.joins.0"; for hints */
     struct list_cfg files;   /* globs, folders, "-"; empty = source not given */
@@ -88,9 +89,10 @@ struct source_cfg {
     struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
-    const struct values_cfg *values;    /* how cells are read as values; filled in */
-    const char *cache;                  /* filled in: data.cache; NULL = none */
-    const struct feature_cfg *features; /* [n_features] filled in: the features whose `split` a list gets */
+    const struct values_cfg *values; /* how cells are read as values; filled in */
+    const char *cache;               /* filled in: data.cache; NULL = none */
+    const struct feature_cfg
+        *features; /* [n_features] set by loading: the features, whose `split` a list column gets */
     size_t n_features;
     const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
     struct origin at;
@@ -107,10 +109,11 @@ bool source_is_command(const struct source_cfg *source);
 /* Makes a side table a log of events (data/raw/join/events.h). Durations are in seconds. */
 struct events_cfg {
     bool given;
-    double wait, early;    /* an event belongs to a row of time t in [t - early, t + wait] */
-    double delay, timeout; /* in a followed log: how late an event may come, and when the log has stalled */
+    double wait, early; /* an event belongs to a row of time t in [t - early, t + wait] */
+    double delay,
+        timeout; /* in a followed log: how late an event may come, and after how long the log counts as stalled */
     struct text_cfg time;  /* when an event happened; data.time if it is not given */
-    struct list_cfg match; /* further columns of the key */
+    struct list_cfg match; /* further columns that must match between an event and its row */
     const char *flag;      /* column that says whether a row has an event, or NULL */
 };
 
@@ -124,8 +127,8 @@ struct join_cfg {
     bool replaces;                  /* of several files with one key, the last gives the row */
     bool never_hides, always_hides; /* a stored model's fixed rule for `replaces` (data/raw/join/replace_rule.h) */
     struct events_cfg events;
-    const char *kept; /* [n_kept] the table that a model brings, in place of the files */
-    size_t n_kept;    /* the size of `kept` (data/raw/join/stored_stats.h), which is NULL if there is none */
+    const char *kept; /* [n_kept] list statistics stored with a model, in place of the files; or NULL */
+    size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
 };
 
 /* Whether the column is one of those that the side table is joined on. */
@@ -144,15 +147,15 @@ struct counter_cfg {
     struct text_cfg where, sum, mean, value;
     struct text_cfg once_per; /* repeats of this value count once */
     size_t last;              /* length of a list */
-    size_t others;            /* of a list without times: the values that a training row gets */
+    size_t others;            /* for a list without times: how many of its values a training row gets */
     double smooth, prior;     /* the smoothing and the prior of a mean */
     bool prior_from_log;
     double window, half_life, delay;
-    /* Filled in: */
+    /* The next fields are derived by loading, and have no keys. */
     enum counter_kind kind;
     double settles; /* so many seconds after a row, all its outcomes are known */
-    /* For list counters that stand side by side in a sequence: `beside` has the `value` of each, sorted, and
-     * `filler` is the id that this one gets from a row that has only the others' values. */
+    /* For list counters that one `sequence` block aligns: `beside` has the `value` expression of each, sorted, and
+     * `filler` is the id that this list gets from a row that has values only for the others. */
     struct list_cfg beside;
     const char *filler;
     struct origin at;
@@ -199,14 +202,14 @@ struct negatives_cfg {
 
 struct data_cfg {
     struct source_cfg train, eval;
-    struct text_cfg holdout; /* chooses the rows of train that settings.holdout is measured on */
+    struct text_cfg holdout; /* chooses the training rows that the first training leaves out, and is tested on */
     struct valid_cfg valid;
     struct join_cfg *joins;
     size_t n_joins;
     struct counter_cfg *counters;
     size_t n_counters;
     enum eval_counters eval_counters;
-    /* From a checkpoint: what the counters go on from (data/counters/snapshots.h); or NULL. */
+    /* The states from a checkpoint with which the counters continue (data/counters/snapshots.h); or NULL. */
     const struct counter_past *counter_past;
     struct text_cfg user; /* column of the user whose events a request may bring */
     struct slot_cfg slot;
@@ -220,10 +223,10 @@ struct data_cfg {
     const char *cache;       /* folder of prepared files */
     bool verify;             /* read raw files whole to see whether they have changed */
     uint64_t join_memory;    /* bytes that side tables may take */
-    size_t dictionary_limit; /* distinct keys per table beyond which codes are not stored */
+    size_t dictionary_limit; /* the most distinct keys of a table for which prepared rows store dictionary codes */
     bool shuffle;            /* false: training rows come as the files have them */
     size_t shuffle_window;   /* rows permuted together, 65,536 */
-    bool one_pass;           /* rows are trained on as they are parsed, not prepared */
+    bool one_pass;           /* training reads rows as they are parsed, without preparing them first */
 };
 
 #endif

@@ -79,7 +79,7 @@ struct optimizer_cfg {
     double eps;
     double beta, l1, l2; /* the parameters of ftrl */
     double weight_decay; /* decoupled; dense part only */
-    double batches;      /* base batches in one step (shape.h); 0 stands for 1 */
+    double batches;      /* how many base batches one step has (shape.h); 0 stands for 1 */
     bool rescales_beta2; /* adam: beta2 acts once for each base batch; dense part only */
 };
 
@@ -88,7 +88,7 @@ struct optimizer_cfg {
 struct table_cfg {
     const char *name; /* "default" for the default entry, always element 0 */
     size_t dim;
-    /* The column of a side table that gives the rows, which are then never trained. */
+    /* The column of a side table whose vectors are this table's rows, which are then never trained. */
     struct text_cfg vectors;
     bool center;          /* subtract the mean from the vectors, and scale them to length 1 */
     enum row_dtype dtype; /* how weights are stored */

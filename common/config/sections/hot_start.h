@@ -12,27 +12,28 @@ enum hot_resize { HOT_RESIZE_ERROR, HOT_RESIZE_PAD, HOT_RESIZE_CUT };
 
 /* Loaded values become shrink * value + noise * a normal number. */
 struct perturb_cfg {
-    const char *name; /* a pattern of the parts to perturb */
+    const char *name; /* a pattern of the tables and tensors to perturb */
     double shrink, noise;
     struct origin at;
 };
 
 struct freeze_cfg {
-    struct list_cfg names; /* patterns of the parts to freeze */
-    uint64_t until;        /* the step from which the parts learn; UINT64_MAX = never */
+    struct list_cfg names; /* patterns of the tables and tensors to freeze */
+    uint64_t until;        /* the step from which the frozen weights learn; UINT64_MAX = never */
     struct origin at;
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp, open; /* lengths of the phases, in steps */
-    const char *gate;              /* how a new task's gate begins: "uniform", or as that of the named task */
+    uint64_t only_new, ramp,
+        open; /* steps in which only new weights learn, a new task's loss rises, and old gates open to new experts */
+    const char *gate; /* how a new task's gate begins: "uniform", or as that of the named task */
 };
 
 struct hot_start_cfg {
     bool given;
     const char *from; /* the checkpoint; NULL: the pretraining, or nothing is loaded */
     enum hot_mode mode;
-    struct list_cfg include, exclude;         /* patterns of parts */
+    struct list_cfg include, exclude;         /* patterns of the tables and tensors to load, and not to load */
     struct pairs_cfg rename;                  /* maps each new name to the old one */
     enum hot_state state_sparse, state_dense; /* what becomes of the optimiser's state; filled in by mode */
     enum hot_statistics statistics;           /* where the features' statistics come from; filled in by mode */

@@ -17,7 +17,7 @@ enum loss_kind {
 };
 enum norm { NORM_NONE, NORM_LAYER };
 
-/* A stack of layers; the parts a task or the model may set. */
+/* The settings of a multilayer perceptron, such as a tower, a gate or an expert. */
 struct mlp_cfg {
     bool given;
     struct sizes_cfg layers;
@@ -62,7 +62,7 @@ struct retrieve_cfg {
     struct text_cfg seen;       /* name of the list counter with the user's seen items */
     bool keep_seen;             /* lists may repeat seen items, unless a request drops them */
     struct list_cfg candidates; /* names of counters whose items are ranked too */
-    enum draw_new draw_new;     /* how items are drawn for the reserved places of an explored list */
+    enum draw_new draw_new;     /* how new items are drawn for the positions that a list reserves for exploration */
     struct origin at;
 };
 
@@ -74,16 +74,17 @@ struct task_cfg {
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
-    bool standardize;         /* standardise the labels of mse and huber, if their size is unusual */
-    bool standardize_is_auto; /* `weight` may refer to the raw loss (label_rules.h) */
-    double list_weight;       /* the weight of the loss within the lists of data.group; 0: none */
-    struct list_cfg output;   /* blocks whose sum is the logit: own or the model's, filled in */
-    struct mlp_cfg tower;     /* filled in: the task's own tower, or the model's */
+    bool standardize; /* standardise the labels of mse and huber, if their size is unusual */
+    bool
+        standardize_is_auto; /* `standardize: auto`, with which `weight` may refer to the unstandardised loss (label_rules.h) */
+    double list_weight;     /* the weight of the listwise loss over the rows of one data.group; 0: none */
+    struct list_cfg output; /* the blocks whose sum is the logit; loading fills in the model's if the task names none */
+    struct mlp_cfg tower;   /* filled in: the task's own tower, or the model's */
     struct mlp_cfg gate;
     size_t own;           /* filled in: the task's own experts (cgc, ple) */
     bool has_own;         /* `own` is given, even if it is 0 */
     size_t own_dim;       /* the width of the task's own embeddings; 0: it has none */
-    bool own_dim_is_auto; /* a checkpoint decides (load/own_dim.h) */
+    bool own_dim_is_auto; /* `own_dim: auto`, which a checkpoint settles (load/own_dim.h) */
     struct retrieve_cfg retrieve;
     struct origin at;
 };
@@ -109,7 +110,7 @@ const char *model_type_name(enum model_type type);
 
 struct side_cfg {
     struct list_cfg features; /* names and patterns; ranges are expanded */
-    struct mlp_cfg mlp;       /* the side's layers, of which the last gives its vector */
+    struct mlp_cfg mlp;       /* the tower's layers, of which the last gives the user's or item's vector */
 };
 
 /* How the losses of several tasks become one gradient (docs/train/models.md). */
@@ -144,30 +145,32 @@ struct model_cfg {
     struct block_cfg *blocks;
     size_t n_blocks;
     struct list_cfg output;
-    struct mlp_cfg bottom;                  /* shared layers of share_bottom, esmm, aitm, dnn and what builds on it */
-    size_t expert_count;                    /* the number of experts in omoe and mmoe */
-    size_t expert_own;                      /* each task's own experts in cgc and ple */
-    size_t expert_shared;                   /* the shared experts in cgc and ple */
+    struct mlp_cfg bottom; /* the shared bottom network of share_bottom, esmm, aitm, dnn and the types built on dnn */
+    size_t expert_count;   /* the number of experts in omoe and mmoe */
+    size_t expert_own;     /* each task's own experts in cgc and ple */
+    size_t expert_shared;  /* the shared experts in cgc and ple */
     bool has_expert_own, has_expert_shared; /* the number is given, even if it is 0 */
     size_t expert_levels;                   /* the stacked levels of experts in ple */
     struct list_cfg wide_features;          /* wide_deep: names and patterns, ranges expanded */
     struct list_cfg wide_only;              /* the wide features that nothing else reads */
-    bool has_wide_only;                     /* if false, wide_only stands for the crosses */
-    struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: the optimiser of direct inputs */
-    struct mlp_cfg experts;                 /* layers of one expert */
-    struct mlp_cfg gates;                   /* hidden layers of a gate; none = one linear layer */
+    bool has_wide_only;                     /* if false, only the crossed features are wide-only */
+    struct optimizer_cfg
+        wide_optimizer;     /* fm, deepfm, wide_deep: the optimiser of the wide part's weights for inputs without ids */
+    struct mlp_cfg experts; /* layers of one expert */
+    struct mlp_cfg gates;   /* hidden layers of a gate; none = one linear layer */
     struct mlp_cfg towers;
-    struct mlp_cfg bias_tower;    /* hidden layers over the features for training only */
-    struct list_cfg interactions; /* types with towers: names and patterns, ranges expanded */
-    size_t cross_layers;          /* the number of cross layers; for every type but lr and fm */
-    size_t cross_rank;            /* the rank of a cross layer's matrix; 0 = full */
+    struct mlp_cfg bias_tower; /* hidden layers over the features for training only */
+    struct list_cfg
+        interactions; /* names and patterns of the features whose embeddings are multiplied in pairs; ranges are expanded */
+    size_t cross_layers; /* the number of cross layers; for every type but lr and fm */
+    size_t cross_rank;   /* the rank of a cross layer's matrix; 0 = full */
     struct balance_cfg balance;
     struct side_cfg user, item; /* the features of each tower in two_tower */
     double temperature;         /* two_tower: divides the cosine */
     struct list_cfg funnel;     /* names of tasks in order, two or more; empty: none */
     struct sizes_cfg steps;     /* filled in: the funnel's tasks as indices */
     size_t members;             /* models that differ by their seed; scores are their mean */
-    double aitm_constraint;     /* weight of the label constraint */
+    double aitm_constraint;     /* the weight of aitm's penalty for scoring a funnel's task above the one before it */
     bool aitm_stop_gradient;
 };
 

@@ -20,7 +20,7 @@ struct ranking_cfg {
 struct calibration_cfg {
     bool given;
     struct list_cfg tasks; /* the tasks to calibrate; empty = all that can be */
-    struct text_cfg by;    /* a row's segment; not given = one for all rows */
+    struct text_cfg by;    /* gives a row's segment, which is calibrated on its own; not given = one for all rows */
     size_t min_rows;       /* the rows with which a segment is calibrated on its own */
 };
 

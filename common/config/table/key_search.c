@@ -10,8 +10,8 @@
 struct key_query {
     const char *where, *word;
     struct key_search *out;
-    char choice[KEY_PATH];       /* the most recent OPTION_CHOICE, such as train.optimizer */
-    char default_path[KEY_PATH]; /* the path of the choice's default: train.optimizer.adam */
+    char choice[KEY_PATH];       /* the last key seen that chooses among alternatives, such as train.optimizer */
+    char default_path[KEY_PATH]; /* the path of the default alternative of `choice`, such as train.optimizer.adam */
 };
 
 static bool same_word(const char *key, const char *word)
@@ -84,8 +84,8 @@ void key_search(const char *where, const char *word, struct key_search *out)
     if (out->n > 1 && is_below(out->path[0], "train") && is_below(out->path[out->n - 1], "pretrain")) out->n--;
 }
 
-/* What other tools call a key. A key without a dot holds in each mapping that has it, and a whole path
- * in the sections and at the top level. The first row that holds is taken. */
+/* The names that other tools have for our keys, for suggestions. A key without a dot is suggested in each mapping
+ * that has it, and a whole path in the sections and at the top level. The first row that fits is taken. */
 static const struct {
     const char *key, *words;
 } other_words[] = {

@@ -34,7 +34,7 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
                                                           [MODEL_AITM] = "aitm",
                                                           [MODEL_BLOCKS] = "blocks"};
 
-/* The keys for what lies between the layers of a stack. */
+/* The option table's rows for what lies between the layers of an mlp, such as the activation. */
 #define BETWEEN_LAYERS                                                                                                 \
     {"activation",                                                                                                     \
      OPTION_ENUM,                                                                                                      \
@@ -58,7 +58,7 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
                                         ". It applies only in training."                                               \
     }
 
-/* The key `of` of a part of a preset. */
+/* The option table's row for the key `of`, which gives a part of a model, such as a tower, its own inputs. */
 #define OWN_INPUTS(text)                                                                                               \
     {                                                                                                                  \
         "of", OPTION_STRINGS, AT(mlp_cfg, of),                                                                         \

@@ -1,4 +1,5 @@
-/* The loss log_mse as a metric. It is computed from the logits, so it does not depend on the task's factor. */
+/* The loss log_mse as a metric. It is computed from the logits, so a factor on the task's predictions does not
+ * change it. */
 #include "common/kinds/metric.h"
 #include "common/math/fmath.h"
 

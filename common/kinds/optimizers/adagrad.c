@@ -1,5 +1,4 @@
-/* a += (k g)^2
- * w -= lr k g / (sqrt(a) + eps) */
+/* AdaGrad for a step of k base batches: a += (k g)^2, and then w -= lr k g / (sqrt(a) + eps). */
 #include <math.h>
 
 #include "common/kinds/optimizer_parts.h"

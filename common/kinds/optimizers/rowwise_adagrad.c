@@ -1,5 +1,5 @@
-/* a += the mean of (k g)^2 over the row
- * w -= lr k g / (sqrt(a) + eps) */
+/* AdaGrad with one accumulator for each row, for a step of k base batches: a += the mean of (k g)^2 over the row,
+ * and then w -= lr k g / (sqrt(a) + eps). */
 #include <math.h>
 #include <string.h>
 
@@ -9,8 +9,8 @@ extern const struct optimizer_entry optimizer_entry_adagrad;
 
 static const struct option table_keys[] = {LR("0.1"), ACCUMULATOR("1e-7"), EPS("1e-10")};
 
-/* Sum of squares in eight chains by place mod 8, joined as a tree: a sequence
- * that depends on n alone. */
+/* Returns the mean square of g[n]. It keeps eight partial sums, by index mod 8, and joins them as a tree, so the
+ * order of additions depends on n alone. */
 ALWAYS_INLINE float mean_square(size_t n, const float *g)
 {
     typedef float v8 LOOSE_VECTOR_OF(32);

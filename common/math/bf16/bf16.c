@@ -8,10 +8,10 @@
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/gemm/scratch.h"
 
-/* The rows of a strip are packed once for all columns, DEPTH terms at a time. */
+/* A few rows of the left matrix are packed once for all columns of the result, DEPTH elements of each at a time. */
 enum { DEPTH = 1024 };
-/* The most columns of a strip whose unfinished sums are on the stack, and in scratch space. The
- * latter is no power of two, so that the rows of the sums spread over the sets of the caches. */
+/* The most columns of the result whose partial sums are kept at once: on the stack, and in scratch space. The latter
+ * is no power of two, so that the rows of the sums spread over the sets of the caches. */
 enum { FEW_COLUMNS = 128, MANY_COLUMNS = 2048 + 32 };
 
 const struct bf16_kernels *const bf16_kernels_all[] = {
@@ -56,7 +56,8 @@ struct prefetch_rows bf16_next_a(const struct bf16_product *p, struct bf16_part 
                                   part.m * size, bf16_smaller(g->k, DEPTH)};
 }
 
-/* Computes a strip. If c is narrow, sums[m, n] keeps its sums between blocks of terms. */
+/* Computes a *strip*: up to BF16_ROWS rows of a matrix product. If the result is bf16, sums[m, n] keeps the partial
+ * sums in f32 between blocks of the inner dimension. */
 static void run_strip(const struct bf16_product *product, struct bf16_part part, float *sums, size_t ld)
 {
     _Alignas(64) uint32_t space[BF16_ROWS * DEPTH / 2];
@@ -88,7 +89,8 @@ static void run_strip(const struct bf16_product *product, struct bf16_part part,
     } while (p < g->k);
 }
 
-/* Computes a part in strips of at most `columns` columns, with sums[BF16_ROWS, columns]. */
+/* Computes a block of a matrix product, at most `columns` columns at a time. sums[BF16_ROWS, columns] is room for
+ * partial sums. */
 static void run_strips(const struct bf16_product *p, struct bf16_part part, float *sums, size_t columns)
 {
     for (size_t i = 0; i < part.m; i += BF16_ROWS)
@@ -99,7 +101,7 @@ static void run_strips(const struct bf16_product *p, struct bf16_part part, floa
                       sums, columns);
 }
 
-/* Tells whether a product has unfinished sums that its c cannot hold, because c is narrow. */
+/* Whether a product needs room for partial sums in f32, which a result in bf16 cannot hold. */
 static bool needs_sums(const struct bf16_product *p)
 {
     return p->x.c != NULL && p->g->k > DEPTH;
@@ -111,9 +113,8 @@ void bf16_run_part(const struct bf16_product *p, struct bf16_part part)
     run_strips(p, part, sums, needs_sums(p) ? FEW_COLUMNS : part.n);
 }
 
-/* Computes every term of a product. A wide a is rounded again for each strip of columns, so
- * unfinished sums go into the scratch space if there is one: it holds far more columns than the
- * stack does. */
+/* Computes a product without skipping zeros. A left matrix in f32 is rounded again for each range of columns, so
+ * partial sums go into the scratch space if there is one: it holds far more columns than the stack does. */
 static void run_all_terms(const struct bf16_product *p)
 {
     const struct bf16_part all = {.m = p->g->m, .n = p->g->n};
@@ -162,7 +163,7 @@ bool bf16_kernels_self_test(const struct bf16_kernels *kernels)
         for (size_t j = 0; j < N; j++) {
             double sum = 0;
             for (size_t p = 0; p < K; p++) sum += (double)a[i * K + p] * (double)b[p * N + j];
-            /* The bound allows K roundings of sums that are at most K * 0.6 * 0.6. */
+            /* The tolerance allows K roundings of sums that are at most K * 0.6 * 0.6. */
             if (!(fabs((double)c[i * N + j] - sum) <= K * (K * 0.36) * 0x1p-24)) return false;
         }
     return true;

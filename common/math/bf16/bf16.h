@@ -44,9 +44,9 @@ struct bf16_operands {
     uint16_t *c;
     const uint16_t *mask;
 };
-/* Computes the product g. Start, bias, ReLU, mask and the rounding of a narrow c are applied
- * before the sums are stored. It needs 90 KB of stack. With scratch space (gemm/scratch.h), all
- * kernels but those for AMX skip the zeros of a large a. That changes no bit of the result. */
+/* Computes the matrix product g in bf16. The start values, bias, ReLU, mask and the rounding of a bf16 result are
+ * applied before the sums are stored. It needs 90 KB of stack. With scratch space (gemm/scratch.h), all kernels but
+ * those for AMX skip the zeros of a large left matrix. That changes no bit of the result. */
 void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g, struct bf16_operands x);
 
 /* Convert x[rows, n] to y. Narrowing rounds, and may turn subnormal numbers into 0.

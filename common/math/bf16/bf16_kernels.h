@@ -10,9 +10,9 @@
 #include "common/math/prefetch.h"
 
 enum {
-    BF16_PANEL = 16, /* columns of a panel of b */
-    BF16_DEPTH = 32, /* the rows of b are padded to a multiple of this */
-    BF16_ROWS = 32   /* the most rows of a strip that is multiplied at once */
+    BF16_PANEL = 16, /* columns in each panel into which the right matrix is packed */
+    BF16_DEPTH = 32, /* the rows of the right matrix are padded to a multiple of this */
+    BF16_ROWS = 32   /* the most rows of the left matrix that are multiplied at once */
 };
 
 /* A matrix that is stored as bf16, or as f32 if `narrow` is NULL. */
@@ -31,8 +31,9 @@ static inline struct bf16_source bf16_source_at(struct bf16_source x, size_t row
     return x;
 }
 
-/* Some rows of a product. Panel j of b starts at b + j * ldb. For every two rows it has
- * BF16_PANEL words, one per column, with the first row in the low half. */
+/* A *strip*: some rows of the product c = a b, which a kernel computes in one call. b is packed in panels of
+ * BF16_PANEL columns, and panel j starts at b + j * ldb. For every two rows a panel has one word per column, with
+ * the first row in the low half. */
 struct bf16_strip {
     size_t m, n, depth;
     const uint16_t *a; /* padded to whole tiles; a[i, 2 p] is at i * row_step + p * pair_step */
@@ -50,7 +51,7 @@ struct bf16_strip {
     struct prefetch_rows next_a;
 };
 
-/* Prefetches what a tile of a strip needs at its end: c and the mask. */
+/* Prefetches the result c and the ReLU mask for a tile of the product, which needs them at its end. */
 ALWAYS_INLINE void bf16_prefetch_results(const struct bf16_strip *t, size_t i, size_t rows, size_t j, size_t n)
 {
     for (size_t at = i * t->ldc + j; rows > 0; rows--, at += t->ldc) {
@@ -65,20 +66,23 @@ ALWAYS_INLINE void bf16_prefetch_results(const struct bf16_strip *t, size_t i, s
     }
 }
 
-/* A packed b that is being written. The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
+/* The packed right matrix of a product while it is written, in panels of BF16_PANEL columns. The pair of rows 2 p
+ * and 2 p + 1 in column j of a panel is at p * step + j. */
 struct bf16_panels {
     uint32_t *first;
     size_t step, panel_step;
 };
 
-/* The passes over memory around a product. The first three implement bf16.h. */
+/* The loops that convert, pack and store the matrices of a product, for one instruction set. The first three
+ * implement bf16.h. */
 struct bf16_passes {
     void (*narrow)(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y, size_t ldy);
     void (*widen)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y, size_t ldy);
     void (*sum_rows)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum);
-    /* Packs x[rows, n] into panels by pairs of rows, padded with zeros to whole pairs and whole panels. */
+    /* Packs x[rows, n] into panels of BF16_PANEL columns by pairs of rows, padded with zeros to whole pairs and
+     * whole panels. */
     void (*pair_rows)(size_t rows, size_t n, struct bf16_source x, struct bf16_panels to);
-    /* Stores columns [j, j + n) of a strip from their sums[m, n], with bias, ReLU and mask. */
+    /* Stores columns [j, j + n) of the result rows of `t` from their sums[m, n], with bias, ReLU and mask. */
     void (*finish)(const struct bf16_strip *t, size_t j, size_t n, const float *sums, size_t ld);
 };
 
@@ -94,35 +98,36 @@ struct bf16_part {
     size_t i, m, j, n;
 };
 
-/* Returns a product's a from one of its rows and terms on, as it is stored. */
+/* Returns a product's left matrix from the element [row, term] on, as it is stored. */
 static inline struct bf16_source bf16_a_at(const struct bf16_product *p, size_t row, size_t term)
 {
     const struct bf16_source a = {p->g->a.v, p->x.a, p->g->a.ld};
     return p->g->a.trans ? bf16_source_at(a, term, row) : bf16_source_at(a, row, term);
 }
 
-/* Returns a part as a strip, without its a and its depth. */
+/* Returns the kernels' arguments for a block of a product. Their left matrix and their depth are not set yet. */
 struct bf16_strip bf16_strip_of(const struct bf16_product *p, struct bf16_part part);
-/* Returns the memory of a transposed a that the part below this one reads first. */
+/* Returns what to prefetch of a transposed left matrix: the memory that the block of rows after `part` reads first. */
 struct prefetch_rows bf16_next_a(const struct bf16_product *p, struct bf16_part part);
-/* Computes every term of a part. It leaves the thread's scratch space alone. */
+/* Computes a block of a product without skipping zeros. It leaves the thread's scratch space alone. */
 void bf16_run_part(const struct bf16_product *p, struct bf16_part part);
 
 struct bf16_kernels {
     const char *name;
-    size_t rows, depth; /* a strip's a is padded to multiples of these */
-    bool tiles;         /* rows of a must be contiguous: pair_step is 2 */
-    bool own_order;     /* the kernels' sums are not one chain in the order of k */
+    size_t rows, depth; /* the rows and columns of the packed left matrix are padded to multiples of these */
+    bool tiles;         /* the rows of the left matrix must be contiguous: pair_step is 2 */
+    bool own_order;     /* the kernels do not add a sum's terms one by one in the order of k */
     bool (*runs_here)(void);
     /* Returns why a processor that has the instructions may not use them, or NULL. May be NULL. */
     const char *(*obstacle)(void);
-    /* The thread calls these before and after all strips of a product. May be NULL. */
+    /* A thread calls these before its first multiply() of a product, and after its last. May be NULL. */
     void (*begin)(void);
     void (*end)(void);
     void (*multiply)(const struct bf16_strip *t);
-    /* Computes a product without the zeros of a, or returns false if that does not pay. May be NULL. */
+    /* Computes a product, skipping the zeros of the left matrix, or returns false if that does not pay. May be NULL. */
     bool (*skip_zeros)(const struct bf16_product *p);
-    const struct bf16_passes *passes; /* NULL: the kernels have none of their own */
+    const struct bf16_passes
+        *passes; /* loops that convert and pack matrices; NULL: these kernels have none of their own */
 };
 
 extern const struct bf16_kernels bf16_kernels_plain;
@@ -134,7 +139,7 @@ extern const struct bf16_kernels bf16_kernels_neon;
 /* All kernels of this build, fastest first. The list ends with NULL. */
 extern const struct bf16_kernels *const bf16_kernels_all[];
 
-/* Returns the fastest passes of this processor. */
+/* Returns this processor's fastest loops for converting and packing matrices. */
 const struct bf16_passes *bf16_passes_here(void);
 
 static inline size_t bf16_round_up(size_t n, size_t multiple)
@@ -150,8 +155,8 @@ static inline size_t bf16_smaller(size_t a, size_t b)
 /* Sets to[i * step + p] to the terms 2 p and 2 p + 1 of row i of a[m, k]. An odd k is padded with
  * a zero. With `trans`, a is given as [k, m]. */
 void bf16_pair_terms(bool trans, size_t m, size_t k, struct bf16_source a, size_t step, uint32_t *to);
-/* Sets the a of a strip of t->m rows and k terms. It is packed into space[BF16_ROWS * t->depth
- * / 2], unless the kernels can read it in place. With `trans`, a is given as [k, m]. */
+/* Sets t->a, the left matrix for the kernels, from a[t->m, k]. It is packed into space[BF16_ROWS * t->depth / 2],
+ * unless the kernels can read it in place. With `trans`, a is given as [k, m]. */
 void bf16_set_rows(const struct bf16_kernels *kernels, bool trans, size_t k, struct bf16_source a, uint32_t *space,
                    struct bf16_strip *t);
 

@@ -70,13 +70,13 @@ static void tiles_end(void)
 
 enum {
     TILE = 16,       /* rows of a tile, and 32-bit words of a row */
-    BLOCK = 2 * TILE /* rows and columns of c that the tiles hold */
+    BLOCK = 2 * TILE /* rows and columns of the result that the AMX tiles hold at once */
 };
 
 /* Loads a block of sums. A row stride of 0 broadcasts one row. */
 static void load_sums(const float *from, size_t ld)
 {
-    __asm__ volatile("" : : "r"(from) : "memory"); /* gcc 12 does not know that tiles read it */
+    __asm__ volatile("" : : "r"(from) : "memory"); /* gcc 12 does not know that loading an AMX tile reads this memory */
     _tile_loadd(0, from, ld * sizeof *from);
     _tile_loadd(1, from + TILE, ld * sizeof *from);
     _tile_loadd(2, from + TILE * ld, ld * sizeof *from);
@@ -91,7 +91,8 @@ static void store_sums(float *to, size_t ld)
     _tile_stored(3, to + TILE * ld + TILE, ld * sizeof *to);
 }
 
-/* Loads the initial sums of a block into the tiles. A block that is cut off by the edge of c goes through `sums`. */
+/* Loads the initial sums of a block of the result into the AMX tiles. A block that is cut off by the result's edge
+ * goes through the buffer `sums`. */
 static void begin_block(const struct bf16_strip *t, size_t j, size_t n, float *sums)
 {
     if (t->start == NULL) {
@@ -107,7 +108,8 @@ static void begin_block(const struct bf16_strip *t, size_t j, size_t n, float *s
     }
 }
 
-/* Adds the products of a block to the tiles of sums. A tile of b holds 16 pairs of rows of one panel. */
+/* Adds the products for a block of the result to the AMX tiles that hold its sums. A tile of the right matrix holds
+ * 16 pairs of rows. */
 static void add_terms(const struct bf16_strip *t, size_t j, size_t n)
 {
     const uint32_t *b = t->b + j / BF16_PANEL * t->ldb;
@@ -125,7 +127,8 @@ static void add_terms(const struct bf16_strip *t, size_t j, size_t n)
     }
 }
 
-/* Multiplies a strip. Sums that need no further step go from the tiles straight to c. */
+/* Computes some rows of a matrix product. Sums that need no further step, such as a bias or ReLU, go from the AMX
+ * tiles straight to the result. */
 static void multiply(const struct bf16_strip *t)
 {
     _Alignas(64) float sums[BLOCK * BLOCK];

@@ -22,7 +22,8 @@ ALWAYS_INLINE void store_halves(uint16_t *x, size_t n, words w)
     if (UNLIKELY(n < SIMD_WIDTH)) memcpy(x, all, n * sizeof *x);
 }
 
-/* The 16 registers hold 4 x 2 sums, and both halves of a row of b and of a pair of a. */
+/* The rows of the result that are computed at once. The 16 registers hold 4 x 2 vectors of sums, and the widened
+ * operands. */
 #define ROWS 4
 #define VECTORS 2
 #define KERNELS bf16_kernels_avx2

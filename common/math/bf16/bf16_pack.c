@@ -43,7 +43,8 @@ static void pair_columns(size_t rows, size_t n, struct bf16_source x, size_t ste
     }
 }
 
-/* A transposed operand is paired in its stored order, piece by piece, and then transposed. */
+/* The size of the pieces in which a transposed operand is packed. Each piece's bf16 numbers are joined into pairs in
+ * their stored order, and the pairs are then transposed. */
 enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = 2 * BF16_ROWS };
 
 /* to[j * step + i] = piece[i, j], for rows x n pairs. */

@@ -49,7 +49,7 @@ const char *gemm_name(void)
     return gemm_is_blas() ? "BLAS" : fastest()->name;
 }
 
-/* The size is cached: the C library may ask the processor at every call, which is slow in a virtual machine. */
+/* Remembers the size, because the C library may ask the processor at every call, which is slow in a virtual machine. */
 size_t gemm_l1_bytes(void)
 {
     enum { LEAST = 32 << 10 };

@@ -29,10 +29,10 @@ struct gemm_operand {
 struct gemm {
     size_t m, n, k;
     struct gemm_operand a, b;
-    const float *packed; /* b after gemm_pack, which is then read instead of b; or NULL */
+    const float *packed; /* b as gemm_pack() lays it out, which is then read instead of b; or NULL */
     float *c;
     size_t ldc;
-    const float *start; /* [m, n] */
+    const float *start; /* [m, n] the values to which the product is added */
     size_t ld_start;    /* the row stride of `start`; 0 broadcasts one row */
     const float *bias;  /* [n] added to every row */
     bool relu;
@@ -50,18 +50,19 @@ const char *gemm_name(void);
 /* Returns the rows [i, i + m) and columns [j, j + n) of a product. If b is packed, j must be
  * a multiple of GEMM_COLUMNS, and so must n unless the part ends at the last column. */
 struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n);
-/* Returns the terms [p, p + k) of a product, without `packed`. Their chains continue from
- * what the terms before them left in c. */
+/* Returns the part of a product that has the range [p, p + k) of the inner dimension, without `packed`. Its sums
+ * continue from what the earlier ranges have left in c. */
 struct gemm gemm_terms(const struct gemm *g, size_t p, size_t k);
 
-/* ---- a b that many products share ---- */
+/* ---- a right matrix that many products share ---- */
 
-/* Returns the floats that one row of a packed b[k, n] takes. */
+/* Returns the floats that one row of a right matrix b[k, n] takes after gemm_pack(). */
 static inline size_t gemm_packed_width(size_t n)
 {
     return (n + 15) / 16 * 16;
 }
-/* Returns k * gemm_packed_width(n), or 0 if gemm_run would not read a packed b. */
+/* Returns the floats that gemm_pack() needs for b[k, n]: k * gemm_packed_width(n), or 0 if gemm_run would not read a
+ * packed matrix. */
 size_t gemm_packed_floats(size_t k, size_t n);
 /* Packs one of n_parts equal parts of b[k, n]. Threads may pack different parts at once.
  * `packed` should be aligned to 64 bytes. Its layout depends on the processor. */
@@ -78,7 +79,8 @@ void gemm_select_blas(void (*run)(const struct gemm *g));
 /* Whether gemm_run() uses BLAS. The bits of a result then depend on the processor and on the other rows. */
 bool gemm_is_blas(void);
 
-/* gemm_begin copies start to c, if there is one; gemm_end applies bias, relu and mask. */
+/* The steps around a product that other code computes: gemm_begin copies g->start, if there is one, to the result,
+ * and gemm_end applies bias, relu and mask. */
 void gemm_begin(const struct gemm *g);
 void gemm_end(const struct gemm *g);
 

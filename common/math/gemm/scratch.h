@@ -12,7 +12,7 @@ enum { GEMM_SCRATCH = 176 * 1024 }; /* floats in a thread's scratch memory */
 /* Lends scratch[GEMM_SCRATCH], aligned to 64 bytes, to all products of the calling thread.
  * NULL takes it back. */
 void gemm_lend_scratch(float *scratch);
-/* Returns what the calling thread has lent, or NULL. */
+/* Returns the scratch memory that this thread has given to gemm_lend_scratch(), or NULL. */
 float *gemm_scratch(void);
 
 /* What a product has not yet taken of the thread's scratch space. */
@@ -20,13 +20,14 @@ struct scratch {
     float *next, *end;
 };
 
-/* Returns all of the scratch space. The calling thread must have lent one. */
+/* Returns all of the thread's scratch space. The thread must have called gemm_lend_scratch(). */
 static inline struct scratch scratch_whole(void)
 {
     return (struct scratch){gemm_scratch(), gemm_scratch() + GEMM_SCRATCH};
 }
 
-/* Takes the next piece of the space. It begins a cache line, and a red zone follows it. */
+/* Allocates the next bytes of the scratch space. They begin a cache line, and are followed by bytes whose use
+ * AddressSanitizer reports. */
 static inline void *scratch_take(struct scratch *s, size_t bytes)
 {
     enum { LINE_BYTES = 64 };

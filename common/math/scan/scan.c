@@ -21,23 +21,23 @@
 
 enum {
     MAX_CODE = 127,
-    TILE_BLOCKS = 16, /* blocks that are tested against one floor */
+    TILE_BLOCKS = 16, /* blocks of items that are tested before the score to beat is updated */
     TILE = TILE_BLOCKS * SCAN_BLOCK,
-    HEAD_BLOCKS = 2048, /* the first blocks, whose bounds are kept */
-    HEAD_SAMPLE = 1024, /* the most bounds of those blocks that are sampled */
+    HEAD_BLOCKS = 2048, /* the first blocks of items, whose score bounds are kept for scan_head() */
+    HEAD_SAMPLE = 1024, /* the most score bounds that guess_floor() samples */
     MOST_STRIDE = HEAD_BLOCKS * SCAN_BLOCK / HEAD_SAMPLE
 };
 
 struct scan_index {
     struct scan_items items;
     size_t n_groups, n_blocks;
-    const int8_t *shared; /* the first n_shared blocks, which another index owns */
+    const int8_t *shared; /* the first n_shared blocks of int8 vectors, which another index owns */
     size_t n_shared;
-    int8_t *blocks;              /* the blocks after the shared ones */
-    float *centre;               /* [dim] */
-    _Atomic float longest_codes; /* max |X|_2 */
-    /* The largest magnitudes of an element's distance from the centre, of an element of the centre,
-     * and of a bias. */
+    int8_t *blocks;              /* this index's own blocks of int8 vectors, which follow `shared` */
+    float *centre;               /* [dim] subtracted from each vector before it is rounded to int8 */
+    _Atomic float longest_codes; /* the largest Euclidean length of an item's int8 codes */
+    /* The largest magnitudes of an element of an item's vector minus `centre`, of an element of `centre`, and of a
+     * bias. */
     _Atomic float farthest, most_centre, most_bias;
     const struct scan_kernel *kernel;
 };
@@ -122,7 +122,8 @@ static bool is_usable(const struct scan_items *items, size_t i)
     return vec_is_moderate(items->dim, scan_vector(items, i)) && vec_is_moderate(1, items->biases + i);
 }
 
-/* Chooses the centre of the codes. Any centre is right, and one near the mean makes the bounds tight. */
+/* Chooses the vector that is subtracted from each item's before rounding to int8. Any choice gives exact results,
+ * and one near the mean makes the score bounds tight. */
 static void find_centre(struct scan_index *x, const struct scan_items *items)
 {
     enum { SAMPLE = 4096 };
@@ -142,8 +143,8 @@ static void raise_to(_Atomic float *most, float x)
     while (x > known && !atomic_compare_exchange_weak(most, &known, x)) continue;
 }
 
-/* Returns the largest distance of an element from the centre. Magnitudes are ordered like their bits, and a maximum
- * of integers becomes vector code. */
+/* Returns the largest |v[j] - centre[j]|. Magnitudes are ordered like their bits, and a maximum of integers becomes
+ * vector code. */
 ALWAYS_INLINE float farthest_from(const float *centre, const float *v, size_t dim)
 {
     int32_t most = 0, bits;
@@ -157,7 +158,8 @@ ALWAYS_INLINE float farthest_from(const float *centre, const float *v, size_t di
     return distance;
 }
 
-/* Writes a group of codes into each line from `to` on, and returns the item's floats. */
+/* Rounds an item's vector to int8, and writes SCAN_GROUP codes into each line of its block from `to` on. Returns the
+ * item's scale and bias, as two bfloat16. */
 VECTOR_CLONES static uint32_t encode(struct scan_index *x, const float *v, float bias, int8_t *to)
 {
     enum { PIECE = 64 * SCAN_GROUP };
@@ -312,8 +314,8 @@ ALWAYS_INLINE uint32_t count_below(const uint32_t *keys, size_t n, uint32_t limi
     return count;
 }
 
-/* Finds the k-th smallest of keys[n] bit by bit, and returns its place. A block of room follows
- * the keys. */
+/* Finds the k-th smallest of keys[n] bit by bit, and returns its index. The array has room for a block of padding
+ * after the keys. */
 VECTOR_CLONES static size_t find_kth(uint32_t *keys, size_t n, size_t k)
 {
     assert(k > 0 && k <= n);
@@ -354,10 +356,10 @@ struct scanning {
     size_t k;
     struct scan_test test;
     const struct scan_kernel *kernel;
-    struct scan_hit to_beat; /* k hits are at least as good; its score begins at -INFINITY */
-    double offset;           /* a score is at most its bound plus this */
-    /* The items that have passed are scored one tile later, when memory has brought their
-     * vectors. */
+    struct scan_hit to_beat; /* at least k hits so far are as good as this one; its score begins at -INFINITY */
+    double offset;           /* an item's score is at most the bound that the kernel computes plus this */
+    /* The items whose score bounds were high enough. They are scored in f32 after the next blocks are tested, when
+     * the prefetch has brought their vectors. */
     uint32_t waiting[TILE];
     size_t n_waiting;
     enum status status; /* the result of query->dots */
@@ -393,8 +395,8 @@ static size_t most_hits(size_t k)
     return k + k / 2;
 }
 
-/* Raises the floor that a bound must exceed. An item with the same score may still win, so the floor lies just
- * below. */
+/* Raises the threshold that the upper bound of an item's score must exceed. An item that ties with the k-th best may
+ * still win, so the threshold lies just below that score. */
 static void raise_floor(struct scanning *s)
 {
     s->to_beat = keep_best(s->work, s->k);
@@ -412,7 +414,8 @@ void scan_dots(const struct scan_items *items, const float *query, const uint32_
     }
 }
 
-/* Computes the bounds of n blocks, and tests them against the floor. */
+/* Computes upper bounds of the scores in n blocks of items, and marks in `passed` the items that may be among the
+ * best. */
 static void test_blocks(struct scanning *s, size_t first, size_t n, uint16_t *passed)
 {
     const struct scan_index *x = s->index;
@@ -461,7 +464,7 @@ static void note_passed(struct scanning *s, size_t block, unsigned passed)
     }
 }
 
-/* A value that about so many of the head's n bounds exceed. */
+/* Estimates, from a sample, a value that about `wanted` of the n score bounds in w->bounds exceed. */
 static float guess_floor(struct scan_work *w, size_t n, size_t wanted)
 {
     enum { SAMPLED_ABOVE = 16 }; /* so many sampled bounds are enough for a guess */
@@ -483,9 +486,10 @@ VECTOR_CLONES static void test_bounds(const float *bounds, size_t n_blocks, floa
     }
 }
 
-/* Scans the first blocks, which are all of a small catalogue, in bands of falling bounds, until a band reaches the
- * floor. In the order of the items, the floor would rise slowly, and about k log(n / k) of them would be scored.
- * Vectors that are not kept are costly, so all blocks are then taken in this way. */
+/* Scans the first blocks of items, which are all of a small catalogue. It scores the items with the highest score
+ * bounds first, band by band, until no other item can be among the best. In the order of the items, the score to
+ * beat would rise slowly, and about k log(n / k) of them would be scored. Vectors that are not in memory are costly
+ * to score, so all blocks are then taken in this way. */
 static void scan_head(struct scanning *s, size_t n_blocks)
 {
     struct scan_work *w = s->work;

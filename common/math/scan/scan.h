@@ -17,13 +17,13 @@
 
 enum { SCAN_MAX_DIM = 1 << 16 };
 
-/* The items to scan. The arrays are borrowed for as long as the index is used. An item is never found unless its
- * numbers are moderate (vec_is_moderate). */
+/* The items to scan. The arrays are borrowed for as long as the index is used. An item is never found if its numbers
+ * are too large for vec_is_moderate(). */
 struct scan_items {
     size_t n, dim;        /* n < 2^32, and 1 <= dim <= SCAN_MAX_DIM */
-    const float *vectors; /* [n, dim]; NULL if they are not kept (scan_index_begin) */
+    const float *vectors; /* [n, dim]; NULL if they are not in memory (scan_index_begin) */
     const float *biases;  /* [n] */
-    /* The first items may have their vectors here. Their places in `vectors` are then not read. */
+    /* The vectors of the first n_shared items may be here instead. Their rows of `vectors` are then not read. */
     const float *shared; /* [n_shared, dim] */
     size_t n_shared;
 };
@@ -37,12 +37,14 @@ void scan_dots(const struct scan_items *items, const float *query, const uint32_
 
 struct scan_index;
 enum status scan_index_create(const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
-/* Creates an index that encodes only the items behind the shared ones. Those are the first items of `base`, with the
- * same biases. It borrows `base`, which comes from scan_index_create(), but not its arrays. */
+/* Creates an index that takes the first items->n_shared items from `base`, and encodes only the rest. Those first
+ * items have the same biases as in `base`. The new index borrows `base`, which comes from scan_index_create(), but
+ * not its arrays. */
 enum status scan_index_extend(const struct scan_index *base, const struct scan_items *items, struct scan_index **out,
                               struct error *err) MUST_USE;
-/* Begins an index of items whose vectors are not kept. It either extends `base`, or that is NULL and
- * `sample` has some typical items. The caller then puts all items from scan_index_first_own() on. */
+/* Begins an index of items whose f32 vectors are not kept in memory. It either extends `base`, or that is NULL and
+ * `sample` has some typical items. The caller then calls scan_index_put() for all items from scan_index_first_own()
+ * on. */
 enum status scan_index_begin(const struct scan_index *base, const struct scan_items *sample,
                              const struct scan_items *items, struct scan_index **out, struct error *err) MUST_USE;
 size_t scan_index_first_own(const struct scan_index *index);
@@ -57,14 +59,14 @@ struct scan_hit {
 };
 
 struct scan_query {
-    const float *vector; /* [dim] the query; nothing is found unless its values are moderate */
+    const float *vector; /* [dim] the query; nothing is found unless it passes vec_is_moderate() */
     size_t k;
     /* Says whether an item may be found. It is only asked about items that might be among
      * the best. NULL accepts all. */
     bool (*accepts)(void *arg, uint32_t item);
     void *arg;
     const struct scan_kernel *kernel; /* for tests (scan_kernel.h); NULL: the fastest */
-    /* Takes the place of scan_dots() if the vectors are not kept. */
+    /* Takes the place of scan_dots() if the items' f32 vectors are not in memory. */
     enum status (*dots)(void *source, const float *query, const uint32_t *which, size_t n, float *out,
                         struct error *err);
     void *source;
@@ -77,7 +79,7 @@ struct scan_work {
     struct scan_hit *hits;
     size_t n_hits;
     size_t n_rescored; /* items that were scored in f32 */
-    /* This member and those after it are private. */
+    /* The fields from here on are private to scan.c. */
     size_t max_hits;
     struct scan_hit *spare; /* scratch for sorting the hits */
     size_t max_spare;
@@ -95,8 +97,8 @@ void scan_work_close(struct scan_work *w);
 /* Finds the k best items for a query. It fails only for lack of memory, or if query->dots does. */
 enum status scan_best(const struct scan_index *index, const struct scan_query *query, struct scan_work *w,
                       struct error *err) MUST_USE;
-/* Finds all items, as scan_best() would without `accepts`. It is faster than that function if k
- * is more than a few percent of the items. Their vectors must be kept. */
+/* Returns all items by falling score, as scan_best() would without `accepts`. It is faster than that function if k
+ * is more than a few percent of the items. Their f32 vectors must be in memory. */
 enum status scan_all(const struct scan_index *index, const float *vector, struct scan_work *w,
                      struct error *err) MUST_USE;
 

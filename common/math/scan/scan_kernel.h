@@ -20,12 +20,14 @@
 enum {
     SCAN_BLOCK = 16,
     SCAN_GROUP = 4,
-    SCAN_LINE = SCAN_BLOCK * SCAN_GROUP, /* bytes of a group's codes, and of the floats */
-    SCAN_AHEAD = 4096                    /* the prefetch distance in bytes; as many follow the last block */
+    SCAN_LINE =
+        SCAN_BLOCK *
+        SCAN_GROUP,   /* bytes of SCAN_GROUP int8 elements of all items in a block, and of their scales and biases */
+    SCAN_AHEAD = 4096 /* the prefetch distance in bytes; as much padding follows the last block */
 };
 
-/* A query's test of items. An item's bound is scale * (step * <codes, its codes> + slack) + bias. It passes if that
- * is above the floor. */
+/* A query in int8, which gives an upper bound of each item's score: scale * (step * <codes, the item's codes> +
+ * slack) + bias. The item passes if its bound is above `floor`. */
 struct scan_test {
     const int8_t *codes; /* [n_groups, SCAN_GROUP] the query's int8 codes */
     size_t n_groups;
@@ -33,7 +35,8 @@ struct scan_test {
     float step, slack, floor;
 };
 
-/* Fills bounds[n_blocks, SCAN_BLOCK], and sets bit i of passed[b] if item i of block b passes. */
+/* Writes upper bounds of the items' scores to bounds[n_blocks, SCAN_BLOCK], and sets bit i of passed[b] if the bound
+ * of item i of block b is above t->floor. */
 typedef void scan_run(const struct scan_test *t, const int8_t *blocks, size_t n_blocks, float *bounds,
                       uint16_t *passed);
 scan_run scan_run_vnni, scan_run_avx2, scan_run_neon;

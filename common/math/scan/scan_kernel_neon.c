@@ -1,5 +1,5 @@
-/* The scan for NEON, with the instructions that every 64-bit ARM has. A register holds
- * one group of four items. */
+/* The scan for NEON, with the instructions that every 64-bit ARM has. A register holds four int8 elements of each of
+ * four items. */
 #include "common/math/scan/scan_kernel.h"
 
 #if defined(__aarch64__)

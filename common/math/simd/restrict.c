@@ -36,7 +36,8 @@ int __wrap___cpu_indicator_init(void)
 }
 /* NOLINTEND */
 
-/* Applies the restriction at startup, since a build without VECTOR_CLONES has no other caller. */
+/* Applies the user's limit on vector instructions at startup, since nothing else does so in a build without
+ * VECTOR_CLONES. */
 __attribute__((constructor)) static void restrict_instructions(void)
 {
     __wrap___cpu_indicator_init();

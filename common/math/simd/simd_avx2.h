@@ -62,7 +62,7 @@ ALWAYS_INLINE unsigned simd_nonzeros(simd v)
 
 ALWAYS_INLINE size_t simd_list_nonzeros(simd v, size_t first, float *values, uint8_t *places)
 {
-    /* The places of the ones in each group of four bits, with a byte for each place. */
+    /* For each value of four bits, the indices of its set bits, with a byte for each. */
     static const uint64_t ones[16] = {0x0, 0x0,   0x1,   0x100,   0x2,   0x200,   0x201,   0x20100,
                                       0x3, 0x300, 0x301, 0x30100, 0x302, 0x30200, 0x30201, 0x3020100};
     const unsigned bits = simd_nonzeros(v), low = bits % 16;

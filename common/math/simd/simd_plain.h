@@ -86,7 +86,7 @@ ALWAYS_INLINE unsigned simd_nonzeros(simd v)
     return (unsigned)(bits[0] | bits[1] | bits[2] | bits[3]);
 }
 
-/* Stores the elements that are not zero, and their places counted from `first`. Returns their
+/* Stores the elements of v that are not zero in `values`, and `first` plus their indices in `places`. Returns their
  * number. It may overwrite SIMD_WIDTH entries of both arrays. */
 ALWAYS_INLINE size_t simd_list_nonzeros(simd v, size_t first, float *values, uint8_t *places)
 {
