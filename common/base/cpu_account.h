@@ -29,8 +29,7 @@ struct cpu_account {
     /* The seconds of the longest *piece*: one iteration of parallel_for(), which no threads can share. */
     double longest_s;
     double unbounded_s; /* seconds of the longest parallel_for() iteration whose size grows with the job */
-    double
-        bounded_s; /* seconds that the slowest parallel_for() iteration of bounded size would take at its largest size */
+    double bounded_s;   /* seconds of the slowest loop iteration of bounded size, scaled to that bound */
 };
 
 void cpu_account_open(void);

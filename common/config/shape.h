@@ -14,8 +14,7 @@
 /* The help text of train.batch_size states these numbers. */
 enum {
     SHAPE_BASE_BATCH = 1024,
-    SHAPE_LEAST_FACTOR =
-        8, /* the least ratio of a raised batch to the base batch; also a raised batch's fewest lanes */
+    SHAPE_LEAST_FACTOR = 8, /* the fewest base batches, and lanes, in a raised batch */
     SHAPE_MOST_FACTOR = 128,
     SHAPE_LEAST_BATCH = 128, /* the smallest batch that auto chooses for a small log */
     SHAPE_SMALL_STEPS = 300  /* the steps that `batch_size: auto` wants an epoch of a small log to have */

@@ -58,9 +58,8 @@ struct optimizer_entry {
     bool has_accumulator; /* the state starts at initial_accumulator instead of 0 */
     bool has_means;       /* the state holds moving means instead of sums */
     bool counts_updates;  /* the state is valid only together with the number of updates */
-    bool
-        raises_rate; /* the learning rate rises with the batch: `prepare` sets optim.rise, and obeys train.rescale_beta2 */
-    bool is_sgd;     /* a form of SGD: no state bounds the step, so a large batch may diverge */
+    bool raises_rate;     /* lr rises with the batch, by optim.rise; train.rescale_beta2 applies */
+    bool is_sgd;          /* a form of SGD: no state bounds the step, so a large batch may diverge */
 
     /* The remaining functions convert the optimiser's state in a hot start (common/math/optim_convert.h). */
     /* Returns a setting whose change from `then` to `now` gives the optimiser's stored state another meaning, or

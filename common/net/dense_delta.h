@@ -34,8 +34,7 @@ struct dense_delta_encoder {
     uint16_t *last; /* [n] the current vector */
     int8_t *differences;
     uint16_t *counts;
-    uint16_t
-        *patches; /* [n] the differences' high bytes; until encoding, those of a block begin at its first element */
+    uint16_t *patches; /* [n] corrections of large differences; until encoding, from each block's start */
 };
 /* Prepares an encoder of n elements. The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);

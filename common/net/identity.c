@@ -1,5 +1,5 @@
-/* Containers and permissions may forbid sharing in many ways, so it is tested by reading
- * a secret. */
+/* Containers and permissions may forbid shared memory in many ways. So a rank tests it, by reading a number that the
+ * other rank has put there. */
 #include "common/net/identity.h"
 
 #include <stdio.h>

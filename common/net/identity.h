@@ -8,7 +8,7 @@
 struct identity {
     char host[256], boot[40];
     uint64_t pid, pid_namespace, secret;
-    struct shared_note note; /* locates shared memory that holds `secret`; capacity 0: none */
+    struct shared_note note; /* locates shared memory that holds `secret`, for other ranks to test; capacity 0: none */
     int wake_pipe;           /* the pipe that wakes the rank (wake.h) */
 };
 

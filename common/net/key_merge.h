@@ -1,5 +1,6 @@
-/* Merges lists of keys in (bucket, key) order, by a tournament. A key is hashed once, and costs
- * one comparison for each doubling of the lists. Equal keys come in the order of their lists.
+/* Merges lists of embedding keys by a tournament tree. They are sorted by hash bucket (partition.h), and then by key.
+ * A key is hashed once, and costs one comparison for each doubling of the lists. Equal keys come in the order of
+ * their lists.
  *
  *   for (size_t i = 0; i < n; i++) key_merge_set(&m, i, keys[i], range[i]);
  *   for (key_merge_begin(&m, n); !key_merge_ended(&m);) ... key_merge_take(&m) ...
@@ -12,11 +13,13 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
-/* The sort order of a key. From the highest bits down: the bucket in 32 bits, the key in 64, and its list in 32. */
+/* A number by which keys are sorted. From the highest bits down: the key's hash bucket in 32 bits, the key in 64,
+ * and the index of its list in 32. */
 typedef __uint128_t key_rank;
 #define KEY_RANK_END ((key_rank)N_BUCKETS << 96)
 
-/* The processor prefetches fewer streams than there are lists, so their readers look so many elements ahead. */
+/* The prefetch distance in each merged list, in elements. The processor itself prefetches fewer streams than there
+ * are lists. */
 enum { KEY_MERGE_AHEAD = 16 };
 
 struct key_merge {
@@ -24,7 +27,7 @@ struct key_merge {
     struct key_list {
         const uint64_t *keys;
         size_t first, at, end;
-        key_rank next; /* the rank of the key after `at`, so that no comparison waits for a hash */
+        key_rank next; /* the sort value of the key after `at`, so that no comparison waits for a hash */
     } * lists;
     key_rank *tree; /* [2 n] node i is the least of 2 i and 2 i + 1; list i is node n + i */
 };
@@ -53,7 +56,8 @@ ALWAYS_INLINE key_rank key_merge_rank(const struct key_list *l, size_t list, siz
     return (key_rank)partition_bucket(key) << 96 | (key_rank)key << 32 | list;
 }
 
-/* Returns the lesser rank. Either is as likely as the other, so a branch would be mispredicted half of the time. */
+/* Returns the lesser of two sort values, without a branch. Either is as likely as the other, so a branch would be
+ * mispredicted half of the time. */
 ALWAYS_INLINE key_rank key_merge_least(key_rank a, key_rank b)
 {
     const key_rank difference = a - b;

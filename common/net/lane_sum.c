@@ -1,5 +1,6 @@
-/* The highest bit in which two lanes differ is the level at which their subtrees meet. So a sum
- * waits on a stack until the next term meets it at a higher level than the previous one did. */
+/* The lanes' gradients are added along a binary tree. The highest bit in which two lanes' numbers differ is the
+ * level at which their subtrees meet. So a partial sum waits on a stack until the next term meets it at a higher
+ * level than the previous one did. */
 #include "common/net/lane_sum.h"
 
 #include <assert.h>
@@ -21,8 +22,9 @@ ALWAYS_INLINE void round_if(bool bf16, floats *x)
     if (bf16) *x = (floats)((u + 0x7fffu + (u >> 16 & 1)) & 0xffff0000u);
 }
 
-/* Sums the floats [first, first + width) of all terms along the tree, in registers. The width is a constant: PIECE,
- * VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors that overlap. */
+/* Sums the floats [first, first + width) of all lanes' gradients in registers, along the binary tree over the lanes.
+ * The width is a constant: PIECE, VECTOR, HALF or 1. A PIECE that would pass the row's end consists of two vectors
+ * that overlap. */
 ALWAYS_INLINE void sum_piece(const struct lane_term *terms, size_t n, size_t dim, size_t first, size_t width, bool bf16,
                              float *out)
 {

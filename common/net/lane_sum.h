@@ -1,5 +1,6 @@
-/* Adds the gradients of one embedding row along the tree of lanes (docs/internals/reasons.md).
- * It visits only the lanes that have the row. Workers, relays and servers all add with it. */
+/* Adds up the lanes' gradients of one embedding row, in the order of a fixed binary tree over the lanes
+ * (docs/internals/reasons.md). It visits only the lanes that have the row. Workers, relays and servers all add with
+ * it. */
 #ifndef MTPS_NET_LANE_SUM_H
 #define MTPS_NET_LANE_SUM_H
 
@@ -7,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The gradient of a lane, or the sum of the subtree that begins at that lane. */
+/* The gradient of one lane, or the sum of a subtree of lanes that begins at that lane. */
 struct lane_term {
     uint32_t lane;
     const float *grad; /* [dim] */

@@ -1,4 +1,4 @@
-/* Keys are sorted by bucket and a server owns a range of buckets, so its share is a
+/* Embedding keys are sorted by hash bucket, and a server owns a range of buckets. So its part of a message is a
  * contiguous slice that needs no copy. */
 #include "common/net/link.h"
 
@@ -94,14 +94,14 @@ static void slice_some(void *arg, size_t thread)
         s->links[i].share = link_slice_step(&s->links[i], s->message);
 }
 
-/* Slices a step message for all servers, on several threads if that pays: each cut of each table reads keys that
- * another core wrote. */
+/* Slices a step message for all servers. It uses several threads if that pays, since finding each server's range in
+ * each table reads keys that are in another core's cache. */
 static void slice_all(struct link *links, size_t n, const struct wire_step *m)
 {
-    enum { SPREAD_LINKS = 3 }; /* fewer links take no longer than waking the threads */
+    enum { SPREAD_LINKS = 3 }; /* slicing for fewer servers takes no longer than waking the threads */
     struct threads *threads = links->spec->threads ? threads_first(links->spec->threads, n) : NULL;
     struct slicing s = {links, n, threads && n >= SPREAD_LINKS ? threads_size(threads) : 1, m};
-    if (m->flags & WIRE_DENSE_HALF) s.n_threads = 1; /* the dense half has no keys */
+    if (m->flags & WIRE_DENSE_HALF) s.n_threads = 1; /* a message with only the dense gradients has no keys to slice */
     if (s.n_threads > 1)
         threads_run(threads, "slice messages", slice_some, &s);
     else
@@ -121,7 +121,8 @@ static enum status pack_shares(struct link *links, size_t n, struct error *err)
     return ST_OK;
 }
 
-/* Sends either the servers' slices that are packed, or those that are not. */
+/* Sends each server its slice of the step message: with `packed`, only the slices that were packed in advance, and
+ * otherwise only the rest. */
 static enum status send_shares(const struct link *links, size_t n, size_t first, bool packed, struct error *err)
 {
     const struct link_spec *spec = links->spec;

@@ -9,13 +9,13 @@
 #include "common/net/copies.h"
 #include "common/net/wire.h"
 
-/* The most replies that may be outstanding. A rank buffers two unread messages of a peer;
- * with a third, server and sender could deadlock. */
+/* The most replies that a sender may be awaiting from one server. A rank buffers two unread messages of a peer; with
+ * a third, server and sender could deadlock. */
 enum { LINK_MAX_AWAITED = 2 };
 
-/* The settings that all links of one sender share. */
+/* The settings that a sender's connections to all servers share. */
 struct link_spec {
-    struct transport *net; /* NULL: the server is in this process; links only slice */
+    struct transport *net; /* NULL: the server is in this process, so messages are only sliced and not sent */
     enum channel out, in;
     size_t n_tables, max_parts;
     const size_t *dim; /* [n_tables] */
@@ -28,7 +28,8 @@ struct link {
     const struct link_spec *spec; /* borrowed */
     size_t server;
     int rank;
-    /* the buckets and dense parameters that the server owns; buckets may change between messages */
+    /* The hash buckets of embedding keys, and the dense parameters, that the server owns. The buckets may change
+     * between messages. */
     struct range buckets, dense;
     struct wire_answer answer; /* The last reply, valid until link_release() or the next one. */
 
@@ -41,13 +42,14 @@ struct link {
     struct wire_room room;
 };
 
-/* Opens a link. The caller sets spec, server, rank, buckets and dense, and zeroes the rest. The arena must outlive
- * the link. Close the link even if opening fails. */
+/* Opens the connection to one server. The caller sets spec, server, rank, buckets and dense, and zeroes the rest.
+ * The arena must outlive the link. Close the link even if opening fails. */
 enum status link_open(struct link *l, struct arena *arena, struct error *err) MUST_USE;
 void link_close(struct link *l);
 
 /* Return the server's part of a list of keys or of a step message, as a view into the argument. The slice of a step
- * is valid until the next one. If the flags name a half, it has only that half. */
+ * is valid until the next one. If the message is only the dense or the sparse half of a step (step_halves.h), so is
+ * the slice. */
 struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k);
 struct wire_step link_slice_step(struct link *l, const struct wire_step *m);
 
@@ -55,21 +57,21 @@ struct wire_step link_slice_step(struct link *l, const struct wire_step *m);
  * different senders do not queue at the same server. */
 enum status link_send_all(struct link *links, size_t n, size_t first, const struct wire_step *m,
                           struct error *err) MUST_USE;
-/* Like link_send_all(), but the parts that several threads have packed for other hosts stay here until
- * link_send_packed(). Nothing else may be sent over these links in between. */
+/* Like link_send_all(), but the messages that several threads have packed for servers on other hosts are not sent
+ * until link_send_packed(). Nothing else may be sent over these links in between. */
 enum status link_pack_all(struct link *links, size_t n, size_t first, const struct wire_step *m,
                           struct error *err) MUST_USE;
 enum status link_send_packed(struct link *links, size_t n, size_t first, struct error *err) MUST_USE;
-/* Waits for the reply and puts it in l->answer. A step that failed at the server gives
- * the server's status. half: the flag of step_halves.h that the reply must have, or 0. */
+/* Waits for the server's reply and puts it in l->answer. A step that failed at the server gives the server's status.
+ * `half` is WIRE_DENSE_HALF or WIRE_ROWS_HALF if the reply must be for that half of the step (step_halves.h), and
+ * otherwise 0. */
 enum status link_receive(struct link *l, uint64_t step, uint32_t half, struct error *err) MUST_USE;
 void link_release(struct link *l);
 
-/* Adds the copy that writes the reply's parameters, as floats, to the server's share of the
- * whole vector `after`. `before` holds those of the previous reply, or zeros at first, and may
- * be the same array. */
+/* Adds to `c` a memory copy that writes the dense parameters of the server's reply, as floats, to its range of the
+ * whole vector `after`. `before` holds those of the previous reply, or zeros at first, and may be the same array. */
 void link_copy_dense(const struct link *l, const float *before, float *after, struct copies *c);
-/* Adds the copy that writes the reply's rows [first, first + n) of a table to `to`, as floats. */
+/* Adds to `c` a memory copy that writes a table's rows [first, first + n) of the server's reply to `to`, as floats. */
 void link_copy_rows(const struct link *l, size_t table, size_t first, size_t n, float *to, struct copies *c);
 
 /* Gives ST_PEER unless the replies of links[n] together have `asked` rows of the

@@ -56,7 +56,8 @@ bool mpi_network_needs_thread_multiple(void)
     bool is_chosen = pml && *pml != '^', is_named = pml && strstr(pml, "ucx");
     bool may_use_ucx = is_chosen ? is_named : !is_named && !access("/dev/infiniband", F_OK);
     if (!may_use_ucx || ucx_lacks_threads(RTLD_DEFAULT)) return false;
-    /* The plug-in stays loaded for Open MPI. Debian's has its own place, and is off unless chosen. */
+    /* The UCX plug-in stays loaded, for Open MPI to use. Debian installs it in another folder, and turns it off
+     * unless the user chooses it. */
     void *plugin = open_ucx_plugin("openmpi");
     if (!plugin && is_chosen) plugin = open_ucx_plugin("openmpi/lib/openmpi3");
     return !plugin || !ucx_lacks_threads(plugin);
@@ -64,7 +65,8 @@ bool mpi_network_needs_thread_multiple(void)
 
 /* ---- the network in use ---- */
 
-/* Whether Open MPI has selected a component. It forgets the parameters of all others. */
+/* Whether Open MPI has selected a component. The test is whether its parameters exist, since Open MPI forgets those
+ * of all others. */
 static bool open_mpi_uses(const char *framework, const char *component)
 {
     int (*find)(const char *, const char *, const char *);

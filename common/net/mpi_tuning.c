@@ -7,8 +7,8 @@
 
 void mpi_tuning_before_init(void)
 {
-    /* Bytes that are read ahead take an extra copy. They also make one poll read the segments
-     * after a head, for which no receive is posted yet, and that costs another copy. */
+    /* Turns off the read-ahead of Open MPI's TCP, whose bytes take an extra copy. It also makes one poll read a
+     * message's body along with its head, before a receive is posted for the body, and that costs another copy. */
     setenv("OMPI_MCA_btl_tcp_endpoint_cache", "0", 0);
     /* By default, each poll makes the kernel look at the sockets of all peers. */
     setenv("OMPI_MCA_opal_event_include", "epoll,poll", 0);

@@ -53,8 +53,8 @@ static bool find_beside(const char *library, const char *name, char path[PATH_MA
            access(path, F_OK) == 0;
 }
 
-/* Opens the library, whose plug-ins need its symbols to be global. The parts of Open MPI 4 are opened first, by their
- * paths, so that the system's files of the same names cannot take their place. */
+/* Opens libmpi, whose plug-ins need its symbols to be global. The libraries that Open MPI 4's libmpi depends on are
+ * opened first, by their paths, so that the system's files of the same names cannot take their place. */
 static void *open_with_parts(const char *library)
 {
     static const char *const parts[] = {"libopen-pal.so.40", "libopen-rte.so.40"};
@@ -135,8 +135,8 @@ static bool speaks_pmi2(void)
            find_beside(loaded.path, "openmpi/lib/openmpi3/mca_pmix_s2.so", path);
 }
 
-/* Ends every rank but the first of each host. It suits a refusal that may hold on only some hosts. If it holds for
- * rank 0 too, mpirun ends the others before they speak. */
+/* Lets only the first rank of each host report an error that may occur on only some hosts. All other ranks exit.
+ * Rank 0 reports at once and the others wait, so that if it has the error too, mpirun ends them before they print. */
 static enum status refuse_on_each_host(void)
 {
     enum { TURN_S = 4 }; /* mpirun takes up to two seconds to end a job */
@@ -162,8 +162,8 @@ static enum status refuse_pmi2(struct error *err)
     return launcher_refuse_once(ST_USAGE);
 }
 
-/* Refuses a process whose caller is itself an MPI rank. Every rank returns this error, because each has its own
- * caller, and the others may not call mtps at all. */
+/* Refuses to run under a script that is itself an MPI rank. Every rank returns this error, because each has its own
+ * script, and the other scripts may not call mtps at all. */
 static enum status refuse_caller_with_mpi(long caller, struct error *err)
 {
     error_set(err, ST_USAGE,
@@ -174,8 +174,9 @@ static enum status refuse_caller_with_mpi(long caller, struct error *err)
                       "remove the variables OMPI_*, PMI* and SLURM_* from its environment");
 }
 
-/* Refuses a rank that an earlier process has had, such as the first command of a script, since Open MPI 4 would
- * abort. For that, each process leaves a file in its daemon's folder, which the daemon removes at the end. */
+/* Refuses to reuse an MPI rank that an earlier process has had, such as the first command of a script, since Open
+ * MPI 4 would abort. To detect that, each process leaves a file in the folder of mpirun's daemon, which removes it
+ * at the end. */
 static enum status claim_rank(struct error *err)
 {
     const char *folder = getenv("PMIX_SERVER_TMPDIR"), *job = getenv("PMIX_NAMESPACE");

@@ -7,8 +7,8 @@
 
 #include "common/base/os/launcher.h"
 
-/* Offers each mpirun of this host to `accept`, and gives the first that it accepts. Those in the folders of PATH come
- * first. That of the extra mtps[mpi] follows, because its Python environment need not be activated. */
+/* Offers each mpirun of this host to `accept`, and gives the first that it accepts. Those in the folders of PATH
+ * come first. The one from `pip install mtps[mpi]` follows, because its Python environment need not be activated. */
 bool open_mpi_search_mpirun(bool (*accept)(const char *mpirun, void *context), void *context, char path[PATH_MAX]);
 
 /* Gives the library that a rank should load.

@@ -10,12 +10,13 @@
 #include "common/net/copies.h"
 #include "common/net/wire.h"
 
-/* Gives the memory into which the next transport_write() of so many bytes will write, once it is free.
- * NULL: the peer may share memory with this rank, so that place is not known yet. */
+/* Gives the send buffer that the next transport_write() of so many bytes to this peer will use, once it is free.
+ * *out is NULL if the peer may share memory with this rank, since the buffer is then not known yet. */
 enum status transport_outbox(struct transport *t, int peer, enum channel ch, size_t bytes, unsigned char **out,
                              struct error *err) MUST_USE;
 
-/* Adds the copies that pack a message, if that helps. *packed is where they write, or NULL. */
+/* Adds to `c` the memory copies that pack a message into its send buffer, if that helps. *packed is where they
+ * write, or NULL. */
 enum status wire_pack_early(const struct wire_pieces *p, struct transport *t, struct inbox to, struct copies *c,
                             unsigned char **packed, struct error *err) MUST_USE;
 /* Sends a message, after the copies of wire_pack_early() are finished. */

@@ -1,12 +1,11 @@
-/* The progress thread serves the transport while the rank's own thread is busy elsewhere:
- * reading, computing or waiting for a disk. Every call of the transport holds its mutex,
- * so whenever this thread gets the mutex, nobody else is serving. It then sends held
- * messages, receives others, sends heartbeats and reports progress.
+/* The progress thread drives the transport while the rank's main thread is busy elsewhere: reading, computing or
+ * waiting for a disk. Every call of the transport holds its mutex, so whenever this thread gets the mutex, nobody
+ * else is driving it. It then sends the messages that transport_hold_writes() has held back, receives others, sends
+ * heartbeats and reports progress.
  *
- * A rank makes progress while its own thread or a working one (common/base/work.h) uses CPU
- * time, or any thread calls transport_progress(). It is given `patience` seconds without
- * either, since one call of a file system may take that long. After that it still sends
- * heartbeats, but they say that it is blocked. */
+ * A rank makes progress while its main thread or a working one (common/base/work.h) uses CPU time, or any thread
+ * calls transport_progress(). It is given `patience` seconds without either, since one call of a file system may
+ * take that long. After that it still sends heartbeats, but they say that it is blocked. */
 #include <assert.h>
 #include <math.h>
 #include <sys/eventfd.h>
@@ -21,11 +20,11 @@
 
 static const double MAX_INTERVAL = 0.5; /* seconds between two polls */
 static const double MAX_SILENCE = 55;   /* seconds that a blocked rank says nothing */
-/* The interval while a message is partly transferred, and the limit to which it grows
- * while one is only awaited. */
+/* The seconds between polls while a message is partly transferred, and the limit to which they grow while one is
+ * only awaited. */
 static const double TRANSFER_INTERVAL = 1e-3, AWAIT_INTERVAL = 16e-3;
-/* The interval while the owner leaves all bytes to this thread. A fast link brings some hundred KiB in
- * that time, which repay a wake-up. */
+/* The seconds between polls while the rank's main thread leaves all sending and receiving to this thread. A fast
+ * link brings some hundred KiB in that time, which repay a wake-up. */
 static const double PROMPT_INTERVAL = 200e-6;
 
 /* The CPU time of the rank's own thread, and of those that it may be waiting for. */
@@ -68,8 +67,8 @@ static double interval_s(const struct transport *t)
 /* What the last poll found. */
 struct traffic {
     bool moving;    /* a message is partly transferred */
-    bool announced; /* whatever needs a poll ends ops->listen() */
-    bool served;    /* the owner was in the transport, so this thread did not poll */
+    bool announced; /* any event that needs a poll will wake ops->listen() */
+    bool served;    /* the main thread was using the transport, so this thread did not poll */
 };
 
 /* The least time until the next poll, while messages are on their way. */
@@ -111,7 +110,7 @@ static bool nap(struct transport *t, struct traffic last)
     return !stopping;
 }
 
-/* Makes the thread poll by this time, whatever the sockets say. The caller holds p->mutex. */
+/* Makes the progress thread poll by this time, even if no socket wakes it. The caller holds p->mutex. */
 static void call(struct progress_thread *p, double time)
 {
     p->called = true;
@@ -132,7 +131,8 @@ static void *run(void *arg)
     for (struct traffic last = {0}; nap(t, last);) {
         last.moving = false;
         last.served = pthread_mutex_trylock(&t->mutex) != 0;
-        /* An owner that does not wait sends nothing, and no socket would tell of held messages. */
+        /* Polls in spite of a busy main thread if messages are held back. That thread sends them only when it waits,
+         * and no socket would tell of them. */
         if (last.served && !t->n_held) continue;
         if (last.served) pthread_mutex_lock(&t->mutex);
         if (!t->holds) transport_send_held(t);

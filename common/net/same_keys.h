@@ -29,8 +29,8 @@ static inline void same_keys_begin(struct same_keys *s, size_t n_tables)
     memset(s->keys, 0, s->n_slots * sizeof *s->keys);
 }
 
-/* Gives the last table before this one whose list begins at the same address, or else this table.
- * The caller compares their lengths. */
+/* Returns the last table before this one whose list of keys begins at the same address, or else this table. The
+ * caller compares the lists' lengths. */
 static inline size_t same_keys_add(struct same_keys *s, size_t table, struct wire_keys list)
 {
     if (!list.n) return table;
@@ -49,7 +49,7 @@ static inline bool same_keys_in_pulls(const struct wire_keys *a, const struct wi
     return a->n == b->n && (!a->n || a->keys == b->keys);
 }
 
-/* Whether two runs of gradients have the very same arrays of keys and of counts. */
+/* Whether two lists of row gradients point to the very same arrays of keys and of counts. */
 static inline bool same_keys_in_runs(const struct wire_run *a, const struct wire_run *b)
 {
     return a->n == b->n && (!a->n || (a->keys == b->keys && a->counts == b->counts));

@@ -5,7 +5,7 @@
 #include "common/net/transport_impl.h"
 
 static const double MAX_NAP_S = 0.25;
-/* The time that the working ranks get to end the job, once they can know of a loss. */
+/* The seconds that a sleeping rank leaves the working ranks to end the job, once they can know that a rank is lost. */
 static const double GRACE_S = 10;
 
 /* How many of the first n ranks are on this host. */
@@ -33,7 +33,8 @@ int sleepers_choose(int size, const int *host, int *keeper)
     return count;
 }
 
-/* Sets each rank's keeper; NULL wakes all ranks. The silence between two ranks counts from now. */
+/* Records for each sleeping rank which rank exchanges heartbeats with it; NULL wakes all ranks. The timeouts between
+ * ranks start anew. */
 static void set_keepers(struct transport *t, const int *keeper)
 {
     pthread_mutex_lock(&t->mutex);
@@ -47,7 +48,7 @@ static void set_keepers(struct transport *t, const int *keeper)
 
 void sleepers_begin(struct transport *t, const int *keeper)
 {
-    /* The progress thread would report the sleeper's naps as progress, and so hide a hang. */
+    /* The progress thread would report a sleeping rank's wake-ups as progress, and so hide a hang. */
     if (keeper[t->rank]) transport_stop_progress(t);
     for (int r = 0; r < t->size; r++)
         if (keeper[r]) transport_name(t, r, "a sleeping process");
@@ -66,8 +67,9 @@ int sleepers_count(const struct transport *t)
     return count;
 }
 
-/* Fails if the sleeper's keeper has been silent for too long. A sleeper cannot hear who else gives up, so it leaves
- * the error to the working ranks, and then to the first sleeper of its host. */
+/* Fails if the rank that sends this sleeping rank heartbeats has been silent for too long. A sleeping rank cannot
+ * hear who else gives up. So it first gives the working ranks time to report the error, and then the first sleeping
+ * rank of its host. */
 static enum status check_keeper(const struct transport *t, struct error *err)
 {
     const int keeper = t->keeper[t->rank];
@@ -77,11 +79,11 @@ static enum status check_keeper(const struct transport *t, struct error *err)
     return transport_peer_lost(t, keeper, "the end of the job", since, err);
 }
 
-/* A sleeper has no progress thread, so it needs no mutex. */
+/* A sleeping rank has no progress thread, so this needs no mutex. */
 enum status sleepers_nap(struct transport *t, int *code, struct error *err)
 {
     const int keeper = t->keeper[t->rank];
-    /* A socket that nobody reads would end every sleep at once. */
+    /* Pauses if the sleep has ended early, since a socket that nobody reads would end every sleep at once. */
     if (t->ops->sleep(t, fmin(MAX_NAP_S, t->deadline / 16))) nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
     transport_poll(t);
     if (!t->ops->ready(t, keeper, CHANNEL_GROUP)) return check_keeper(t, err);
@@ -95,7 +97,8 @@ enum status sleepers_nap(struct transport *t, int *code, struct error *err)
 enum status sleepers_end(struct transport *t, int code, struct error *err)
 {
     if (!sleepers_count(t)) return ST_OK;
-    /* A woken rank expects heartbeats from the leader, which may be busy until then. */
+    /* Waits for all working ranks first: a woken rank expects heartbeats from the leader, which may be busy until
+     * this barrier. */
     TRY(transport_barrier(t, "the end of the job", err));
     const unsigned char byte = (unsigned char)code;
     for (int r = 0; r < t->size; r++)

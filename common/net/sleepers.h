@@ -8,25 +8,26 @@
 
 #include "common/net/transport.h"
 
-/* Sets keeper[r] to the keeper of rank r, or to 0 if it stays awake, and gives the number
- * of sleepers. host[r] is equal for the ranks of one host.
+/* Chooses the ranks that sleep through the job, and returns their number. keeper[r] becomes the rank that exchanges
+ * heartbeats with the sleeping rank r, its *keeper*, or 0 if r stays awake. host[r] is equal for the ranks of one
+ * host.
  *
- * A host's first rank stays awake as a worker, and its last as the server and keeper.
- * Workers start with equal shares of a batch, so a host that has n times the ranks of the
- * smallest one keeps n workers. */
+ * A host's first rank stays awake as a worker, and its last as the server and keeper. Workers start with equal
+ * shares of a batch, so a host that has n times the ranks of the smallest one keeps n workers. */
 int sleepers_choose(int size, const int *host, int *keeper);
 
-/* Turns the chosen ranks into sleepers. All ranks call this with the same keeper[size], right after a collective. */
+/* Puts to sleep the ranks that sleepers_choose() has chosen. All ranks call this with the same keeper[size], right
+ * after a collective. */
 void sleepers_begin(struct transport *t, const int *keeper);
-/* The keeper of a rank, or 0 if that rank is awake. */
+/* Returns the rank that exchanges heartbeats with a sleeping rank, or 0 if `rank` is awake. */
 int sleepers_keeper(const struct transport *t, int rank);
 int sleepers_count(const struct transport *t);
 
-/* For a sleeper: sleeps for a moment, or until a signal comes. Once the job is over, the rank
- * is awake and *code is the job's exit code. ST_PEER if the keeper is lost, and no other rank
- * has ended the job. */
+/* For a rank that sleeps through the job: sleeps for a moment, or until a signal comes. Once the job is over, the
+ * rank is awake and *code is the job's exit code. ST_PEER if the rank that sends it heartbeats is lost, and no other
+ * rank has ended the job. */
 enum status sleepers_nap(struct transport *t, int *code, struct error *err) MUST_USE;
-/* Wakes all sleepers for transport_close(). It is collective over the other ranks. */
+/* Wakes all sleeping ranks for transport_close(). All ranks that are awake must call it. */
 enum status sleepers_end(struct transport *t, int code, struct error *err) MUST_USE;
 
 #endif

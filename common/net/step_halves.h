@@ -11,7 +11,8 @@
 
 #include "common/net/wire.h"
 
-/* Flags of messages and replies, beside enum wire_flags. A whole message has neither. */
+/* Flags, beside enum wire_flags, for a message or reply with only the dense or only the sparse half of a step. A
+ * whole message has neither. */
 enum { WIRE_DENSE_HALF = 1 << 16, WIRE_ROWS_HALF = 1 << 17, WIRE_HALVES = WIRE_DENSE_HALF | WIRE_ROWS_HALF };
 
 /* The dense floats of a message with these flags, where a whole one has n_dense. */

@@ -31,7 +31,7 @@ struct step_profile *step_profile_open(const char *role, size_t index, struct th
 {
     const char *folder = profile_folder();
     if (!folder || !threads) return NULL;
-    char path[PATH_MAX + 1]; /* a path that is cut is still too long to open */
+    char path[PATH_MAX + 1]; /* one byte longer than a path, so that a truncated one fails to open */
     snprintf(path, sizeof path, "%s/%s-%zu.jsonl", folder, role, index);
     struct step_profile *p = mem_zeroed(1, sizeof *p);
     if (p) *p = (struct step_profile){.file = fopen(path, "ae"), .threads = threads, .net = net};
@@ -61,7 +61,7 @@ static void put_line(FILE *file, json_t *record)
 
 void step_profile_write(struct step_profile *p, uint64_t step)
 {
-    /* A benchmark that has taken over the threads' account keeps it. */
+    /* Writes nothing if no phase was timed, as when a benchmark has taken over the timing of the threads. */
     if (!p || !p->account.n_phases) return;
     threads_measure(p->threads, NULL);
     const struct transport_costs c = p->net ? transport_take_costs(p->net) : (struct transport_costs){0};
@@ -95,8 +95,8 @@ void step_profile_begin_process(void)
     if (profile_folder()) cpu_account_open();
 }
 
-/* Each host has a file of its own, because appends from several hosts can overwrite each other on NFS.
- * A folder that is missing has had its warning from the steps. */
+/* Each host has a file of its own, because appends from several hosts can overwrite each other on NFS. A missing
+ * folder is ignored, since the steps' profile has warned of it. */
 void step_profile_end_process(const char *command)
 {
     if (!profile_folder()) return;

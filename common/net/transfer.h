@@ -11,25 +11,27 @@ enum {
     /* The bytes in flight between one rank and all its peers. Half of them keep a link of 10 Gbit/s busy for a round
      * trip of 3 ms. */
     TRANSFER_BYTES = 8 << 20,
-    /* The pieces in flight for one peer. A transport takes in one message while its owner reads the
+    /* The pieces of a large array that are in flight for one peer. A rank receives one message while it reads the
      * one before, so with two pieces no sender ever waits for a rank that is itself waiting. */
     TRANSFER_WINDOW = 2,
-    /* The largest piece within a host, where there is no delay to hide. It stays in the cache. */
+    /* The largest piece of an array for a peer on the same host, where there is no delay to hide. It stays in the
+     * cache. */
     TRANSFER_NEAR_BYTES = 256 << 10
 };
 
-/* The size of a piece for one of n_peers. `net` is NULL for a peer in this process. */
+/* Returns the size of the pieces in which a large array is sent to one of n_peers. `net` is NULL for a peer in this
+ * process. */
 static inline size_t transfer_piece_bytes(const struct transport *net, int peer, size_t n_peers)
 {
     const size_t share = TRANSFER_BYTES / TRANSFER_WINDOW / n_peers;
     return !net || transport_pid(net, peer) ? smaller(share, TRANSFER_NEAR_BYTES) : share;
 }
 
-/* What WIRE_DENSE_GET asks for. */
+/* Which form of the dense parameters the request WIRE_DENSE_GET asks a server for. */
 enum dense_wanted {
     DENSE_RAW,
     DENSE_RAW_AND_STATE,
-    /* The running mean if there is one, or else the raw weights. */
+    /* The running mean of the weights if there is one, or else the raw weights. */
     DENSE_SCORING
 };
 

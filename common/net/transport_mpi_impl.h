@@ -22,19 +22,19 @@
 
 enum {
     HEAD_BYTES = 3968, /* a message's first part: Open MPI hands up to 4 KiB to a rank of the same host at once */
-    HEAD_WORDS = 8,    /* words of a head before the segment sizes or the message itself */
+    HEAD_WORDS = 8, /* 64-bit words at the start of a message's head, before the segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
-    BIG_PIECE = 32 * 1024, /* a piece of this size is sent without being packed */
-    /* The size of a segment that leaves at once. Open MPI hands up to 64 KiB to TCP at once, and the kernel sends
-     * them as one large packet while both ranks compute. Longer writes save little, and under BBR they cost a timer
-     * for each packet. */
+    BIG_PIECE = 32 * 1024, /* a piece of a message of this size is sent without being copied */
+    /* The size of a message's segment that MPI sends eagerly. Open MPI hands up to 64 KiB to TCP at once, and the
+     * kernel sends them as one large packet while both ranks compute. Longer writes save little, and under BBR they
+     * cost a timer for each packet. */
     EAGER_SEGMENT = 63 * 1024,
-    EAGER_MESSAGE = 16 << 20, /* the largest message that is cut into segments that leave at once */
+    EAGER_MESSAGE = 16 << 20, /* the largest message that is cut into segments of EAGER_SEGMENT */
 };
 
 #define HEAD_MAGIC UINT64_C(0x444145485350544d) /* "MTPSHEAD" */
 
-/* First words of a head. */
+/* The first words of the head with which every message begins. */
 struct mpi_head {
     uint64_t magic, bytes, n_segments;
     struct shared_note note; /* locates the body if n_segments is IN_SHARED_MEMORY */
@@ -60,10 +60,10 @@ struct mpi_inbox {
     size_t n_segments, max_segments;
 };
 
-/* One peer and channel. */
+/* The state of sending to and receiving from one peer on one channel. */
 struct mpi_lane {
     struct mpi_inbox in[2];
-    unsigned filling, taking; /* indices in `in`: for the next head, and of the next message to take */
+    unsigned filling, taking; /* indices in `in`: for the next message to arrive, and of the next to hand out */
     unsigned char *out_head, *packed;
     size_t packed_capacity;
     MPI_Request *out;
@@ -81,16 +81,16 @@ struct mpi_transport {
     int *done;              /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses;   /* scratch of a poll, as long as `done` */
     MPI_Request *tested;    /* scratch of a poll, as long as `done` */
-    int *polled;            /* the lanes in use, so that sleeping ranks do not slow a poll down */
+    int *polled;            /* the indices of `lanes` in use, so that sleeping ranks do not slow a poll down */
     int n_polled;
-    int *bodies; /* lanes with segments coming in */
+    int *bodies; /* the indices of `lanes` whose messages' bodies are coming in */
     int n_bodies;
     long *pids;            /* [size] each rank's process id; 0 = on another host */
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
     struct wake wake;
     int *wake_of;       /* [size] each rank's descriptor for wake_up(); -1 = none */
-    uint64_t far_bytes; /* bytes received from ranks that cannot call wake_up */
-    size_t far_step;    /* the largest step message or reply from those ranks, in bytes */
+    uint64_t far_bytes; /* bytes received from ranks that share no memory, and so cannot call wake_up() */
+    size_t far_step;    /* the largest step message or reply from ranks that cannot call wake_up(), in bytes */
     bool woken;         /* all far_bytes came over sockets, so every message ends a sleep */
     double next_watch;
 };
@@ -127,9 +127,9 @@ static inline bool mpi_ok(struct mpi_transport *m, int code, const char *what)
     return code == MPI_SUCCESS;
 }
 
-/* Returns a request that is complete already, which every test has among its own. A test that finds no request
- * complete moves messages, and does not say what came of it: a rank could then go to sleep beside a message. So a
- * poll moves messages only once, at its start. */
+/* Returns an MPI request that is complete already, to add to every MPI_Testsome(). If that call finds no request
+ * complete, it moves messages, and does not say what came of it: a rank could then go to sleep beside a message.
+ * With this request, a poll moves messages only once, at its start. */
 static inline MPI_Request complete_request(const struct mpi_transport *m)
 {
     MPI_Request r = MPI_REQUEST_NULL;

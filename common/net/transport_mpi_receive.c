@@ -5,15 +5,15 @@
 #include "common/base/mem.h"
 #include "common/net/transport_mpi_impl.h"
 
-/* The place whose segments are coming in, or NULL. */
+/* Returns the inbox of this peer and channel into which a message's body is being received, or NULL. */
 static struct mpi_inbox *body_of(struct mpi_lane *l)
 {
     if (l->in[0].state == PLACE_BODY) return &l->in[0];
     return l->in[1].state == PLACE_BODY ? &l->in[1] : NULL;
 }
 
-/* Posts the receive of a lane's next head. Messages come one at a time: no head is waited for while segments come
- * in. */
+/* Posts the receive for the head of the next message of a peer and channel. Messages come one at a time: no head is
+ * waited for while a body comes in. */
 void transport_mpi_post_head(struct mpi_transport *m, int lane)
 {
     struct mpi_lane *l = &m->lanes[lane];
@@ -34,7 +34,7 @@ static void bad_head(struct mpi_transport *m, int lane, const char *why)
                     &err);
 }
 
-/* Whether the segments and the bytes that came with the head make up the message. */
+/* Whether the sizes of a message's segments, plus the bytes that came with its head, add up to its length. */
 static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint64_t bytes)
 {
     uint64_t total = in_head;
@@ -45,8 +45,8 @@ static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint
     return total == bytes;
 }
 
-/* Swaps in the buffer of the lane's other inbox, which was used last, and so is more likely to be in a cache. Both
- * have grown to the messages' size, so no later step allocates. */
+/* Swaps in the buffer of the other inbox of this peer and channel, which was used last, and so is more likely to be
+ * in a cache. Both have grown to the messages' size, so no later step allocates. */
 static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes)
 {
     struct mpi_inbox *other = p == &l->in[0] ? &l->in[1] : &l->in[0];
@@ -58,7 +58,7 @@ static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes
     other->capacity = cold.capacity;
 }
 
-/* Starts to receive, side by side, the segments that a head of `got` bytes announces. */
+/* Starts to receive, side by side, all segments of a message's body. Its head, of `got` bytes, lists them. */
 static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p, const struct mpi_head *h, size_t got)
 {
     uint64_t sizes[MAX_SEGMENTS];
@@ -137,7 +137,7 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
     transport_mpi_post_head(m, lane);
 }
 
-/* Tests the segments that are coming in. Returns true if a message is complete. */
+/* Tests the receives of message bodies that are under way. Returns true if a message is complete. */
 static bool take_bodies(struct mpi_transport *m)
 {
     int before = m->n_bodies;
@@ -155,7 +155,7 @@ static bool take_bodies(struct mpi_transport *m)
     return m->n_bodies < before;
 }
 
-/* Tests the posted receives of heads. Returns true if a head has come. */
+/* Tests the posted receives of message heads. Returns true if one has come. */
 static bool take_heads(struct mpi_transport *m)
 {
     int n = m->n_polled, n_done = 0;

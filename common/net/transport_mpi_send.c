@@ -39,7 +39,7 @@ static bool send_small(struct mpi_transport *m, int lane, const struct piece *v,
     return isend(m, lane, m->lanes[lane].out_head, HEAD_WORDS * 8 + bytes);
 }
 
-/* Segments as they will be sent: a run of small pieces is packed into one. */
+/* Cuts a message into the segments that MPI sends. Consecutive small pieces are packed into one. */
 struct mpi_segmenter {
     const unsigned char *data[MAX_SEGMENTS];
     uint64_t sizes[MAX_SEGMENTS];
@@ -47,7 +47,8 @@ struct mpi_segmenter {
     bool full;
 };
 
-/* Cuts bytes into segments. The short one comes first, because it may fit into the head. */
+/* Cuts bytes into the segments that MPI sends. The short remainder comes first, because it may fit into the
+ * message's head. */
 static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes)
 {
     while (bytes) {

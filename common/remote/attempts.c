@@ -19,7 +19,7 @@
 
 static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4;
 static const double NOTICE_AFTER = 5; /* seconds without an answer before the user is told */
-/* Keys that rclone has read so recently are not read again, since some refusals are usual. */
+/* Access keys that rclone has read so recently are not read again after a refusal, since some refusals are usual. */
 static const double FRESH_KEYS_SECONDS = 1;
 
 static _Thread_local struct remote_patience patience;
@@ -44,7 +44,7 @@ struct call {
     const struct rclone_request *request;
     double seconds;               /* how long the call is repeated */
     double failing_since;         /* the time of the first failure, or 0 */
-    struct upload_reach furthest; /* the furthest that any attempt has come */
+    struct upload_reach furthest; /* the furthest that any attempt at this upload has come */
     bool is_overdue;
     bool has_tried[CURE_REPEAT + 1];
 };
@@ -81,10 +81,10 @@ static void note_end(const struct call *c, bool is_answered)
 
 /* The least size of a large upload. A smaller file is sent again in about the time that rclone needs to start. */
 enum { LARGE_UPLOAD_BYTES = 16 << 20 };
-/* The extra patience for a part of an upload. rclone pauses for up to 20 s between two tries of a part, and all
- * parts so far are at stake. */
+/* The extra time for which a part of a multipart upload is retried. rclone pauses for up to 20 s between two tries
+ * of a part, and giving up loses all parts so far. */
 static const double PART_GRACE_SECONDS = 40;
-/* rclone says nothing while it reads the file for its checksum, at this rate or faster. */
+/* The slowest rate at which rclone is assumed to read a file for its checksum, during which it logs nothing. */
 static const double SLOWEST_READ_BYTES_PER_S = 10e6;
 
 static bool is_stopped(void)
@@ -92,7 +92,7 @@ static bool is_stopped(void)
     return (patience.stop && *patience.stop) || (give_up_test && give_up_test());
 }
 
-/* Watches an upload until it is over. ST_IO if it is given up before. `c` is this attempt's own. */
+/* Watches an upload until it is over. ST_IO if it is given up before. `c` tracks the failures of this attempt alone. */
 static enum status watch_upload(struct call *c, struct upload_process *u, struct error *err)
 {
     const double longest_silence = RCLONE_SILENT_SECONDS + (double)c->request->upload_bytes / SLOWEST_READ_BYTES_PER_S;
@@ -117,8 +117,8 @@ static enum status watch_upload(struct call *c, struct upload_process *u, struct
     return ST_OK;
 }
 
-/* Records how far an upload has come. Only an attempt that comes further than all before it renews the call's
- * patience and its cures, so a part that always fails still ends the call. */
+/* Records how far an upload has come. Only an attempt that comes further than all before it restarts the time limit,
+ * and allows remedies such as new access keys again. So a part that always fails still ends the upload. */
 static void note_reach(struct call *c, struct upload_reach reach)
 {
     struct upload_reach *most = &c->furthest;
@@ -146,9 +146,9 @@ static enum status upload_large(struct call *c, struct rclone_reply *reply, stru
 
 /* ---- one attempt ---- */
 
-/* Makes rclone read the access keys again. It reads them when it makes the client of a store, and keeps a client
- * that is in use for ever, so it must make new clients. Returns whether its keys may be newer than those of a
- * request that began at that time. */
+/* Makes rclone read the access keys again. It reads them only when it makes a client for a store, and keeps a client
+ * that is in use for ever, so it must make new clients. Returns whether its keys may now be newer than those of a
+ * request that started at `began`. */
 static bool renew_keys(double began)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -185,8 +185,8 @@ static enum status judge(const struct call *c, struct rclone_reply *reply, enum 
     return remote_explain(c->location, f, cure, err);
 }
 
-/* Makes a request. If the store refuses it and there is a cure, such as new keys, each cure is tried
- * once. With ST_IO, the message has only the cause, and the caller adds the address. */
+/* Makes a request. If the store refuses it, each remedy that may help, such as new access keys, is tried once. With
+ * ST_IO, the message has only the cause, and the caller adds the address. */
 static enum status attempt(struct call *c, struct rclone_reply *reply, struct error *err)
 {
     for (;; totals.retries++) {

@@ -1,5 +1,5 @@
-/* Repeats a request until it is answered, with new keys if it is refused. It also implements the
- * patience and the counts of remote.h. */
+/* Repeats a request to an object store until it is answered, with new access keys if it is refused. It also
+ * implements the time limits and the counts of remote.h. */
 #ifndef MTPS_REMOTE_ATTEMPTS_H
 #define MTPS_REMOTE_ATTEMPTS_H
 
@@ -11,7 +11,7 @@
 enum status remote_attempt(const struct remote_location *l, const struct rclone_request *r, struct rclone_reply *reply,
                            struct error *err) MUST_USE;
 
-/* Counts a refusal that remote_attempt() has not seen as one. */
+/* Counts a refusal by the store that remote_attempt() has not recognised as one. */
 void remote_count_failure(void);
 /* Counts the retry of a ranged read that has broken off. */
 void remote_count_retry(void);

@@ -18,7 +18,8 @@ const char *azure_account(void)
     return own ? own : remote_variable("AZURE_STORAGE_ACCOUNT_NAME", "AZURE_STORAGE_ACCOUNT");
 }
 
-/* Finds the first Azure secret that is set. There is none if the variables name an identity, which comes first. */
+/* Finds the first Azure secret that the environment has. It gives none if the variables name an Entra identity,
+ * which takes precedence. */
 static struct secret find_secret(void)
 {
     const char *string = remote_variable("AZURE_STORAGE_CONNECTION_STRING", NULL);

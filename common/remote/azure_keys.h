@@ -12,15 +12,15 @@
 
 #define AZURE_REMOTE "MTPSAZURE"
 
-/* The account that a variable names, or NULL. */
+/* Returns the Azure storage account that an environment variable names, or NULL. */
 const char *azure_account(void);
 
-/* Whether AZURE_REMOTE exists, and is for the account of an address, which is empty if the address
- * names none. */
+/* Whether the rclone remote AZURE_REMOTE, which has the user's Azure secret, exists and is for this account.
+ * `account` is empty if the address names none. */
 bool azure_remote_serves(struct text account);
 
-/* Sets the entries of the environment that define AZURE_REMOTE, if there is a secret, and a final
- * NULL. The arena remembers a failure. */
+/* azure_remote_entries() gives the environment variables that define the rclone remote AZURE_REMOTE, if the user has
+ * set a secret, and a final NULL. The arena remembers a failure. */
 enum { AZURE_REMOTE_ENTRIES = 3 };
 void azure_remote_entries(const char *out[AZURE_REMOTE_ENTRIES], struct arena *arena);
 

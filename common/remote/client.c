@@ -32,14 +32,14 @@ enum {
 };
 
 static struct {
-    pthread_mutex_t lock; /* guards all fields; the keeper writes its results while it runs */
+    pthread_mutex_t lock; /* guards all fields; the thread that runs rclone writes its results meanwhile */
     struct background keeper;
     char folder[LONGEST_TEMP_FOLDER + 16];
     struct sockaddr_un socket;
-    int socket_handle; /* keeps the socket within reach once it has no name, or -1 */
+    int socket_handle; /* keeps the socket reachable through /proc once its name is removed, or -1 */
     atomic_bool has_worked;
 
-    /* The results of the thread that keeps rclone running begin here. */
+    /* The fields from here on are written by the thread that keeps rclone running. */
     atomic_bool has_ended;
     _Atomic pid_t pid;
     int start_error; /* an errno value */
@@ -82,7 +82,7 @@ static enum status spawn(const char *const *argv, const char *const *environment
 int rclone_spawn(const char *const *words, int output, int log, pid_t *pid)
 {
     const char *const usual[] = {"--ask-password=false", "--contimeout=10s",
-                                 /* Otherwise a listing costs one more request for each object. */
+                                 /* Without this option, a listing costs one more request for each object. */
                                  "--use-server-modtime",
                                  /* rclone need not read ahead, because the callers do. */
                                  "--buffer-size=0",
@@ -118,7 +118,7 @@ enum status rclone_explain_start(int why, struct error *err)
  * A child's death signal comes when the thread that started it ends, so rclone has a thread that
  * lives as long as it does. */
 
-/* Starts the shared rclone. Returns an errno value, or 0. */
+/* Starts the rclone process that this process's requests share. Returns an errno value, or 0. */
 static int start_process(int log, pid_t *pid)
 {
     char listen[sizeof rclone.socket.sun_path + 32];

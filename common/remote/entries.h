@@ -5,11 +5,11 @@
 #include "common/base/containers/buffer.h"
 #include "common/remote/remote.h"
 
-/* What the tag of an object is made of. */
+/* What remote_info.tag, which tells versions of an object apart, is made of. */
 enum remote_tags { TAGS_OF_CHECKSUMS, TAGS_OF_TIMES };
 
-/* Appends the entries of a listing, or the one of a stat if there is one, and sorts them.
- * `folder` is the path that is cut off their names. */
+/* Appends the objects and folders of rclone's answer to a listing or a stat, and sorts them. `folder` is the path
+ * that is cut off their names. */
 enum status remote_parse_entries(struct buffer *json, const char *folder, enum remote_tags tags,
                                  struct remote_listing *out, struct error *err) MUST_USE;
 

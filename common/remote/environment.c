@@ -11,7 +11,8 @@
 
 #define RCLONE_PREFIX "RCLONE_"
 
-/* The RCLONE_ variables that rclone gets. The lists hold the beginnings of entries, so a whole name ends with '='. */
+/* The RCLONE_ variables that are passed on to rclone. The lists hold prefixes of NAME=VALUE, so a whole name ends
+ * with '='. */
 
 // clang-format off
 static const char *const configuration[] = {"CONFIG=", "CONFIG_", "PASSWORD_COMMAND=", NULL};
@@ -31,7 +32,8 @@ static const char *const back_ends[] = {
     "SEAFILE_", "SFTP_", "SHADE_", "SHAREFILE_", "SIA_", "SMB_", "STORJ_", "SUGARSYNC_", "SWIFT_",
     "TARDIGRADE_", "ULOZTO_", "UNION_", "WEBDAV_", "YANDEX_", "ZOHO_", NULL};
 
-/* What mtps and the stores' libraries read, and for which stores. The first entry that fits decides. */
+/* The environment variables that mtps and the stores' libraries read, and for which stores. The first entry that
+ * fits decides. */
 enum {
     FOR_S3 = 1U << ADDRESS_S3 | 1U << ADDRESS_OSS | 1U << ADDRESS_RCLONE,
     FOR_GCS = 1U << ADDRESS_GCS | 1U << ADDRESS_RCLONE,

@@ -15,12 +15,13 @@
 /* The value of the first of two variables that is not empty, or NULL. other_name may be NULL. */
 const char *remote_variable(const char *name, const char *other_name);
 
-/* remote_variable_stores() returns the stores that need an entry of `environ`, with a bit for each address_store. */
+/* remote_variable_stores() returns the kinds of object store that need an environment variable, given as NAME=VALUE,
+ * with a bit for each enum address_store. */
 enum { REMOTE_ALL_STORES = (2U << ADDRESS_RCLONE) - 1 };
 unsigned remote_variable_stores(const char *entry);
 
-/* The environment for rclone: this process's, without the other RCLONE_ variables, and with the
- * entries of `more`. Both lists end with NULL. Gives NULL when memory is short. */
+/* Returns the environment for rclone: this process's, plus the entries of `more`, and without the RCLONE_ variables
+ * that are not about reaching a store. Both lists end with NULL. Gives NULL when memory is short. */
 const char **rclone_environment(const char *const *more, struct arena *arena);
 /* Warns once of the variables that rclone does not get. It shows no value. */
 void rclone_warn_of_withheld(void);

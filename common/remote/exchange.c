@@ -106,7 +106,7 @@ static void parse_head(const char *head, struct rclone_reply *reply)
     if (modified && strptime(strchr(modified, ':') + 1, " %a, %d %b %Y %T", &when)) reply->modified = timegm(&when);
 }
 
-/* Reads the head, and gives the first bytes of the body, which came with it. */
+/* Reads the HTTP headers of a reply, and gives the first bytes of the body, which came with them. */
 static enum status read_head(const struct connection *c, char head[LONGEST_HEAD], struct rclone_reply *reply,
                              char **body, size_t *n_body)
 {

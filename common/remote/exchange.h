@@ -8,7 +8,8 @@
 #include "common/base/containers/buffer.h"
 
 #define RCLONE_COPY "operations/copyfile"
-/* How long rclone may be silent. It gives up on a silent store long before, so this only ends a hang of its own. */
+/* The seconds that rclone may take to answer. It gives up on a silent store long before, so this only ends a hang of
+ * rclone itself. */
 enum { RCLONE_SILENT_SECONDS = 300 };
 
 struct rclone_request {

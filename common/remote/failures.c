@@ -28,7 +28,7 @@ static const char *const missing_bucket[] = {"NoSuchBucket", "ContainerNotFound"
                                              NULL};
 static const char *const missing_object[] = {"object not found", "directory not found",   "is a directory not a file",
                                              "NoSuchKey",        "is not a regular file", NULL};
-/* Words of failures that may pass. S3 reports some failures of the network as bad requests. */
+/* Words in the messages of transient failures. S3 reports some failures of the network as bad requests. */
 static const char *const passing[] = {"RequestTimeout", "IncompleteBody", "BadDigest", "Throttl", NULL};
 static const char *const wrong_settings[] = {"StatusCode: 400",
                                              "StatusCode: 405",
@@ -51,7 +51,8 @@ static bool mentions(const char *text, const char *const *phrases)
     return *phrases;
 }
 
-/* Returns the cause, which comes last in a message, after the names of all layers that it has passed. */
+/* Returns the root cause in rclone's error message. It comes last, after the names of all layers that the error has
+ * passed. */
 static const char *cause_of(const char *message)
 {
     static const char *const marks[] = {"api error ", "request send failed, ", "get credentials: "};
@@ -117,7 +118,8 @@ static enum status explain_place(const struct remote_location *l, struct remote_
 static enum status explain_keys(const struct remote_location *l, struct remote_failure f, struct error *err)
 {
     const char *keys = where_keys_are(l->parts.store);
-    /* Keys that have worked are being renewed, and their source may come back. */
+    /* Missing access keys are final only if none have ever worked. Otherwise they are being renewed, and their
+     * source may come back. */
     if (mentions(f.message, missing_keys) && !f.has_worked)
         return refusal(l, "no access keys for the store were found", f.message, keys, err);
     if (mentions(f.message, refused_keys) && f.is_of_contents)

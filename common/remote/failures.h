@@ -17,8 +17,8 @@ enum remote_cure {
     CURE_REPEAT    /* rclone may have learnt the bucket's region from the refusal */
 };
 
-/* Classifies a failure: gives a status of remote.h, its error, and what may cure it. With ST_IO the text is only the
- * cause. */
+/* Classifies a failed request: gives a status of remote.h, its error, and what may cure it. With ST_IO, the error's
+ * text is only the cause, without the address. */
 enum status remote_explain(const struct remote_location *l, struct remote_failure f, enum remote_cure *cure,
                            struct error *err);
 

@@ -32,8 +32,8 @@ static void add_default(struct buffer *fs, const char *backend, const char *name
     if (value && !remote_variable(own, NULL)) add_option(fs, name, (struct text){value, strlen(value)});
 }
 
-/* Writes the connection string of S3. The endpoint is passed on because rclone overlooks it when its own options
- * give the keys, and would then send the request to Amazon. */
+/* Writes rclone's connection string for S3. It includes the endpoint, because rclone overlooks that when its own
+ * options give the access keys, and would then send the request to Amazon. */
 static void add_s3(struct buffer *fs, const char *provider, const char *endpoint)
 {
     const char *region = remote_variable("AWS_REGION", "AWS_DEFAULT_REGION");
@@ -47,7 +47,7 @@ static void add_s3(struct buffer *fs, const char *provider, const char *endpoint
     buffer_puts(fs, ",no_check_bucket,no_head:");
 }
 
-/* Whether rclone's own variables hold an Azure secret. rclone would prefer an identity to it. */
+/* Whether an RCLONE_ variable holds an Azure secret. rclone would prefer an Entra identity to it. */
 static bool has_own_azure_secret(void)
 {
     return remote_variable("RCLONE_AZUREBLOB_KEY", "RCLONE_AZUREBLOB_SAS_URL") ||

@@ -13,7 +13,8 @@ enum {
     LONGEST_LINE = 8192, /* has room for a path and a cause */
     KEPT_CAUSES = 64     /* causes of failures kept: more than the requests under way at once */
 };
-/* How long to wait for a cause. rclone logs it before it answers, so only the thread that reads the log can be late. */
+/* How long to wait for the cause of a failed request to appear in rclone's log. rclone logs it before it answers, so
+ * only the thread that reads the log can be late. */
 static const double CAUSE_WAIT_SECONDS = 2;
 
 static struct {
@@ -24,7 +25,7 @@ static struct {
         uint64_t path;           /* a hash of the object's path */
         char text[RCLONE_CAUSE]; /* the cause of the failure; empty once a caller has fetched it */
     } causes[KEPT_CAUSES];
-    size_t n_causes; /* all causes so far; the newest replaces the oldest */
+    size_t n_causes; /* the causes logged so far; in the ring, the newest replaces the oldest */
 } heard = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 /* Remembers the cause in a line "TIME DEBUG : PATH: Get request open error: CAUSE". */
@@ -43,7 +44,7 @@ static void keep_cause(const char *line)
 static void take_line(const char *line)
 {
     pthread_mutex_lock(&heard.lock);
-    /* For S3 rclone makes a second attempt whatever it is told. */
+    /* Counts rclone's own retries: for S3, it makes a second attempt whatever it is told. */
     if (strstr(line, "pacer: low level retry 1/2")) heard.retries++;
     if (*line && !strstr(line, "DEBUG")) snprintf(heard.last_line, sizeof heard.last_line, "%.255s", line);
     keep_cause(line);

@@ -46,14 +46,16 @@ static void add_member(struct buffer *json, const char *name, const char *value)
     json_quote((struct text){value, strlen(value)}, JSON_QUOTE_LOSSLESS, put_bytes, json);
 }
 
-/* Whether a call is quick. A stat that names a kind of checksum is not, since the store reads the whole file. */
+/* Whether a call of rclone answers quickly. A stat that asks for a checksum does not, since the store reads the
+ * whole file. */
 static bool is_quick(const char *function, const char *options)
 {
     if (strstr(function, "/stat")) return !strstr(options, ONE_CHECKSUM);
     return strstr(function, "/deletefile");
 }
 
-/* Completes the object in *json with the members in `more`, and closes it. */
+/* Makes the request for a call of rclone from the JSON object in *json, to which it adds the members in `more`. It
+ * frees the buffer. */
 static struct rclone_request make_call(const char *function, struct buffer *json, const char *more)
 {
     struct rclone_request request = {.may_take_long = !is_quick(function, more)};
@@ -109,8 +111,8 @@ static unsigned traits_in(const char *info)
     return traits;
 }
 
-/* Finds a remote's traits, and caches them. A slot has the hash of the remote's name, with its traits in the lowest
- * bits. A collision or a race costs one call. */
+/* Asks rclone for a store's properties, such as HAS_BUCKETS, and caches them. A cache slot has the hash of the
+ * remote's name, with those properties in the lowest bits. A collision or a race costs one call. */
 static enum status ask_traits(struct place *p, struct error *err)
 {
     static _Atomic uint64_t known[64];
@@ -195,7 +197,8 @@ static enum status list(const struct place *p, unsigned how, struct remote_listi
     if (st == ST_OK) remember_bucket(l);
     if (st != ST_NOINPUT) return st;
     if (!(p->traits & HAS_BUCKETS)) return ST_OK;
-    /* Every prefix of a bucket can be listed, so the bucket itself is missing. */
+    /* Any prefix in an existing bucket can be listed, so a listing that finds no such place means that the bucket is
+     * missing. */
     remote_count_failure();
     return remote_no_bucket(l, err);
 }
@@ -227,7 +230,7 @@ static enum status explain_absence(const struct place *p, struct error *err)
                  p->l.is_in_bucket ? "" : "/");
         enum status st = list(&empty, REMOTE_WITHOUT_TAGS, &none, err);
         remote_listing_close(&none);
-        /* The rights of some keys end at a prefix. */
+        /* Some access keys may list only below a prefix, so a refusal is tried again at the object's own path. */
         if (st == ST_USAGE && list(p, REMOTE_WITHOUT_TAGS, &none, err) == ST_OK) st = ST_OK;
         remote_listing_close(&none);
         TRY(st);
@@ -237,7 +240,8 @@ static enum status explain_absence(const struct place *p, struct error *err)
 
 /* ---- reading ---- */
 
-/* Stats an object. `kinds` names the checksums that make the tag. With NULL the time makes it. */
+/* Stats an object. `kinds` names the checksums from which out->tag is made. With NULL, it is made from the object's
+ * time. */
 static enum status stat_at(const struct place *p, const char *kinds, struct remote_info *out, struct error *err)
 {
     struct remote_listing one = {0};
@@ -280,7 +284,7 @@ static enum status changed(const char *address, struct error *err)
     return error_set(err, ST_NOINPUT, "%s: the object changed while it was being read", address);
 }
 
-/* The checksums that this process has had computed. A collision costs one reading. */
+/* A cache of the checksums that a remote has computed for this process. A collision makes it read a file once more. */
 static struct {
     pthread_mutex_t lock;
     struct computed_checksum {
@@ -311,8 +315,8 @@ static enum status compute_checksum(const struct place *p, const struct remote_i
     TRY(stat_at(p, all_kinds ? ALL_CHECKSUMS : ONE_CHECKSUM, &now, err));
     if (now.bytes != version->bytes || now.modified != version->modified) return changed(address, err);
     *out = now.tag;
-    /* Without a tag, a change within the same second would go unnoticed, so the checksum of a new file
-     * is not cached. */
+    /* If the store gives no version tag, a change within the same second would go unnoticed, so the checksum of a
+     * new file is not cached. */
     if (!version->tag && fabs(clock_unix_seconds() - (double)now.modified) < 2) return ST_OK;
     pthread_mutex_lock(&computed.lock);
     *slot = (struct computed_checksum){key, now.tag};
@@ -348,7 +352,7 @@ static enum status read_some(const struct remote_location *l, const struct remot
     return ST_OK;
 }
 
-/* A range that breaks off goes on where it stopped, with new patience. */
+/* A read that breaks off goes on where it stopped, with a new time limit for retries. */
 enum status remote_read(const char *address, const struct remote_info *version, uint64_t offset, void *into, size_t n,
                         struct error *err)
 {
@@ -361,7 +365,7 @@ enum status remote_read(const char *address, const struct remote_info *version, 
     return ST_OK;
 }
 
-/* Reads one version of an object, somewhere. */
+/* A callback that reads one version of an object into a destination that `arg` describes. */
 typedef enum status copy_fn(const char *address, const struct remote_info *version, void *arg, struct error *err);
 
 /* Copies an object, and accepts the copy only if the object is the same before and after it. */
@@ -436,9 +440,10 @@ enum status remote_download(const char *address, const char *path, struct error 
 
 /* ---- writing ---- */
 
-/* Builds the request for a copy. rclone must not look at the target: it would skip a copy that seems needless, and
- * after the copy it would delete what another writer has put there since. The stores check the checksum of each
- * request themselves. rclone logs the progress of no other group than the one named here. */
+/* Builds rclone's request to copy a file. rclone must not look at the target: it would skip a copy that seems
+ * needless, and after the copy it would delete what another writer has put there since. The stores check the
+ * checksum of each request themselves. The copy joins rclone's global statistics, since only their progress is
+ * logged. */
 static struct rclone_request make_transfer(const struct remote_location *l, const char *function, const char *from_fs,
                                            const char *from, const char *to)
 {
@@ -485,8 +490,8 @@ enum status remote_upload(const char *path, const char *address, struct error *e
     return ST_OK;
 }
 
-/* The bytes go through a file. From a connection, rclone would store what it had received when
- * this process was killed. A later process removes the file of a killed one. */
+/* Uploads the bytes from a temporary file. If they came over the connection, rclone would store a truncated object
+ * when this process is killed. A later process removes the file that a killed one has left. */
 enum status remote_put(const char *address, const void *data, size_t bytes, struct error *err)
 {
     static atomic_bool has_swept;

@@ -45,11 +45,11 @@ bool remote_has_buckets(const char *address);
 
 /* ---- reading ---- */
 
-/* Gives an object's size, time and tag. ST_NOINPUT also if the address is a folder. */
+/* Gives an object's size, time and version tag. ST_NOINPUT also if the address is a folder. */
 enum status remote_stat(const char *address, struct remote_info *out, struct error *err) MUST_USE;
 
-/* A hash of the checksum of the version that remote_stat() gave; 0 if the store has none. A disk or
- * SFTP reads the whole file for it, about once in a process. ST_NOINPUT if it is found changed. */
+/* Gives a hash of an object's checksum, for the `version` that remote_stat() gave; 0 if the store has none. A disk
+ * or SFTP remote reads the whole file for it, about once in a process. ST_NOINPUT if the object has changed. */
 enum status remote_checksum(const char *address, const struct remote_info *version, uint64_t *out,
                             struct error *err) MUST_USE;
 /* Makes a disk or SFTP remote compute every kind of checksum that it knows from now on, and read the file for each.
@@ -68,8 +68,8 @@ struct remote_listing {
 enum {
     REMOTE_CHILDREN = 0,    /* the objects and folders in the folder */
     REMOTE_DESCENDANTS = 1, /* the objects at any depth, named as in "a/b/c"; no folders */
-    /* Leaves out the tags, and may be added to either flag. The tag of an object that was uploaded in parts costs a
-     * request. */
+    /* Leaves out remote_info.tag, and may be added to either flag above. The tag of an object that was uploaded in
+     * parts costs a request. */
     REMOTE_WITHOUT_TAGS = 2
 };
 /* remote_list() lists a folder, with one request for each REMOTE_PAGE entries. A folder that does not exist is
@@ -78,8 +78,8 @@ enum { REMOTE_PAGE = 1000 };
 enum status remote_list(const char *folder, unsigned how, struct remote_listing *out, struct error *err) MUST_USE;
 void remote_listing_close(struct remote_listing *l);
 
-/* Reads exactly n bytes from the offset on. ST_NOINPUT if the object no longer has the size and
- * the time in *version. Only a remote_stat() after the last read also compares the tag. */
+/* Reads exactly n bytes of an object from the offset on. ST_NOINPUT if the object no longer has the size and the
+ * time in *version. To compare version->tag too, call remote_stat() after the last read. */
 enum status remote_read(const char *address, const struct remote_info *version, uint64_t offset, void *into, size_t n,
                         struct error *err) MUST_USE;
 /* Reads a whole object, and appends a zero. ST_DATA if it is larger than the limit. The caller
@@ -105,18 +105,18 @@ struct remote_patience {
     double seconds;          /* how long to retry; 0: MTPS_STORE_PATIENCE, or 60; INFINITY is allowed */
     const atomic_bool *stop; /* may be NULL; once it is true, calls end soon with ST_IO */
 };
-/* Sets the patience of the calling thread, and gives the one it had. */
+/* Sets how long the calling thread retries failed requests, and returns the earlier setting. */
 struct remote_patience remote_set_patience(struct remote_patience patience);
-/* The calling thread repeats no failed request once this function, if it is not NULL, returns
- * true. Unlike `stop`, it lets requests finish. */
+/* The calling thread repeats no failed request once `gives_up`, if it is not NULL, returns true. Unlike
+ * remote_patience.stop, it lets running requests finish. */
 void remote_give_up_when(bool (*gives_up)(void));
 
-/* The totals of this process. While calls have been failing for several seconds, the notice
+/* This process's totals of requests to object stores. While calls have been failing for several seconds, the notice
  * NOTICE_STORE_UNAVAILABLE lasts. */
 struct remote_counts {
     uint64_t requests; /* attempts, including the repeated ones */
     uint64_t retries;  /* attempts that failed, were throttled or stalled, and were repeated */
-    uint64_t failures; /* calls that ran out of patience, or were refused */
+    uint64_t failures; /* calls that were given up after their time for retries, or were refused */
     uint64_t bytes_read, bytes_written;
 };
 struct remote_counts remote_counts(void);

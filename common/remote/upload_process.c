@@ -22,8 +22,9 @@ enum {
 
 /* ---- starting ---- */
 
-/* Returns the tries that fill so many seconds. S3's library pauses for 1, 2, 4 and 8 seconds on average, and from
- * then on for 20. rclone goes through these tries twice, which makes up for pauses that happen to be short. */
+/* Returns how many tries of an upload's part take about `patience` seconds. S3's library pauses for 1, 2, 4 and 8
+ * seconds on average, and from then on for 20. rclone goes through these tries twice, which makes up for pauses that
+ * happen to be short. */
 static unsigned tries_for(double patience)
 {
     unsigned tries = 1;
@@ -97,8 +98,8 @@ static enum upload_news read_statistics(struct upload_process *u, const char *te
     return UPLOAD_ADVANCED;
 }
 
-/* Gives up an upload whose parts are lost. rclone would now begin the whole file again, without a pause and with the
- * old keys. */
+/* Gives up a multipart upload whose parts are lost. rclone would now begin the whole file again, without a pause and
+ * with the old access keys. */
 static enum upload_news lose_parts(struct upload_process *u, const char *cause)
 {
     const char *end = strstr(cause, " - low level retry");
@@ -146,7 +147,8 @@ enum upload_news upload_process_next(struct upload_process *u)
 
 /* ---- the end ---- */
 
-/* Stops rclone. After SIGTERM it removes its parts, which the store would otherwise keep and charge for. */
+/* Stops rclone. After SIGTERM it removes the parts that it has uploaded, which the store would otherwise keep and
+ * charge for. */
 static void stop(struct upload_process *u)
 {
     kill(-u->pid, SIGTERM);

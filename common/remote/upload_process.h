@@ -14,7 +14,7 @@
 
 /* How far an upload has come. Not every back end shows its requests. */
 struct upload_reach {
-    uint64_t n_answers; /* requests that the store has accepted, mostly parts */
+    uint64_t n_answers; /* requests that the store has accepted, mostly parts of a multipart upload */
     uint64_t percent;   /* how much of the file is sent, until a request fails */
 };
 
@@ -30,8 +30,8 @@ struct upload_process {
     bool has_failed_request, has_ended;
 };
 
-/* Starts an rclone for one upload. `patience` is the time in seconds for which a part is worth repeating. The
- * statuses are those of rclone_connect(). After ST_OK, upload_process_end() must follow. */
+/* Starts an rclone process for one upload. `patience` is the time in seconds for which a failed part of the file is
+ * retried. The statuses are those of rclone_connect(). After ST_OK, upload_process_end() must follow. */
 enum status upload_process_start(struct upload_process *u, const struct rclone_request *r, double patience,
                                  struct error *err) MUST_USE;
 
@@ -39,12 +39,12 @@ enum upload_news {
     UPLOAD_QUIET,
     UPLOAD_ADVANCED,
     UPLOAD_FAILED_REQUEST, /* a request has failed, and rclone may repeat it */
-    UPLOAD_OVER            /* the upload has succeeded, or its parts are lost */
+    UPLOAD_OVER            /* the upload has succeeded, or has failed and lost the parts sent so far */
 };
 /* Returns the next event of an upload. It waits for a small fraction of a second at most. */
 enum upload_news upload_process_next(struct upload_process *u);
 
-/* Stops the upload if it still runs, and gives the reply that the shared rclone would have given. */
+/* Stops the upload if it still runs, and gives its outcome as the reply that rclone_exchange() would have given. */
 void upload_process_end(struct upload_process *u, struct rclone_reply *reply);
 
 #endif

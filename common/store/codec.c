@@ -104,7 +104,7 @@ static json_t *write_field(const struct codec_field *f, const char *base)
     }
 }
 
-/* The members that a choice brings with it, or NULL. */
+/* Returns the codec of the variant that a tagged union holds, or NULL if that has no members. */
 static const struct codec *chosen(const struct codec_field *f, const char *base)
 {
     if (f->type != FIELD_TYPE_CHOICE) return NULL;
@@ -158,7 +158,7 @@ static enum status read_struct(const struct codec *c, json_t *json, char *base, 
 static enum status read_field(const struct codec_field *f, json_t *json, char *base, struct arena *arena,
                               struct error *err);
 
-/* What the value should have been, or NULL if it is that. */
+/* Names the kind of JSON value that a field of this type needs, for a message. NULL if `json` is of that kind. */
 static const char *expectation(enum field_type type, const json_t *json)
 {
     const char *text = json_string_value(json);

@@ -44,7 +44,7 @@ struct codec_field {
     enum field_type type;
     enum field_presence presence;
     size_t offset;
-    size_t second; /* the offset of a list's length, or of a choice's union */
+    size_t second; /* the offset of a list's length, or of the union of a FIELD_CHOICE */
     const struct codec *of;
     const struct codec_variant *variants;
 };
@@ -55,7 +55,8 @@ struct codec {
     size_t n_fields;
 };
 
-/* One variant of a choice. A table of them is indexed by an enum, and ends with a zeroed one. */
+/* One variant of a tagged union (FIELD_CHOICE). A table of them is indexed by the enum of the tag, and ends with a
+ * zeroed one. */
 struct codec_variant {
     const char *name;
     const struct codec *of; /* NULL: the variant has no members */

@@ -1,4 +1,4 @@
-/* The parts of a run are first gathered in RUN/.leaving, which one rename then takes away. */
+/* The files of a run are first gathered in RUN/.leaving, which one rename then takes away. */
 #include "common/store/earlier_run.h"
 
 #include <fnmatch.h>
@@ -89,7 +89,8 @@ static enum status gather(const char *run_dir, const char *leaving, struct error
     TRY(copy_part(run_dir, leaving, RUN_EARLIER, err));
     TRY(join(run_dir, RUN_LOGS, from, err));
     TRY(join(leaving, RUN_LOGS, to, err));
-    /* The folder of the logs may be a link to another disk, and the run is whole without them. */
+    /* A failure to move the logs is not fatal. Their folder may be a link to another disk, and the run is whole
+     * without them. */
     struct error why;
     if (file_is_dir(from) && move_parts(from, to, LOG_PARTS, &why) != ST_OK)
         log_line(LOG_WARN, "job", "the earlier run's logs stay behind: %s", why.text);
@@ -185,7 +186,8 @@ static const char *below(const char *run_dir, const char *path)
     return file_is_same(".", run_dir) ? path : NULL;
 }
 
-/* Replaces `run` with the run that was moved before it. All records are relative to the run directory. */
+/* Replaces the path of a run that --fresh has moved with that of the run moved before it, which its earlier.txt
+ * names. Those files' paths are all relative to the run directory. */
 static bool step_back(const char *run_dir, char run[PATH_MAX])
 {
     char record[PATH_MAX], *line;
@@ -208,7 +210,7 @@ bool earlier_run_last(const char *run_dir, char out[PATH_MAX])
 
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move, char out[PATH_MAX])
 {
-    enum { MOST_RUNS = 1000 }; /* the records of renamed folders may form a circle */
+    enum { MOST_RUNS = 1000 }; /* after renames, the folders' earlier.txt may form a circle */
     char run[PATH_MAX], place[PATH_MAX];
     struct error ignored;
     const char *part = below(run_dir, path);

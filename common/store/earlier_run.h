@@ -20,11 +20,11 @@ enum status earlier_run_finish_move(const char *run_dir, struct error *err) MUST
 /* Finds whether a run directory has a checkpoint or a journal. */
 enum status earlier_run_has_state(const char *run_dir, bool *found, struct error *err) MUST_USE;
 
-/* Gives the run that was moved last. False if there is none. */
+/* Gives the folder to which --fresh last moved a run out of this directory. False if there is none. */
 bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);
-/* If `path` is the run directory or a part of its run, gives the same place in the last moved run that
- * has a model. One that was stopped in its first training has none. With `precedes_move`, the run that
- * is still in the directory counts as moved. False if there is no such place. */
+/* If `path` is the run directory or lies in its run, gives the matching path in the last run that --fresh has moved
+ * away and that has a model. One that was stopped in its first training has none. With `precedes_move`, the run that
+ * is still in the directory counts as moved. False if there is no such path. */
 bool earlier_run_find(const char *run_dir, const char *path, bool precedes_move, char out[PATH_MAX]);
 
 /* Adds the hint of every refusal to resume, and returns st. `remedy` says how the run could go on. `run_dir` is

@@ -106,8 +106,8 @@ enum status history_roll_back(struct history *h, uint64_t n, const struct rollba
     return ST_OK;
 }
 
-/* A contest, a review or a version belongs to the newest event of its pass, if the journal still has
- * one. */
+/* Attaches a record to the newest entry of its pass, if the journal still has that pass. `contest`, `review` and
+ * `version` records are all attached so. */
 static enum status add_contest(struct history *h, const struct journal_record *record, struct error *err)
 {
     struct pass_event *e = history_find(h, record->contest.pass);
@@ -258,7 +258,7 @@ bool history_undoes(const struct history *h, struct journal_position at)
     return false;
 }
 
-/* A checkpoint includes all erasures before its last pass. If it includes later ones too, its state
+/* A checkpoint includes every `mtps forget` before its last pass. If it includes later ones too, its training state
  * names the newest of them. */
 enum status history_lacked_erasure(const struct history *h, struct ckpt *c, const struct journal_record **out,
                                    struct error *err)

@@ -8,7 +8,8 @@
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/journal.h"
 
-/* A `pass` record, or an `accept` record, which repeats one; and what became of it. */
+/* A pass of a followed job, and what became of it. It comes from the journal's `pass` record, or from an `accept`
+ * record, which repeats that of a pass that was left out at first. */
 struct pass_event {
     const struct journal_record *record;
     uint64_t n, pass; /* the numbers of the record and of the pass */
@@ -16,7 +17,8 @@ struct pass_event {
     bool accepted, aside;
     bool dropped;    /* a later rollback has dropped the pass */
     bool configures; /* the pass is the first of a configuration that is not undone */
-    /* The newest record of each of these kinds about the pass, or NULL. */
+    /* The newest journal records about the pass, or NULL: its comparison with the served version, the guard's
+     * finding, and its published version. */
     const struct journal_record *contest, *review, *version;
     size_t first_version; /* the index in `versions` of the first version after the pass */
 };
@@ -26,8 +28,8 @@ static inline bool pass_event_trains(const struct pass_event *e)
     return !e->aside && !e->dropped;
 }
 
-/* Whether a pass has affected the model. The first pass of a configuration gives the statistics, also if it is not
- * trained on. */
+/* Whether a pass has affected the model. The first pass of a configuration gives the features' statistics, also if
+ * it is not trained on. */
 static inline bool pass_event_shapes_model(const struct pass_event *e)
 {
     return pass_event_trains(e) || e->configures;
@@ -37,10 +39,10 @@ struct history {
     struct pass_event *events;
     size_t n_events, max_events;
     struct rollback {
-        uint64_t n, before; /* the numbers of its record, and of the first event that it undoes */
+        uint64_t n, before; /* the journal's records of the rollback, and of the first pass undone */
     } * rollbacks;
     size_t n_rollbacks, max_rollbacks;
-    const struct journal_record **copies; /* the `skip` records with a copy_of */
+    const struct journal_record **copies; /* the journal's `skip` records of files that duplicate another file */
     size_t n_copies, max_copies;
     const struct journal_record **versions; /* all `version` records */
     size_t n_versions, max_versions;
@@ -53,13 +55,13 @@ struct history {
 /* Reads a run's history from its journal. Close the history also after a failure. */
 enum status history_read(const char *run_dir, struct history *out, struct error *err) MUST_USE;
 void history_close(struct history *h);
-/* Changes the history as the rollback in record n does. */
+/* Marks in the history the passes that the rollback in journal record n drops. */
 enum status history_roll_back(struct history *h, uint64_t n, const struct rollback_record *drops,
                               struct error *err) MUST_USE;
-/* The newest event of a pass, or NULL. */
+/* Returns the newest entry in h->events for this pass, or NULL. */
 struct pass_event *history_find(const struct history *h, uint64_t pass);
-/* The event of the latest pass that is trained on, or NULL. One that was accepted later keeps its
- * place in the log. */
+/* Returns the entry in h->events of the latest pass that is trained on, or NULL. A pass that the guard accepted
+ * later counts at its original position in the log. */
 const struct pass_event *history_newest_learnt(const struct history *h);
 /* The first `erasure` record after record n, or NULL. */
 const struct journal_record *history_next_erasure(const struct history *h, uint64_t n);
@@ -70,8 +72,8 @@ const char *history_undone_config(const struct history *h);
 
 /* ---- files ---- */
 
-/* What has been read of which files, in order: a later entry supersedes an earlier one. A job may
- * know very many files, so only those who need them read them. */
+/* How far a followed job has read each file, in order: a later entry supersedes an earlier one. A job may know very
+ * many files, so this is read only where it is needed. */
 struct history_files {
     struct file_entries entries;
     size_t capacity;
@@ -84,10 +86,10 @@ void history_files_close(struct history_files *f);
 
 /* ---- checkpoints ---- */
 
-/* A checkpoint's place in the journal. It has this in place of a digest of its data. */
+/* A checkpoint's position in the journal. A followed job's checkpoint stores this in place of a digest of its data. */
 struct journal_position {
-    uint64_t record;   /* the record of the checkpoint's last pass */
-    uint64_t rollback; /* the newest rollback that was known; 0: none */
+    uint64_t record;   /* the number of the journal's record of the checkpoint's last pass */
+    uint64_t rollback; /* the journal record of the newest rollback that was known; 0: none */
 };
 void journal_position_text(struct journal_position at, char *out, size_t size);
 /* Gives a checkpoint's place in the journal. False for a run that does not follow a log. */
@@ -103,7 +105,8 @@ enum status history_checkpoints(const char *run_dir, struct kept_checkpoint **ou
 /* Whether the checkpoint has learnt from a pass that was rolled back afterwards. */
 bool history_undoes(const struct history *h, struct journal_position at);
 
-/* The first `erasure` record whose ids the checkpoint of a followed job still has, or NULL. */
+/* Finds the journal's first `erasure` record (`mtps forget`) whose ids the checkpoint of a followed job still has,
+ * or NULL. */
 enum status history_lacked_erasure(const struct history *h, struct ckpt *c, const struct journal_record **out,
                                    struct error *err) MUST_USE;
 

@@ -27,7 +27,7 @@ enum {
     CHECK_BYTES = sizeof ",\"check\":\"0123456789abcdef\"}" - 1,
     NAME_DIGITS = 12,
     FILES_OF_JOURNAL = 4,
-    ENTRIES_OF_RECORD = 512, /* file entries in one record of a snapshot; the JSON tree of each takes over 1 KB */
+    ENTRIES_OF_RECORD = 512, /* data files listed in one record of a snapshot; the JSON tree of each takes over 1 KB */
     RESERVED_BYTES = 64 << 10
 };
 
@@ -36,7 +36,7 @@ struct journal {
     char path[PATH_MAX]; /* the path of the newest journal file */
     struct append_file file;
     uint64_t end;
-    uint64_t bytes, snapshot_bytes; /* the sizes of the newest file and of its snapshot */
+    uint64_t bytes, snapshot_bytes; /* the sizes of the newest journal file, and of the snapshot with which it begins */
     struct journal_record *last[N_RECORD_KINDS];
 };
 
@@ -210,8 +210,8 @@ static enum status remember(void *journal, const struct journal_record *record, 
     return ST_OK;
 }
 
-/* Keeps room for the next records, so that a job outlasts a full disk, on which it makes no passes
- * and so few records. Not every file system can. */
+/* Preallocates disk space for the next records, so that a job outlasts a full disk, on which it makes no passes and
+ * so few records. Not every file system can. */
 static void reserve(const struct journal *j)
 {
     fallocate(j->file.fd, FALLOC_FL_KEEP_SIZE, (off_t)j->bytes, RESERVED_BYTES);
@@ -236,7 +236,8 @@ static enum status recover(struct journal *j, struct error *err)
     atomic_file_sweep(folder);
     file_path(j->run_dir, 1, r.path);
     TRY(read_files(j->run_dir, &r, err));
-    /* Every file but the first is created atomically with a snapshot, so an empty one is damaged. */
+    /* Every journal file but the first is created atomically with a snapshot of the older ones, so an empty one is
+     * damaged. */
     if (r.next > 1 && !r.bytes) return damaged(&r, NULL, err);
     memcpy(j->path, r.path, sizeof j->path);
     j->bytes = r.bytes;
@@ -297,7 +298,8 @@ uint64_t journal_last_pass(const struct journal *j)
     return j->last[RECORD_PASS] ? j->last[RECORD_PASS]->pass.number : 0;
 }
 
-/* A snapshot may be large, and must not be written for every few records. */
+/* Each new file begins with a snapshot, which may be large. So a file must not count as full after only a few
+ * records. */
 bool journal_is_full(const struct journal *j, uint64_t max_bytes)
 {
     return j->bytes > max_bytes / FILES_OF_JOURNAL && j->bytes > 2 * j->snapshot_bytes;
@@ -323,7 +325,7 @@ static enum status trim(const struct journal *j, uint64_t max_bytes, uint64_t co
     return st;
 }
 
-/* Appends the lines of a snapshot, and advances *end to its last record. */
+/* Appends the lines of the snapshot that begins a new journal file, and advances *end to its last record's number. */
 static enum status format_snapshot(struct snapshot_record snapshot, uint64_t *end, struct buffer *out,
                                    struct error *err)
 {
@@ -348,7 +350,7 @@ enum status journal_rotate(struct journal *j, struct snapshot_record snapshot, u
     snapshot.last.n = 0;
     for (enum record_kind kind = 0; kind < N_RECORD_KINDS; kind++)
         if (j->last[kind]) last[snapshot.last.n++] = (struct newest_record){record_kind_name(kind), *j->last[kind]};
-    /* The hashes of erased ids must go when their journal file does. */
+    /* The snapshot omits the hashes of erased ids, which must go when their journal file does. */
     for (size_t i = 0; i < snapshot.last.n; i++)
         if (last[i].record.kind == RECORD_ERASURE) last[i].record.erasure.hashes.n = 0;
     uint64_t end = j->end;

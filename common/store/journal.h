@@ -42,8 +42,8 @@ uint64_t journal_last_pass(const struct journal *j);
 
 /* Whether the newest file is large enough to be rotated, in a journal of at most max_bytes. */
 bool journal_is_full(const struct journal *j, uint64_t max_bytes);
-/* Begins a new file with a snapshot. Then deletes the oldest files while the journal is
- * larger than max_bytes, but no record after `covered`. */
+/* Begins a new file of the journal with a snapshot of what must outlive the older files. Then deletes the oldest
+ * files while the journal is larger than max_bytes, but no record after number `covered`. */
 enum status journal_rotate(struct journal *j, struct snapshot_record snapshot, uint64_t max_bytes, uint64_t covered,
                            struct error *err) MUST_USE;
 

@@ -1,13 +1,13 @@
-/* The embedding rows that one server has listed for a version (ps/changed_rows.c). The code that
- * knows the files of versions gets them in this form, so a server need not know those files.
- * They are valid until the server's next step. */
+/* The embedding rows that one server has listed for a published version (ps/changed_rows.c). The code that writes
+ * versions gets them in this form, so a server need not know the versions' files. They are valid until the server's
+ * next step. */
 #ifndef MTPS_STORE_LISTED_ROWS_H
 #define MTPS_STORE_LISTED_ROWS_H
 
 #include "common/base/partition.h"
 
 struct listed_keys {
-    uint64_t *keys; /* [n] distinct, in the order of their mixed hash; mem_free */
+    uint64_t *keys; /* [n] distinct, in the order of hash_mix(key); freed with mem_free() */
     size_t n;
 };
 
@@ -17,11 +17,11 @@ typedef void listed_rows_copy(const void *server, size_t table, struct listed_ke
                               float *weights);
 
 struct listed_rows {
-    struct range buckets; /* the key buckets that this server owns */
+    struct range buckets; /* the hash buckets of the keys that this server owns */
     size_t n_tables, n_threads;
     const char *const *name;    /* [n_tables] */
     const size_t *dim;          /* [n_tables] */
-    struct listed_keys *tables; /* [n_tables] each table's listed keys; a list may be replaced */
+    struct listed_keys *tables; /* [n_tables] the keys of each table to publish; a list may be replaced */
     listed_rows_copy *copy;
     const void *server;
 };

@@ -20,25 +20,25 @@ enum { LOCK_SILENCE_S = 15 };
  * until that host returns. */
 enum { LOCK_ORPHAN_WAIT_S = 360 };
 
-/* lock_take() locks a folder. It waits up to wait_s for a living owner to end; then ST_BUSY names it. Finding out
- * that an owner is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the file system keeps its
- * lock, whatever wait_s is. */
+/* lock_take() locks a folder. It waits up to wait_s for a living job that has the lock to end; then ST_BUSY names
+ * that job. Finding out that such a job is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the
+ * file system keeps its lock, whatever wait_s is. */
 struct lock;
 enum status lock_take(const char *dir, double wait_s, struct lock **out, struct error *err) MUST_USE;
 /* Like lock_take(), with a lock file of another name than LOCK. A program that only locks that file is kept out too. */
 enum status lock_take_named(const char *dir, const char *name, double wait_s, struct lock **out,
                             struct error *err) MUST_USE;
-/* Makes the wait for a lost owner's lock end with ST_STOPPED once `stopping` returns true. It holds for the whole
+/* Makes the wait for a lost job's lock end with ST_STOPPED once `stopping` returns true. It holds for the whole
  * process. */
 void lock_stop_waiting_when(bool (*stopping)(void));
-uint64_t lock_attempt(const struct lock *l); /* the number of this owner: one more than the last one's */
-/* True if the file system has no locks, so that only the record keeps other jobs out. */
+uint64_t lock_attempt(const struct lock *l); /* one more than for the job that held the lock before */
+/* True if the file system has no locks, so that only the contents of the lock file keep other jobs out. */
 bool lock_is_weak(const struct lock *l);
 bool lock_is_ours(const struct lock *l); /* reads the lock file again to see who owns it */
 void lock_release(struct lock *l);
 
-/* Whether a living job holds the lock. It watches an owner on another host for only a few
- * seconds, so false means that lock_take() is worth a try. */
+/* Whether a living job holds the folder's lock. It watches a job on another host for only a few seconds, so false
+ * means that lock_take() is worth a try. */
 bool lock_is_held(const char *dir);
 
 #endif

@@ -11,7 +11,7 @@
 
 /* ---- files ---- */
 
-/* Rows of a file, and the contents that the file had (data/prepared/identity/log_file.h). */
+/* Which rows of a data file were read, and the contents that the file had (data/prepared/identity/log_file.h). */
 struct file_entry {
     const char *path;
     uint64_t bytes;
@@ -22,7 +22,7 @@ struct file_entry {
     bool complete; /* the file has no rows after these */
     struct file_range {
         uint64_t begin, first_row;
-    } range; /* the range of the file in which the next row lies */
+    } range; /* the block of the file with the next row, so that earlier blocks need no parsing */
 };
 struct file_entries {
     struct file_entry *v;
@@ -31,7 +31,7 @@ struct file_entries {
 
 /* ---- joins ---- */
 
-/* The copy of one file of a side table, and the state of its original. */
+/* The run directory's copy of one file of a side table, and a value that changes when the original does. */
 struct file_copy {
     const char *hash;
     uint64_t state;
@@ -41,29 +41,29 @@ struct file_copies {
     size_t n;
 };
 
-/* A version of a side table. The run directory has a copy of each of its files. Without `copies`,
- * it has one copy of all of them, named by the hash. */
+/* A version of a side table. The run directory has a copy of each of its files. If `copies` is empty, it has a
+ * single copy of all of them, named by `hash`. */
 struct side_version {
     const char *hash;
     struct text_list files;
-    uint64_t state; /* stands for the originals' names, sizes and times */
+    uint64_t state; /* stands for the names, sizes and times of the side table's original files */
     uint64_t rows;
     bool open_line, folder_done;
     double latest;             /* the time of its newest row; 0 if it is not dated */
     struct file_copies copies; /* one for each file, or none */
-    /* If this version only adds a few new keys to an earlier one: side_watch_name() and the rows of that one.
-     * Otherwise NULL and 0. */
+    /* If this version of the side table only adds a few new keys to an earlier one: the side_watch_name() and the
+     * number of rows of that earlier one. Otherwise NULL and 0. */
     const char *extends;
     uint64_t extended_rows;
 };
 
 /* A file of an event log, of which the run directory has a copy. */
 struct event_batch {
-    const char *hash; /* the hash that names the copy; NULL: there is no copy */
+    const char *hash; /* names the run directory's copy of the file; NULL: there is no copy */
     struct text_list files;
     struct file_entry file;
     uint64_t n;    /* the number of its events */
-    uint64_t used; /* the events that rows have taken; in checkpoints only */
+    uint64_t used; /* the events that were joined to rows; in checkpoints only */
     double last;   /* the time of the latest event */
     struct time_stretches stretches;
 };
@@ -77,8 +77,8 @@ struct side_change {
     struct side_version version;
 };
 
-/* An event log gains batches. It then has all events of a period, but cannot label the rows of the
- * `unknown` times. Batches outside `keep` are dropped; without that, those before the period. */
+/* Records that an event log gains files, its `batches`. It then has all events of a period, but cannot label the
+ * rows of the `unknown` times. Files outside the times `keep` are dropped; without `keep`, those before the period. */
 struct events_change {
     const char *id;
     double from, until;
@@ -100,7 +100,7 @@ struct delivery_begin {
     struct delivery_files files;
 };
 
-/* How many events the rows of a delivery have taken, by event log and batch. */
+/* How many events of one file of an event log were joined to the rows of a delivery. */
 struct batch_use {
     const char *hash;
     uint64_t events;
@@ -147,7 +147,7 @@ struct event_tallies {
 
 /* ---- records ---- */
 
-/* A process has taken the run directory. */
+/* Records that a process has started on the run directory. */
 struct start_record {
     const char *build;
     uint64_t ranks;
@@ -156,7 +156,8 @@ struct start_record {
     const char *publish;
 };
 
-/* A pass, before its first step. An `accept` record repeats that of a pass that was left out. */
+/* Records a pass, before its first step. A pass that was left out and is learnt after all gets a second such record,
+ * of the kind `accept`. */
 struct pass_record {
     uint64_t number;
     uint64_t rows, bad_rows;
@@ -166,16 +167,16 @@ struct pass_record {
 
     struct join_changes joins;
     struct event_tallies events;
-    /* The period of the delivery's rows without outliers, and the clock of the log before it
+    /* The time span of the delivery's rows without outliers, and the log's present time before the delivery
      * (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
-    struct time_span bulk; /* the delivery's period without late rows; zeros if it has none */
+    struct time_span bulk; /* the delivery's time span without late rows; zeros if it has none */
 
     struct text_list new_ids;  /* features with unusually many ids that are just new */
     const char *rule;          /* the rule of the guard that the pass breaks, or NULL */
     const char *aside;         /* why the pass is set aside, or NULL */
     const char *finding;       /* what is wrong with the pass although it is learnt, or NULL */
-    struct count_list accepts; /* earlier passes that are learnt after this one */
+    struct count_list accepts; /* earlier passes that were left out, and are learnt after this one */
 
     uint64_t lanes;
     /* The configuration and its columns. Only the first pass of a configuration has them. */
@@ -194,10 +195,10 @@ struct skip_record {
 struct wait_record {
     struct delivery_file first; /* the delivery's first file */
     double rows;                /* the time of the delivery's last rows */
-    struct file_entries file;   /* the state of the first file, or none */
+    struct file_entries file;   /* the size and hashes of the delivery's first file, or none */
 };
 
-/* A finding about the model after a pass. Its kind is spelt "gate". */
+/* Records the guard's finding about the model after a pass. The journal spells its kind "gate". */
 struct review_record {
     uint64_t pass;
     bool held;                 /* the model is not published */
@@ -205,22 +206,23 @@ struct review_record {
     struct text_list released; /* tasks that are served from now on */
 };
 
-/* A side table that a version has before any learnt pass (worker/follow/early_tables.h). */
+/* A version of a side table that is published before any learnt pass was joined with it
+ * (worker/follow/early_tables.h). */
 struct early_table {
     const char *id;
     struct side_version version;
-    uint64_t replaces; /* the `state` of the version that the newest learnt pass had */
+    uint64_t replaces; /* the side_version.state of this table as the newest learnt pass had it */
 };
 struct early_tables {
     struct early_table *v;
     size_t n;
 };
 
-/* Records that a version has got its number. The version is written afterwards. */
+/* Records that a version to be published has got its number. The version is written afterwards. */
 struct version_record {
     uint64_t pass; /* the pass that led to the version; 0: none */
     uint64_t number, step;
-    struct text_list withheld; /* the tasks that the version withholds */
+    struct text_list withheld; /* the tasks that the version does not serve yet */
     const char *job;           /* the job's id, which the versions name; NULL in older journals */
     const char *replaces;      /* the id of the version that was being served, or NULL */
     uint64_t side_tables;      /* a hash of the version's side tables */
@@ -240,13 +242,14 @@ struct task_losses {
     struct loss_pair sums;
 };
 
-/* The model before a pass has been compared with the served version (worker/follow/contest.h). */
+/* Records that the model, as it was before a pass, has been compared with the served version
+ * (worker/follow/contest.h). */
 struct contest_record {
     uint64_t pass;
     const char *served;            /* the id of the served version */
     uint64_t side_tables, ranking; /* hashes of the side tables and named scores, as in a version_record */
     bool matches;
-    const char *why; /* why the model does not match the served version, or "" */
+    const char *why; /* why the model has failed the comparison with the served version, or "" */
     struct {
         struct task_losses *v;
         size_t n;
@@ -263,17 +266,17 @@ struct rollback_record {
  * No rollback undoes that. */
 struct erasure_record {
     const char *column;
-    struct count_list hashes; /* the ids' hashes, ascending; a snapshot leaves them out */
+    struct count_list hashes; /* the ids' hashes, ascending; left out when a new journal file repeats the record */
 };
 
-/* What must outlive the journal's older files. */
+/* Begins each new file of the journal, with what must outlive its older files. */
 struct snapshot_record {
-    struct file_entries files; /* the newest entry of each file */
+    struct file_entries files; /* how far each data file has been read */
     struct {
         struct newest_record *v;
         size_t n;
     } last;    /* the newest record of each kind; the journal fills it in */
-    bool more; /* the next record has further files of the snapshot; the journal fills it in */
+    bool more; /* `files` goes on in the next record; the journal fills it in */
 };
 
 enum record_kind {

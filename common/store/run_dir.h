@@ -46,7 +46,7 @@
 
 #define RUN_LOCK "LOCK"           /* keeps a second job out (lock.h) */
 #define RUN_FIRST_JOB ".job"      /* the Slurm job that began the run */
-#define RUN_FRESH ".fresh"        /* the `mtps launch` that has applied its --fresh */
+#define RUN_FRESH ".fresh"        /* names the `mtps launch` that has already applied --fresh */
 #define RUN_LEAVING ".leaving"    /* a run that --fresh is moving out (earlier_run.h) */
 #define RUN_EARLIER "earlier.txt" /* where --fresh has moved the earlier run */
 #define RUN_MIRROR "mirror.json"  /* which mirror has a copy (mirror/index.h) */
@@ -57,7 +57,7 @@
 #define RUN_PASSES "passes"       /* the prepared rows of the passes */
 #define RUN_JOINS "joins"         /* copies of the side tables of the passes */
 #define RUN_EARLY "early"         /* side tables that are published before a pass has them */
-#define RUN_REQUESTS "requests"   /* the orders of `mtps passes` and `mtps forget` */
+#define RUN_REQUESTS "requests"   /* commands that `mtps passes` and `mtps forget` leave for the job */
 #define RUN_PUBLISHED "published" /* local copies of versions that go to an address */
 
 /* ---- what others add later ---- */
@@ -65,7 +65,7 @@
 #define RUN_IMPORTANCE "importance.json" /* the importance of each column */
 #define RUN_WEIGHTS "weights"            /* the scores that `mtps weights` stores */
 #define RUN_PYTHON_CALL "call.id"        /* the Python call that trained the run */
-#define RUN_PYTHON_DRAFT "draft.json"    /* the draft of an estimator */
+#define RUN_PYTHON_DRAFT "draft.json"    /* the configuration that a Python estimator has drafted */
 
 /* Writes the path of a part of a run into `out`, and returns `out`. A path that is too long is cut. */
 static inline const char *run_dir_path(char out[PATH_MAX], const char *run_dir, const char *name)

@@ -78,7 +78,8 @@ static const char *cause_in(const json_t *status)
     return "it was killed, or is still running";
 }
 
-/* Whether the first training of data.holdout has begun, with which a command that asks for more steps begins. */
+/* Whether the first training of data.holdout has begun. A command that asks a finished run for more steps starts
+ * with that training. */
 static bool has_begun_holdout(const char *run_dir)
 {
     json_t *status = read_object(run_dir, RUN_HOLDOUT "/" RUN_STATUS);

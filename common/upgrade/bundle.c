@@ -7,7 +7,7 @@
 #include "common/upgrade/release.h"
 #include "serve/infer/loaded_impl.h"
 
-#define SKIPPING_MEMBER "skipped_items" /* lists the entries of `features` that skip missing items */
+#define SKIPPING_MEMBER "skipped_items" /* lists the features that skip a list's missing elements */
 
 static enum status read_cell_rules(struct mtps_model *m, struct error *err)
 {
@@ -23,7 +23,7 @@ static enum status read_cell_rules(struct mtps_model *m, struct error *err)
     return loaded_fault(m, err, "header: " SKIPPING_MEMBER ": expected a list of indexes into `features`");
 }
 
-/* Uses the longest list for the seen items if the bundle has no states of them, as in release 0.4.0. */
+/* Takes the seen items from the longest list counter, if the bundle stores none of its own, as in release 0.4.0. */
 static void choose_seen_items(struct mtps_model *m)
 {
     const struct counter_cfg *seen = seen_items(&m->settings->data);

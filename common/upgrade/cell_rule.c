@@ -1,4 +1,5 @@
-/* Sets `keep_missing_items` for stored models: the *cell rule* of config.h. */
+/* Sets `keep_missing_items` for the models of earlier releases, which compared a list feature's `missing` only with
+ * the whole cell (config.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,8 +67,8 @@ static bool share_a_feature(const struct settings *now, const struct feature_cfg
     return false;
 }
 
-/* Whether a feature kept its missing items in the earlier run. An entry with the very same names decides alone, so
- * that a configuration inherits its own rules from its text. */
+/* Whether a feature had `keep_missing_items` in the earlier run `then`. An entry of `features` with the very same
+ * names decides alone, so that an unchanged configuration keeps its own values. */
 static bool had_cell_rule(const struct settings *now, const struct feature_cfg *f, const struct settings *then)
 {
     bool had = false;

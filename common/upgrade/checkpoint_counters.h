@@ -7,37 +7,40 @@
 
 /* ---- a followed job of release 0.3.0 ---- */
 
-/* A group as the checkpoints of release 0.3.0 store it. */
+/* A counter's state for one group of rows, as the checkpoints of release 0.3.0 store it. */
 struct counter_released {
     uint64_t n;
     double last, value;
 };
-/* Appends the state of a group of release 0.3.0. The counter is plain. The parts of the key are not known, so such a
- * group with several `of` has no part until it gets a row. */
+/* Appends a group's counter state of release 0.3.0 in today's form. The counter must pass counter_is_plain(). The
+ * single values of `of` are not known, so a group with several has none of them until it gets a row. */
 void upgrade_counter_state(const struct counter_cfg *cfg, struct counter_released group, struct buffer *out);
 
 struct followed_counts;
-/* Loads a followed job's groups of release 0.3.0, which are all in the head. */
+/* Loads a followed job's counters of release 0.3.0. That release stored all groups' states in one array, `head`. */
 enum status upgrade_load_counts(struct followed_counts *c, struct text head, struct error *err) MUST_USE;
 
-/* A row in the changes of release 0.3.0. Those of a block are in the order of time. */
+/* A counted row, as release 0.3.0 stored it among the changes to a counter. Those of one counter's block are in the
+ * order of time. */
 struct released_row {
     uint64_t key;
     double time;
 };
 
 struct counting;
-/* Counts a block of rows of release 0.3.0. */
+/* Adds to a counter a block of struct released_row, as release 0.3.0 stored it. */
 enum status upgrade_count_changes(struct counting x, struct text rows, struct error *err) MUST_USE;
 
 /* ---- releases up to 0.7.0 ---- */
 
-/* A checkpoint's snapshots from before and after its training files, with all states among their bytes. */
+/* The counters' states from before and after a run's training files, as a checkpoint up to release 0.7.0 has them:
+ * whole, in two arrays. */
 struct released_past {
     const struct data_cfg *data; /* the settings of the checkpoint */
     struct text arrays[2];
 };
-/* Converts the snapshots in one of the two untrusted arrays. ST_DATA if either is malformed. */
+/* Converts the counters' states in one of the two arrays of an old checkpoint to today's form. The arrays are
+ * untrusted: ST_DATA if either is malformed. */
 enum status upgrade_counter_past(const struct released_past *released, size_t array, struct state_writer *writer,
                                  struct buffer *past, struct error *err) MUST_USE;
 

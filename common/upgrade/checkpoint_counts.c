@@ -1,5 +1,5 @@
-/* The counts of a followed job of release 0.3.0. It stored only a head: for each counter a struct followed_block and
- * its groups. */
+/* Reads the counters of a followed job of release 0.3.0. That stored them in a single array: for each counter a
+ * struct followed_block, and the states of its groups. */
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>

@@ -22,12 +22,14 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
     if (has_valid_files) TRY(digest_released(s->valid, NULL, valid, err));
     snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files ? "+" : "", valid);
     if (*train && (*valid || !has_valid_files)) return ST_OK;
-    /* From here on, a return before the last leaves a digest that differs from the checkpoint's. */
+    /* The old digest cannot be computed. `out` gets the checkpoint's only at the end, if all that can be compared
+     * agrees; an earlier return leaves one that differs. */
     const char *then = ckpt_meta(ckpt)->data_digest;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");
     if (!*train) snprintf(out, SESSION_DIGEST, "%s", s->data_digest);
-    /* What could be computed must agree. An empty digest agrees with any. */
+    /* The training files' digest must agree with the checkpoint's, unless it is empty because it could not be
+     * computed. */
     if (strncmp(train, then, strlen(train)) != 0) return ST_OK;
     bool has_count = rows && rows->type == DTYPE_U64 && rows->rows == 1;
     if (!has_count || *(const uint64_t *)rows->data != dataset_rows(s->train)) return ST_OK;

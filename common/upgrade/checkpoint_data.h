@@ -13,18 +13,19 @@ enum status upgrade_data_digest(const struct session *s, struct ckpt *ckpt, bool
 /* Whether the stored shares of labelled rows may be too low. Up to release 0.11.0, the quiet nights of an event log cost
  * rows their labels. */
 bool upgrade_may_have_gained_labels(const struct session *s, const struct ckpt *from);
-/* Raises the stored shares of labelled rows that are too low. Collective. A loss is divided by its task's share, so
- * a task with more labels than that would outweigh the others. */
+/* Raises the stored shares of labelled rows that an earlier release has counted too low. All workers call it. A
+ * task's loss is divided by its share of labelled rows, so a task with more labels than that would outweigh the
+ * others. */
 enum status upgrade_recount_labels(struct session *s, const struct fit_source *stored, struct error *err) MUST_USE;
 
 /* A finished run whose checkpoint has no states of its counters. */
 struct uncounted_run {
     struct ckpt *ckpt;
     struct settings *then;
-    const bool *is_wanted;   /* [then->data.n_counters] */
+    const bool *is_wanted;   /* [then->data.n_counters] the counters whose states are needed */
     struct carried *carried; /* receives the states of the counters */
 };
-/* Counts the states from the run's training files. It only warns if these cannot be read. */
+/* Computes the counters' states anew from the run's training files. It only warns if these cannot be read. */
 enum status upgrade_count_files(const struct uncounted_run *g, struct error *err) MUST_USE;
 
 #endif

@@ -3,7 +3,8 @@
 #include <math.h>
 #include <string.h>
 
-/* Reads a state of version 1, which has the 64 smallest hashes BY_FEATURES of each of 2,048 passes. */
+/* Reads a guard's state of format version 1. For each of 2,048 passes, it has the 64 smallest hashes of the rows'
+ * features. */
 static enum status unpack_version_1(struct learnt *l, struct unpacker *u, struct error *err)
 {
     enum { PASSES = 2048, HASHES = 64 };

@@ -6,15 +6,17 @@
 #include "worker/guard/baseline.h"
 #include "worker/guard/periods.h"
 
-/* Reads the passes and the table of ids from a guard's state of version 3 or earlier, which had the table between
- * the passes. Damaged bytes set u->bad. */
+/* Reads what the guard remembers of learnt passes, and its table of ids, from a stored state of format version 3 or
+ * earlier. Those had the table amid the passes' data. Damaged bytes set u->bad. */
 enum status upgrade_guard_passes(struct learnt *l, uint64_t version, struct unpacker *u, void *ids, size_t ids_bytes,
                                  struct error *err) MUST_USE;
 
-/* Reads the passes that version 1 has set aside. There each pass is a period, and `turn` is that of the next. A ring has the last 64
- * passes; the sound ones among them are in no run, and so are never cleared. */
+/* Reads the passes that the guard has set aside, from a stored state of format version 1. There each pass is a
+ * period, and base->turn is the number of the next. A ring has the last 64 passes. The sound ones among them belong
+ * to no series of set-aside passes, and so are never cleared. */
 void upgrade_guard_baseline(struct baseline *base, struct unpacker *u);
-/* Reads the periods of any version from 2 on. Version 2 ends before `begun`. */
+/* Reads the guard's periods from a stored state of format version 2 or later. Version 2 lacks the fields from
+ * `begun` on. */
 void upgrade_guard_periods(struct periods *p, uint64_t version, struct unpacker *u);
 
 #endif

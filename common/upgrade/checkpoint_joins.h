@@ -1,10 +1,11 @@
-/* The reader of checkpoints: it converts the event logs in a followed job's ledger of joins and in its journal. */
+/* The reader of checkpoints: it converts what earlier releases stored about a followed job's event logs, in its
+ * checkpoints and in its journal. */
 #ifndef MTPS_UPGRADE_CHECKPOINT_JOINS_H
 #define MTPS_UPGRADE_CHECKPOINT_JOINS_H
 
 #include "data/prepared/follow/joins/ledger.h"
 
-/* The files of an event log that a job has read, as the first ledgers list them. */
+/* The files of an event log that a followed job has read, as the checkpoints of early releases list them. */
 struct released_files {
     struct released_file {
         const char *path, *text; /* a file, and its record as "BYTES MODIFIED HASH" */
@@ -13,11 +14,12 @@ struct released_files {
 };
 extern const struct codec RELEASED_FILE_CODEC;
 
-/* Gives a batch without stretches one that has no beginning, since only its file's end is known. */
+/* Gives a file of an event log the time span that it covers, if an earlier release has stored none. The span has no
+ * beginning, since only the time of the file's last event is known. */
 void upgrade_event_batch(struct arena *a, struct event_batch *b);
 
-/* Turns the files into batches of the log, and empties their list. Those that the job no longer held are taken to end
- * just before the current period. The arena remembers if memory is short. */
+/* Turns an earlier release's list of read files into entries of log->batches, and empties that list. Files that the
+ * job no longer held are taken to end just before log->from. The arena remembers if memory is short. */
 void upgrade_event_log(struct arena *a, struct released_files *read, struct ledger_log *log);
 
 #endif

@@ -14,7 +14,7 @@
 struct former_default {
     const char *key;   /* a path, in which * is each task, table or feature */
     const char *value; /* the former default, as YAML flow text */
-    bool is_of_model;  /* a hot start keeps the default too, and not only the same run */
+    bool is_of_model;  /* a hot start keeps the former default too, and not only a resume */
 };
 
 /* The defaults that have changed. A stored configuration that lacks the key gets the value, and so does a file that
@@ -63,8 +63,8 @@ static const struct node *namesake(const struct node *elements, size_t i, const 
 
 struct filling {
     struct arena *arena;
-    const struct node *value; /* NULL: whatever value is stored */
-    bool is_conditional;      /* the key is set only where the stored tree has the value */
+    const struct node *value; /* the value to set; NULL: whatever the stored configuration has */
+    bool is_conditional;      /* the key is set only where the stored configuration has that value */
 };
 
 static bool fill_value(const struct filling *f, struct node *map, const char *key, const struct node *stored)
@@ -95,7 +95,7 @@ static bool fill_path(const struct filling *f, const struct option_group *group,
         return true;
     }
     if (inner) return fill_path(f, o->group, inner, stored, rest);
-    /* A mapping with a flag would turn something on. */
+    /* A missing mapping is not added if it is required, or if its mere presence would turn something on. */
     if (o->flag || o->flags & OPTION_REQUIRED) return true;
     inner = node_map(f->arena, by_default);
     if (!inner || !fill_path(f, o->group, inner, stored, rest)) return false;
@@ -134,7 +134,8 @@ enum status upgrade_keep(struct arena *a, struct node *root, const struct node *
 {
     if (is_left_out(child(root, "version")))
         for (size_t i = 0; i < N_VERSION_1; i++) TRY(fill(a, root, stored, version_1[i].key, NULL, err));
-    /* Up to release 0.14.0, ple had one level if its file gave all sizes. The other types store a 1 that they ignore. */
+    /* Up to release 0.14.0, ple defaulted to one level of experts if its file gave all sizes. The other model types
+     * store 1 as their levels, and ignore it. */
     const struct node *type = child(child(root, "model"), "type");
     if (type && node_equal(type, child(child(stored, "model"), "type")))
         TRY(fill(a, root, stored, "model.experts.levels", NULL, err));

@@ -8,31 +8,32 @@
 #include "common/config/table/options.h"
 #include "common/config/tree/node.h"
 
-/* ---- trees, before they are checked. Binding reports whatever is wrong in them. ---- */
+/* ---- YAML trees, before they are checked. Their errors are reported later. ---- */
 
 /* Writes out the three keys that `version: 1` stands for. */
 enum status upgrade_version(struct arena *a, struct node *root, struct error *err) MUST_USE;
 /* Adds the keys that a stored configuration lacks, including those of its version. */
 enum status upgrade_stored(struct arena *a, struct node *root, struct error *err) MUST_USE;
-/* Gives the keys that the file `root` leaves out their values in the upgraded tree `stored`, where a default has
- * changed. is_same_run is false in a hot start. */
+/* Where a default has changed, gives a key that the user's file `root` leaves out its value in `stored`, the
+ * upgraded configuration of a checkpoint. is_same_run is false in a hot start. */
 enum status upgrade_keep(struct arena *a, struct node *root, const struct node *stored, bool is_same_run,
                          struct error *err) MUST_USE;
 
 /* The default of a key in a file of this `version`, or NULL. */
 const char *upgrade_default_of(const struct option *o, size_t version);
 
-/* ---- the cell rule ----
+/* ---- the *cell rule*: keep_missing_items ----
  *
  * Releases up to 0.13.0 compared a list's `missing` only with the whole cell, as `keep_missing_items` does today.
- * Release 0.14.0 numbered the entries of `features` that skip such items, and all its other entries keep them. */
+ * Release 0.14.0 stored the indices of the entries of `features` that skip such items, and all its other entries
+ * keep them. */
 
 /* Sets `keep_missing_items` in an entry of `features`, unless it is written there or has no effect. */
 enum status upgrade_set_cell_rule(struct settings *s, size_t entry, bool keeps_items, struct error *err) MUST_USE;
 /* Sets each `keep_missing_items` by the stored YAML text that the settings were parsed from. */
 enum status upgrade_read_cell_rules(struct settings *s, const char *text, struct error *err) MUST_USE;
-/* Sets each `keep_missing_items` as in the earlier run `then`, which may be NULL. An entry that is new, or has
- * another `missing`, skips items. */
+/* Sets each `keep_missing_items` as in the earlier run `then`, which may be NULL. A feature that is new, or has
+ * another `missing`, skips the missing elements of its lists. */
 enum status upgrade_keep_cell_rules(struct settings *s, const struct settings *then, struct error *err) MUST_USE;
 
 /* ---- what depends on the build that has trained a model. The build may be NULL. ---- */
@@ -44,12 +45,12 @@ bool upgrade_lacks_auto_weight(const char *build);
 
 /* ---- seen items ----
  *
- * Release 0.4.0 took the longest list of the user's items for the seen items. Only if there was none did it add the
- * counter, with this `last`. */
+ * Release 0.4.0 took the longest list counter of the user's items for the seen items. Only if there was none did it
+ * add a counter for them, with this `last` as its length. */
 enum { UPGRADE_SEEN_ITEMS_LAST = 1000 };
 
-/* Whether a feature reads the counter of the seen items. It must not get the held-out rows that the seen items have,
- * so it needs a list of its own. */
+/* Whether a feature reads the counter of the seen items. That counter includes held-out rows, which a feature must
+ * not see, so the feature needs a list counter of its own. */
 bool upgrade_reads_seen_items(const struct settings *s);
 
 #endif

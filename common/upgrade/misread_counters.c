@@ -78,7 +78,7 @@ static bool was_kept(const struct settings *trained, const char *counter)
            (d->group.text && trained->n_ranking_tasks && named_scores_read(trained, counter));
 }
 
-/* The form in which all readers of a counter can take it. */
+/* The form, such as text or number, in which all features and tasks that read a counter can take it. */
 struct readers {
     size_t n;
     enum column_use use;
@@ -115,7 +115,8 @@ static struct readers readers_among_tasks(const struct settings *trained, const 
     return r;
 }
 
-/* Whether one of the features or tasks needs the counter's text, which all the others then got too. */
+/* Whether a feature or a task needs the counter as text. In the old releases, all its other readers then got that
+ * text too. */
 static bool needs_text(const struct schema *s, const enum column_use *uses, struct readers tasks, const char *counter)
 {
     struct readers all = tasks;
@@ -139,8 +140,8 @@ static bool any_feature_reads_number(const struct schema *s, const char *counter
     return false;
 }
 
-/* Returns the first counter that those releases give to a feature or a task wrongly, or that has chosen rows,
- * or NULL. */
+/* Returns the first counter that releases up to 0.13.0 misread for a feature or a task, or that has chosen the
+ * training rows; or NULL. */
 static const char *find_counter(const struct schema *s, const struct settings *trained)
 {
     const struct data_cfg *d = &trained->data;

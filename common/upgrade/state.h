@@ -5,18 +5,19 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The length of the final name in that of a temporary file, or 0. Releases up to 0.2.0 appended ".tmp-" and a random
- * number or a process id. */
+/* If `name` is an earlier release's temporary file, returns the length of the final name with which it begins;
+ * otherwise 0. Releases up to 0.2.0 appended ".tmp-" and a random number or a process id. */
 size_t upgrade_temp_target_length(const char *name);
 /* Whether this is an earlier release's temporary file in a folder of checkpoints. */
 bool upgrade_is_checkpoint_temp(const char *name);
 /* Whether this is a file of the cache that only releases up to 0.2.0 wrote. */
 bool upgrade_is_cache_file(const char *name);
 
-/* The space behind the hash with which a note of `mtps retrain` begins, or NULL. The script of release 0.7.0 wrote the
- * two numbers of cksum in its place. */
+/* Returns the space behind the hash with which a file of notes by `mtps retrain` begins, or NULL. The script of
+ * release 0.7.0 wrote the two numbers of cksum in place of the hash. */
 const char *upgrade_end_of_hash(const char *note, size_t hash_length);
-/* Whether another build has made a run, so that its notes may hash the same settings otherwise. */
+/* Whether another build has made a run. The hash that `mtps retrain` has noted for it may then differ, even for the
+ * same settings. */
 bool upgrade_is_other_build(const char *stored, const char *own);
 
 #endif

@@ -92,8 +92,7 @@ enum { MOST_TRAITS = 15 };
 struct rule {
     enum rule_stage stage;
     enum { EXCLUDES, NEEDS, SKIPPED_WITH } effect;
-    int subjects[MOST_TRAITS + 1],
-        objects[MOST_TRAITS + 1]; /* the two sides of "A excludes B" or "A needs B"; each ends with TRAIT_NONE */
+    int subjects[MOST_TRAITS + 1], objects[MOST_TRAITS + 1]; /* the rule's two sides; end with TRAIT_NONE */
     const char *reason, *hint;
 };
 

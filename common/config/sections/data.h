@@ -89,10 +89,9 @@ struct source_cfg {
     struct list_cfg missing;  /* texts that mean missing; default [""] */
     struct items_cfg items;
     struct named_files named;
-    const struct values_cfg *values; /* how cells are read as values; filled in */
-    const char *cache;               /* filled in: data.cache; NULL = none */
-    const struct feature_cfg
-        *features; /* [n_features] set by loading: the features, whose `split` a list column gets */
+    const struct values_cfg *values;    /* how cells are read as values; filled in */
+    const char *cache;                  /* filled in: data.cache; NULL = none */
+    const struct feature_cfg *features; /* [n_features] set by loading, for the `split` of list columns */
     size_t n_features;
     const struct settings *settings; /* filled in: the settings whose tasks read the rows; NULL in a side table */
     struct origin at;
@@ -109,9 +108,8 @@ bool source_is_command(const struct source_cfg *source);
 /* Makes a side table a log of events (data/raw/join/events.h). Durations are in seconds. */
 struct events_cfg {
     bool given;
-    double wait, early; /* an event belongs to a row of time t in [t - early, t + wait] */
-    double delay,
-        timeout; /* in a followed log: how late an event may come, and after how long the log counts as stalled */
+    double wait, early;    /* an event belongs to a row of time t in [t - early, t + wait] */
+    double delay, timeout; /* in a followed log: how late an event may come, and when the log has stalled */
     struct text_cfg time;  /* when an event happened; data.time if it is not given */
     struct list_cfg match; /* further columns that must match between an event and its row */
     const char *flag;      /* column that says whether a row has an event, or NULL */
@@ -125,7 +123,7 @@ struct join_cfg {
     struct text_cfg key;            /* filled in: the names of the key columns, with ", " between them */
     struct text_cfg as_of;          /* the time from which a row of the side table holds */
     bool replaces;                  /* of several files with one key, the last gives the row */
-    bool never_hides, always_hides; /* a stored model's fixed rule for `replaces` (data/raw/join/replace_rule.h) */
+    bool never_hides, always_hides; /* a stored model's rule for `where` (data/raw/join/replace_rule.h) */
     struct events_cfg events;
     const char *kept; /* [n_kept] list statistics stored with a model, in place of the files; or NULL */
     size_t n_kept;    /* the bytes of `kept` (data/raw/join/stored_stats.h) */
@@ -223,7 +221,7 @@ struct data_cfg {
     const char *cache;       /* folder of prepared files */
     bool verify;             /* read raw files whole to see whether they have changed */
     uint64_t join_memory;    /* bytes that side tables may take */
-    size_t dictionary_limit; /* the most distinct keys of a table for which prepared rows store dictionary codes */
+    size_t dictionary_limit; /* distinct values of a one_hot feature that are counted at once */
     bool shuffle;            /* false: training rows come as the files have them */
     size_t shuffle_window;   /* rows permuted together, 65,536 */
     bool one_pass;           /* training reads rows as they are parsed, without preparing them first */

@@ -24,9 +24,8 @@ struct freeze_cfg {
 };
 
 struct new_task_cfg {
-    uint64_t only_new, ramp,
-        open; /* steps in which only new weights learn, a new task's loss rises, and old gates open to new experts */
-    const char *gate; /* how a new task's gate begins: "uniform", or as that of the named task */
+    uint64_t only_new, ramp, open; /* the steps of each phase in which a new task is eased in */
+    const char *gate;              /* how a new task's gate begins: "uniform", or as that of the named task */
 };
 
 struct hot_start_cfg {

@@ -74,10 +74,9 @@ struct task_cfg {
     enum loss_kind loss;
     struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta, tweedie_power;
-    bool standardize; /* standardise the labels of mse and huber, if their size is unusual */
-    bool
-        standardize_is_auto; /* `standardize: auto`, with which `weight` may refer to the unstandardised loss (label_rules.h) */
-    double list_weight;     /* the weight of the listwise loss over the rows of one data.group; 0: none */
+    bool standardize;         /* standardise the labels of mse and huber, if their size is unusual */
+    bool standardize_is_auto; /* `standardize: auto`; `weight` may refer to the raw loss (label_rules.h) */
+    double list_weight;       /* the weight of the listwise loss over the rows of one data.group; 0: none */
     struct list_cfg output; /* the blocks whose sum is the logit; loading fills in the model's if the task names none */
     struct mlp_cfg tower;   /* filled in: the task's own tower, or the model's */
     struct mlp_cfg gate;
@@ -154,16 +153,14 @@ struct model_cfg {
     struct list_cfg wide_features;          /* wide_deep: names and patterns, ranges expanded */
     struct list_cfg wide_only;              /* the wide features that nothing else reads */
     bool has_wide_only;                     /* if false, only the crossed features are wide-only */
-    struct optimizer_cfg
-        wide_optimizer;     /* fm, deepfm, wide_deep: the optimiser of the wide part's weights for inputs without ids */
-    struct mlp_cfg experts; /* layers of one expert */
-    struct mlp_cfg gates;   /* hidden layers of a gate; none = one linear layer */
+    struct optimizer_cfg wide_optimizer;    /* fm, deepfm, wide_deep: the optimiser of the wide part */
+    struct mlp_cfg experts;                 /* layers of one expert */
+    struct mlp_cfg gates;                   /* hidden layers of a gate; none = one linear layer */
     struct mlp_cfg towers;
-    struct mlp_cfg bias_tower; /* hidden layers over the features for training only */
-    struct list_cfg
-        interactions; /* names and patterns of the features whose embeddings are multiplied in pairs; ranges are expanded */
-    size_t cross_layers; /* the number of cross layers; for every type but lr and fm */
-    size_t cross_rank;   /* the rank of a cross layer's matrix; 0 = full */
+    struct mlp_cfg bias_tower;    /* hidden layers over the features for training only */
+    struct list_cfg interactions; /* names and patterns of the features to multiply in pairs; no ranges */
+    size_t cross_layers;          /* the number of cross layers; for every type but lr and fm */
+    size_t cross_rank;            /* the rank of a cross layer's matrix; 0 = full */
     struct balance_cfg balance;
     struct side_cfg user, item; /* the features of each tower in two_tower */
     double temperature;         /* two_tower: divides the cosine */

@@ -126,8 +126,7 @@ struct bf16_kernels {
     void (*multiply)(const struct bf16_strip *t);
     /* Computes a product, skipping the zeros of the left matrix, or returns false if that does not pay. May be NULL. */
     bool (*skip_zeros)(const struct bf16_product *p);
-    const struct bf16_passes
-        *passes; /* loops that convert and pack matrices; NULL: these kernels have none of their own */
+    const struct bf16_passes *passes; /* loops that convert and pack; NULL: these kernels have none */
 };
 
 extern const struct bf16_kernels bf16_kernels_plain;

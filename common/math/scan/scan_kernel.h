@@ -20,10 +20,8 @@
 enum {
     SCAN_BLOCK = 16,
     SCAN_GROUP = 4,
-    SCAN_LINE =
-        SCAN_BLOCK *
-        SCAN_GROUP,   /* bytes of SCAN_GROUP int8 elements of all items in a block, and of their scales and biases */
-    SCAN_AHEAD = 4096 /* the prefetch distance in bytes; as much padding follows the last block */
+    SCAN_LINE = SCAN_BLOCK * SCAN_GROUP, /* bytes of SCAN_GROUP codes for each item of a block */
+    SCAN_AHEAD = 4096                    /* the prefetch distance in bytes; as much padding follows the last block */
 };
 
 /* A query in int8, which gives an upper bound of each item's score: scale * (step * <codes, the item's codes> +

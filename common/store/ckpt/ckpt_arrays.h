@@ -9,18 +9,18 @@
  * the sizes of the other files, but reads none of them and lists no tensors. */
 enum status ckpt_open_rows(const char *path, struct ckpt **out, struct error *err) MUST_USE;
 
-/* A callback that gets a tensor with the name NAME, or a slot's array with the name SLOT/NAME. The values are valid
- * during the call, unless it takes them over and sets a->data to NULL. */
+/* A callback that gets a tensor with the name NAME, or an array of its optimiser state with the name SLOT/NAME. The
+ * values are valid during the call, unless it takes them over and sets a->data to NULL. */
 typedef enum status ckpt_array_take(void *arg, bool is_slot, struct named_array *a, struct error *err);
-/* Reads dense.h5 one array at a time, the tensors before the slots. The manifest's digest is
- * compared only at the end, so after a failure none of the values may be used. */
+/* Reads dense.h5 one array at a time, the tensors before their optimiser state. The manifest's digest is compared
+ * only at the end, so after a failure none of the values may be used. */
 enum status ckpt_walk_dense(struct ckpt *c, ckpt_array_take *take, void *arg, struct error *err) MUST_USE;
 
 /* Frees what ckpt_read_dense() has read. It can be read again. */
 void ckpt_forget_dense(struct ckpt *c);
 
-/* Takes over the values of an array of the state, for mem_free(). The checkpoint keeps an empty array
- * of that name. Returns NULL if it has none. */
+/* Takes over the values of an array of the checkpoint's training state, for mem_free(). The checkpoint keeps an
+ * empty array of that name. Returns NULL if it has none. */
 void *ckpt_take_state(struct ckpt *c, const char *name) MUST_USE;
 
 #endif

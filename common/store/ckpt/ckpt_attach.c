@@ -110,8 +110,8 @@ static enum status copy_from(const struct copying *c, int from, struct error *er
     return st;
 }
 
-/* Copies the open file, or else an earlier checkpoint's copy of it, since it may have been damaged or lost since the
- * job began. */
+/* Copies a file of counters' states from its open descriptor. If that fails, it takes an earlier checkpoint's copy,
+ * since the file may have been damaged or lost since the job began. */
 static enum status copy(const struct copying *c, char earlier[2][CKPT_PATH], struct error *err)
 {
     enum status st = copy_from(c, c->file->fd, err);
@@ -138,8 +138,8 @@ static bool looks_whole(const char *dir, const char *checkpoint)
     return is_whole;
 }
 
-/* Gives the file's paths in the two newest checkpoints, of which the `unfinished` one is the first. Where a damaged one
- * lies among them, the older path is empty. */
+/* Gives the paths that the file `name` has in the two newest checkpoints. The step `unfinished`, which is still
+ * being saved, counts as the newest. Where a damaged checkpoint lies among them, the older path is empty. */
 static enum status find_earlier(const char *dir, uint64_t unfinished, const char *name, char paths[2][CKPT_PATH],
                                 struct error *err)
 {
@@ -180,14 +180,16 @@ static bool try_link(const struct ckpt_attachment *a, char earlier[2][CKPT_PATH]
 {
     char open_file[32];
     snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", a->fd);
-    /* The open file has been verified when the job began, which is recent enough only for a first checkpoint. */
+    /* Links the open file only into a run's first checkpoint, since it was last verified when the job began. Later
+     * checkpoints link the file of the checkpoint before the last. */
     const char *source = !*earlier[0] ? open_file : is_untouched(earlier[1]) ? earlier[1] : "";
     return !file_is_same(source, earlier[0]) && !linkat(AT_FDCWD, source, AT_FDCWD, path, AT_SYMLINK_FOLLOW);
 }
 
 /* ---- spares ---- */
 
-/* Only a trial tells whether a link is possible. The checkpoint makes its own, when it knows more of the source. */
+/* Makes a hard link and removes it again, since only that tells whether one is possible. The checkpoint later makes
+ * its own link, when it knows more about the file to link. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a)
 {
     char name[NAME_BYTES], earlier[2][CKPT_PATH], trial[CKPT_PATH];
@@ -242,7 +244,7 @@ static enum status attach(void *attaching, UNUSED size_t thread, size_t i, struc
     snprintf(info->name, sizeof info->name, "%s", name_of(a, name));
     memcpy(info->sha256, a->sha256, sizeof info->sha256);
     TRY(manifest_path(s->temp, name, path, sizeof path, err));
-    if (all->are_large && has_size(path, a->bytes)) return ST_OK; /* a spare file is already in place */
+    if (all->are_large && has_size(path, a->bytes)) return ST_OK; /* a copy made in advance is already in place */
     TRY(find_earlier(s->dir, CKPT_NO_STEP, name, earlier, err));
     if (!all->are_large || !try_link(a, earlier, path)) TRY(copy(&(struct copying){a, path, NULL}, earlier, err));
     return file_fsync(path, err);

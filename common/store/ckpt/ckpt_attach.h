@@ -11,7 +11,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-enum { CKPT_LINKED_BYTES = 16 << 20 }; /* files with fewer bytes in all are always copied */
+enum { CKPT_LINKED_BYTES = 16 << 20 }; /* counters' files with fewer bytes in all are copied, never hard-linked */
 
 struct ckpt_attachment {
     uint64_t id, bytes;
@@ -21,15 +21,16 @@ struct ckpt_attachment {
 
 /* Whether this is the name of a file of counters' states, and gives its id. */
 bool ckpt_attachment_id(const char *name, uint64_t *id);
-/* Puts files of counters' states into the save's folder. A copy made in advance (ckpt_spares.h) that is there
- * already stays. The commit lists them. */
+/* Puts files of counters' states into the folder of the checkpoint that is being saved. A copy made in advance
+ * (ckpt_spares.h) that is there already stays. The commit lists them in the manifest. */
 enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n, struct error *err) MUST_USE;
-/* Puts all of another checkpoint's files of counters' states into the save's folder, and verifies them. */
+/* Puts all files of counters' states of the checkpoint `c` into the checkpoint that is being saved, and verifies
+ * them. */
 enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err) MUST_USE;
 /* Verifies the hashes of a checkpoint's files of counters' states, on several threads. */
 enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
-/* Like ckpt_newest_to_load(), but it also verifies the files of counters' states. A resume may read no state, so it
- * would not find damage in time. */
+/* Like ckpt_newest_to_load(), but it also verifies the files of counters' states. A resumed run may not read those
+ * files, and so would not find their damage in time. */
 enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *), void *arg, char **path,
                                   struct error *err) MUST_USE;
 /* Gives the SHA-256 of an open file, of which a->sha256 is the expected one, or is empty. The file is not read if this

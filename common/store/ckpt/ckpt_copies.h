@@ -5,9 +5,10 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_COPIES "/epoch_start" /* the suffix of the name of a table of copies */
+#define CKPT_COPIES "/epoch_start" /* the suffix of a table with the rows that each epoch restores */
 
-/* The index of the table whose copies this table holds. Any other table gives its own index. */
+/* For a table that holds the rows from which each epoch restarts another table, returns that other table's index.
+ * Any other table gives its own index. */
 size_t ckpt_original_table(const struct ckpt *c, size_t table);
 
 static inline bool ckpt_holds_copies(const struct ckpt *c, size_t table)

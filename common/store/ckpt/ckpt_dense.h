@@ -4,8 +4,9 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-/* Writes dense.h5 into the folder of a save. The save keeps the names and shapes for its
- * manifest, so the arrays may be freed before the commit. Slots may share a name. */
+/* Writes dense.h5 into the folder of the checkpoint that is being saved. `save` keeps the names and shapes for the
+ * manifest, so the arrays may be freed before the commit. `slots` is the optimiser's state, and several may share a
+ * name. */
 enum status ckpt_save_dense(struct ckpt_save *save, const struct named_array *tensors, size_t n,
                             const struct ckpt_slot *slots, size_t n_slots, struct ckpt_file_info *info,
                             struct error *err) MUST_USE;

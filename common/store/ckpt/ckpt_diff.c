@@ -95,7 +95,8 @@ static enum status compare_part(void *arg, UNUSED size_t thread, size_t i, struc
     return st;
 }
 
-/* The parts are added in order, so the sums do not depend on the number of threads. */
+/* The results of the parallel parts of the table are added in order, so the sums do not depend on the number of
+ * threads. */
 enum status ckpt_diff_rows(struct ckpt *a, size_t table_a, struct ckpt *b, size_t table_b, struct ckpt_changes *out,
                            struct error *err)
 {

@@ -1,4 +1,4 @@
-/* The digest and the size of a checkpoint's complete state, including its bases. */
+/* The digest and the size of a checkpoint's complete state, including the checkpoints that it builds on. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <pthread.h>
@@ -7,7 +7,7 @@
 
 enum {
     MAX_PARTS = 64,             /* parallel parts of a table */
-    PART_ROWS = CKPT_CHUNK_ROWS /* smaller parts take longer to open than to read */
+    PART_ROWS = CKPT_CHUNK_ROWS /* parts of a table with fewer rows take longer to open than to read */
 };
 
 static size_t count_parts(uint64_t rows)

@@ -7,9 +7,10 @@
 
 #define CKPT_ERASURE_ARRAY "erasure"
 
-/* The newest erasure. It is stored as three numbers. */
+/* What the newest `mtps forget` has erased from a checkpoint. It is stored as three numbers. */
 struct ckpt_erasure {
-    /* Identifies the erasure; 0: there was none. In a followed job it is the number of its record. */
+    /* Identifies this use of `mtps forget`; 0: there was none. In a followed job it is the number of its record in
+     * the journal. */
     uint64_t mark;
     uint64_t rows, groups; /* the embedding rows and the states of counters that the erasure removed */
 };
@@ -17,20 +18,22 @@ struct ckpt_erasure ckpt_last_erasure(struct ckpt *c);
 /* Returns the checkpoint array that stores an erasure. It borrows `e`. */
 struct named_array ckpt_erasure_array(struct ckpt_erasure *e);
 
-/* The erased ids that must not be counted again, which checkpoints list because files may still have their rows. The
- * arrays are borrowed from the checkpoint. */
+/* The ids that `mtps forget` has erased. Checkpoints list them because the data may still have their rows, which
+ * must not be counted again. The arrays are borrowed from the checkpoint. */
 struct erased_ids {
-    const uint64_t *fingerprints; /* [n] sorted */
+    const uint64_t *fingerprints; /* [n] the ids' hashes, from erased_id_fingerprint(); sorted */
     size_t n;
-    /* [n] Rows after this time are new, and count. NULL: it is INFINITY for all. */
+    /* [n] For each erased id, the time after which its data rows are new, and count again. NULL: it is INFINITY for
+     * all. */
     const double *until;
-    /* [n_rows] What stands for `until` in a log without times (data/prepared/rows/erased_rows.h). The first is the
-     * kind of the list. The others are sorted: an id's erased_listing(), and that plus the code of each old row. */
+    /* [n_rows] In a log without times, this takes the place of `until`: it lists the erased ids' old data rows
+     * (data/prepared/rows/erased_rows.h). The first number names the columns by which rows are listed. The others
+     * are sorted: an id's erased_listing(), and that plus a short code of each old row. */
     const uint64_t *rows;
     size_t n_rows;
 };
-/* The mask of an erased row's code. The codes are short, so that whoever tries all items for an erased user finds
- * mostly false rows. */
+/* The mask of the hash by which an erased id's old data row is listed. The hashes are short, so that whoever tries
+ * all items for an erased user finds mostly false rows. */
 enum { ERASED_ROW_CODES = 0xffff };
 static inline uint64_t erased_listing(uint64_t fingerprint)
 {

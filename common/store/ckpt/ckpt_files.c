@@ -12,8 +12,8 @@ enum { MAX_OPEN_FILES = 128 }; /* beyond this many open files, idle ones are clo
 struct shared_file {
     pthread_mutex_t lock;
     struct h5 *h5;
-    struct indexed_file *indexed; /* is kept, since it knows which pieces are verified */
-    bool has_descriptor;          /* `indexed` is open and not suspended */
+    struct indexed_file *indexed; /* outlives the descriptor, since it knows which bytes are verified */
+    bool has_descriptor;          /* `indexed` has an open file descriptor */
     size_t users;
 };
 

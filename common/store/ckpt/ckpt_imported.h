@@ -9,11 +9,11 @@
 
 #include "common/store/ckpt/ckpt.h"
 
-#define CKPT_IMPORTED "imported/" /* with a table's name, it names a state array of one byte */
+#define CKPT_IMPORTED "imported/" /* the prefix of the one-byte array that marks a table as imported */
 #define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
 
-/* Whether a table's vectors were imported without counts. The checkpoint's state must have been read. Older imports
- * have no such array. */
+/* Whether `mtps ckpt import` gave a table vectors without counts of occurrences. The checkpoint's training state
+ * must have been read. Older imports have no flag for that, and are known by their run_uuid. */
 static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
 {
     char name[512];

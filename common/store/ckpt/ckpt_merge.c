@@ -1,4 +1,4 @@
-/* Writing a checkpoint and its bases as one full checkpoint (ckpt_merge.h). */
+/* Writing a chain of incremental checkpoints as one full checkpoint (ckpt_merge.h). */
 #include "common/store/ckpt/ckpt_merge.h"
 
 #include "common/base/parallel.h"
@@ -23,7 +23,7 @@ static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size
             const struct named_array *a = ckpt_find_slot(c, slots[k].name, tensors[i].name);
             if (!a) continue;
             *arrays = *a;
-            arrays++->name = tensors[i].name; /* without the slot's prefix */
+            arrays++->name = tensors[i].name; /* the tensor's name, without the prefix of the optimiser's state */
             slots[k].n++;
         }
     }
@@ -61,7 +61,7 @@ struct merged_file {
     struct range buckets;
     struct ckpt_walk *walk;
     size_t table;
-    struct ckpt_rows chunk; /* the walk's last chunk of rows */
+    struct ckpt_rows chunk; /* the rows that ckpt_walk_next() gave last */
     size_t taken;           /* the rows of `chunk` that are done */
 };
 
@@ -71,7 +71,7 @@ static bool is_dropped(const struct merged_file *g, size_t i)
     return c->drops && c->drops(c->arg, g->table, g->chunk.keys[i]);
 }
 
-/* The next run of the chunk's rows that are kept. It is empty at the chunk's end. */
+/* Returns the next consecutive rows of g->chunk that are not left out. They are empty at the chunk's end. */
 static struct ckpt_rows take_run(struct merged_file *g)
 {
     const struct ckpt_table *t = &g->m->tables[g->table];

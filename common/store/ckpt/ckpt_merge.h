@@ -1,15 +1,15 @@
-/* Rewrites an incremental checkpoint and its bases as one full checkpoint. */
+/* Rewrites an incremental checkpoint and those that it builds on as one full checkpoint. */
 #ifndef MTPS_STORE_CKPT_CKPT_MERGE_H
 #define MTPS_STORE_CKPT_CKPT_MERGE_H
 
 #include "common/store/ckpt/ckpt.h"
 
-/* Copies the dense file of a checkpoint into the temporary folder of a save. */
+/* Copies the dense file of a checkpoint into the temporary folder of a checkpoint that is being saved. */
 enum status ckpt_copy_dense(struct ckpt *c, struct ckpt_save *save, struct ckpt_file_info *info,
                             struct error *err) MUST_USE;
 
-/* Writes the verified contents of c and its bases as one full checkpoint in `dir`. The
- * caller frees *path with mem_free(). */
+/* Writes the verified contents of `c`, and of the checkpoints that it builds on, as one full checkpoint in `dir`.
+ * The caller frees *path with mem_free(). */
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path, struct error *err) MUST_USE;
 
 /* The changes that ckpt_merge_with() makes while it merges: another configuration, another state file, and rows to

@@ -1,5 +1,5 @@
-/* Walks a chain of checkpoints by its manifests, because opening it would hash the dense and state files of every
- * link. Steps fall from base to base, so each walk ends. */
+/* Walks a chain of incremental checkpoints by their manifests, because opening it would hash the dense and state
+ * files of each. Every checkpoint builds on one of a lower step, so each walk ends. */
 #include "common/store/ckpt/ckpt_recheck.h"
 
 #include <stdio.h>
@@ -9,7 +9,8 @@
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/indexed_file.h"
 
-/* Changes the path to that of the base beside it. False if there is no base. */
+/* Changes the path of an incremental checkpoint to that of the checkpoint that it builds on, in the same folder.
+ * False if there is none. */
 static bool go_to_base(char path[CKPT_PATH], const struct manifest *m)
 {
     char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
@@ -25,7 +26,8 @@ static uint64_t stamp_of(const char *folder, const char *name)
     return manifest_path(folder, name, path, sizeof path, NULL) == ST_OK ? recheck_stamp(path) : 0;
 }
 
-/* Returns a file's stamp without its ctime, which changes whenever a later checkpoint links the file. */
+/* Returns a hash that changes when a file does, but ignores its ctime. That changes whenever a later checkpoint
+ * hard-links the file. */
 static uint64_t stamp_of_linked(const char *folder, const char *name)
 {
     char path[CKPT_PATH];
@@ -78,7 +80,7 @@ static void mark_damaged(const char *folder)
     char mark[CKPT_PATH];
     if (manifest_path(folder, CKPT_SKIPPED, mark, sizeof mark, NULL) != ST_OK) return;
     enum status ignored = file_write_atomic(mark, "", 0, NULL);
-    (void)ignored; /* readers find the damage without the mark */
+    (void)ignored; /* without the mark of damage, readers still find the damage themselves */
 }
 
 enum status ckpt_recheck(const char *path, struct ckpt_recheck how, struct error *err)
@@ -91,7 +93,8 @@ enum status ckpt_recheck(const char *path, struct ckpt_recheck how, struct error
         const uint64_t before = stamp_of(link, MANIFEST_NAME);
         TRY(manifest_read_without_tensors(link, &m, err));
         st = check_files(link, &m, how, err);
-        /* Another thread may have deleted the checkpoint meanwhile, or exchanged it for an erasure. */
+        /* Another thread may have deleted the checkpoint meanwhile, or replaced it for `mtps forget`. That is no
+         * damage. */
         const bool is_same = stamp_of(link, MANIFEST_NAME) == before;
         if (is_same && (st == ST_NOINPUT || st == ST_IO)) mark_damaged(link);
         more = how.with_bases && go_to_base(link, &m);

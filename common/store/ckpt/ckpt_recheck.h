@@ -9,7 +9,8 @@
 
 #include "common/base/status.h"
 
-/* The sum of the stamps (common/base/os/recheck.h) of a checkpoint's files. It reads only manifests. */
+/* Returns a number that changes when a file of the checkpoint does: the sum of their recheck_stamp()
+ * (common/base/os/recheck.h). It reads only manifests. */
 uint64_t ckpt_stamp(const char *path, bool with_bases);
 
 enum recheck_depth {

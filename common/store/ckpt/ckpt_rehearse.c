@@ -50,7 +50,7 @@ enum status ckpt_rehearse(const char *run_dir, struct error *err)
     snprintf(r.folder, sizeof r.folder, "%s/.rehearsal", place);
     snprintf(r.renamed, sizeof r.renamed, "%s/.rehearsed", place);
     snprintf(r.file, sizeof r.file, "%s/file", r.folder);
-    if (!clear(&r)) return ST_OK; /* what a killed job has left would spoil the answer */
+    if (!clear(&r)) return ST_OK; /* files that a killed job has left would spoil the test */
     const char *operation = failed_operation(&r);
     int why = errno;
     clear(&r);

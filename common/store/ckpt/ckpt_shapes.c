@@ -34,7 +34,7 @@ static bool read_count(const json_t *o, const char *key, uint64_t least, uint64_
     return json_is_integer(v) && *out >= least && *out <= most;
 }
 
-/* Reads a shape's `sweeps`, which are optional. */
+/* Reads the optional `sweeps` of one entry of a manifest's batch settings. */
 static bool read_sweeps(const json_t *o, struct step_shape *s)
 {
     enum { MOST = 1024 };

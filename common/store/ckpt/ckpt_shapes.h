@@ -1,4 +1,4 @@
-/* The list `shapes` of a manifest, which a run has once it has resumed in another shape. */
+/* The list `shapes` of a manifest: the batch settings that a run has had. It exists once a resume has changed them. */
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_SHAPES_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_SHAPES_H
 
@@ -10,8 +10,8 @@
 
 /* Returns a run's list of batch settings as JSON, or NULL when memory is short. */
 json_t *ckpt_shapes_json(const struct step_shapes *shapes);
-/* Sets meta->shapes. It gives ST_NOINPUT, without a message, unless the list is sound and leads to the
- * step, the lanes and the batch size of `meta`. */
+/* Parses a manifest's list of batch settings into meta->shapes. It gives ST_NOINPUT, without a message, unless the
+ * list is sound and leads to the step, the lanes and the batch size of `meta`. */
 enum status ckpt_shapes_read(json_t *list, struct arena *arena, struct ckpt_meta *meta, struct error *err) MUST_USE;
 
 /* A step's batch settings as text for people, without their first step. */

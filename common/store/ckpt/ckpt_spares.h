@@ -13,18 +13,20 @@
 struct ckpt_spares {
     const char *dir;     /* the folder of the run's checkpoints */
     const char *folder;  /* the folder of the spare copies, in `dir` */
-    uint64_t unfinished; /* the step of a checkpoint that may still be on its way, or CKPT_NO_STEP */
+    uint64_t unfinished; /* the step of a checkpoint that may still be being saved, or CKPT_NO_STEP */
 };
 
-/* Whether these files are large enough to be linked. */
+/* Whether these files of counters' states are large enough to be hard-linked between checkpoints, and not copied. */
 bool ckpt_attachments_are_large(const struct ckpt_attachment *v, size_t n);
-/* Whether a file needs a spare copy, because the next checkpoint could not link it. The folder must exist. */
+/* Whether a file of counters' states must be copied in advance, because the next checkpoint could not hard-link it.
+ * s->folder must exist. */
 bool ckpt_spare_is_needed(const struct ckpt_spares *s, const struct ckpt_attachment *a);
-/* Makes a spare copy of a file, which gets its name once it is verified and synced. Setting *stop ends the copying
- * with ST_STOPPED. */
+/* Copies a file of counters' states in advance, for the next checkpoint. The copy gets its name once it is verified
+ * and synced. Setting *stop ends the copying with ST_STOPPED. */
 enum status ckpt_spare_make(const struct ckpt_spares *s, const struct ckpt_attachment *a, const atomic_bool *stop,
                             struct error *err) MUST_USE;
-/* Moves the spares of these files into the save's folder, where ckpt_attach() finds them. */
+/* Moves the copies of these files that ckpt_spare_make() has put in `folder` into the checkpoint that is being
+ * saved, where ckpt_attach() finds them. */
 void ckpt_spares_take(struct ckpt_save *save, const char *folder, const struct ckpt_attachment *v, size_t n);
 
 /* For a damaged file of a checkpoint: finds one with this hash in another checkpoint of its run. */

@@ -9,20 +9,21 @@
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/verified_files.h"
 
-enum { LEAST_SHARED_BYTES = 8 << 20 }; /* fewer bytes take the leader a few milliseconds */
+enum { LEAST_SHARED_BYTES = 8 << 20 }; /* the leader verifies fewer bytes alone, in a few milliseconds */
 #define NOBODY UINT32_MAX
 
-/* The leader's message. An empty one ends the work. */
+/* The leader's message that tells the workers which checkpoint files to verify. An empty one ends their help. */
 struct order {
     char folder[CKPT_PATH];
     char sha256[SHA256_HEX]; /* the hash of the checkpoint's manifest */
-    uint32_t readers[];      /* [n_files] the member that reads each file, or NOBODY */
+    uint32_t readers[];      /* [n_files] the worker that verifies each file, or NOBODY */
 };
 
-/* The team that this thread leads. Checkpoints are opened at many depths below the work, which knows nothing of a
- * team. Only the thread that owns the transport may use one, so each thread has its own. */
+/* The workers that verify checkpoint files for this thread. It is no argument, because checkpoints are opened deep
+ * inside code that knows nothing of other workers. Only the thread that owns the transport may use them, so each
+ * thread has its own. */
 static _Thread_local struct leading {
-    const struct team *team; /* NULL outside the work */
+    const struct team *team; /* NULL outside ckpt_team_lead() */
     enum status status;
     struct error err;
 } leading;
@@ -52,7 +53,8 @@ static void read_own(const struct order *order, struct manifest *m, size_t membe
 
 /* ---- the other members ---- */
 
-/* Appends a byte for each file, which is 1 if it is sound. */
+/* Verifies the checkpoint files that the leader has assigned to this worker. It appends a byte for each file, which
+ * is 1 if it is sound. */
 static void vouch(const struct order *order, size_t member, struct buffer *out)
 {
     struct manifest m;
@@ -87,9 +89,9 @@ static enum status tell(const struct team *team, struct text order, struct error
     return team->flush(team->link, err);
 }
 
-/* Assigns the files to members, and returns the bytes that are to be read. The files of one role have about the same
- * size. A file of counters goes to the worker that will read its states, if the job has as many workers as the one
- * that wrote it. */
+/* Assigns a checkpoint's files to the workers that verify them, and returns the bytes that are to be read. The files
+ * of one kind have about the same size. A file of counters goes to the worker that will read its states, if the job
+ * has as many workers as the one that wrote it. */
 static uint64_t deal(const struct manifest *m, size_t first, struct order *order, struct stat *before)
 {
     size_t n_seen[ROLE_COUNT] = {0};

@@ -9,15 +9,15 @@
 #include "common/store/ckpt/manifest.h"
 
 typedef enum status ckpt_team_work(void *arg, struct error *err);
-/* Runs `work` at the leader, and returns its outcome, while the other members verify files for it. Collective.
- * `work` must not use the team. The other members fail only if a member is lost. */
+/* Runs `work` at the leader, and returns its outcome, while the other workers verify checkpoint files for it. All
+ * workers call it. `work` must not use the team. The other workers fail only if a worker is lost. */
 enum status ckpt_team_lead(const struct team *team, ckpt_team_work *work, void *arg, struct error *err) MUST_USE;
 
-/* Has the team verify a checkpoint's files from the index `first` on; those that are sound become `hashed`. It does
- * nothing outside the work of ckpt_team_lead(), and for small files. */
+/* Has the other workers verify a checkpoint's files from the index `first` on; those that are sound are marked
+ * `hashed` in the manifest. It does nothing outside ckpt_team_lead(), and for small files. */
 void ckpt_team_verify(const char *folder, struct manifest *m, size_t first);
 
-/* Whether this process or its team has found this hash in the open file as it is now. */
+/* Whether this process, or another worker on its behalf, has found this hash in the open file as it is now. */
 bool ckpt_team_has_verified(int fd, const char *sha256);
 
 #endif

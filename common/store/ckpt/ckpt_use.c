@@ -1,4 +1,5 @@
-/* Verifies what reading some rows has left unverified, and falls back from a damaged checkpoint. */
+/* Verifies the rest of a checkpoint of which only some rows were read, and falls back to another checkpoint if one
+ * is damaged. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include "common/base/parallel.h"

@@ -1,12 +1,12 @@
-/* Merges the rows of a checkpoint and of its bases into one sorted table. For each key
- * the newest entry wins, which is either a row or its removal. */
+/* Merges the embedding rows of a checkpoint, and of those that it builds on, into one sorted table. For each key the
+ * newest entry wins, which is either a row or its removal. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <assert.h>
 #include <string.h>
 
-/* Rows read from each stream at a time. There may be many streams, and touching fresh
- * memory costs more than additional calls. */
+/* The rows that are read at a time from each list of keys that is merged. There may be many lists, and touching
+ * fresh memory costs more than additional calls. */
 enum { MERGED_ROWS = 4096 };
 
 /* One sorted list of keys: the rows of one checkpoint, or the keys that it removed. */
@@ -14,7 +14,7 @@ struct key_stream {
     struct ckpt_reader *reader;
     struct ckpt_rows rows;
     size_t at;
-    size_t bucket; /* the bucket of the current key; N_BUCKETS at the end */
+    size_t bucket; /* the hash bucket of the current key; N_BUCKETS at the end */
     uint64_t key;
     bool removes;
 };
@@ -24,7 +24,7 @@ struct ckpt_walk {
     const struct ckpt_table *table;
     enum ckpt_part part;
     bool removed;             /* yield the removed keys instead of the rows */
-    const struct ckpt *since; /* this base and older ones are skipped; NULL: none */
+    const struct ckpt *since; /* this checkpoint of the chain and older ones are skipped; NULL: none */
     const uint64_t *wanted;   /* [n_wanted] the only keys to yield; NULL: all */
     size_t n_wanted;
     struct key_stream *streams; /* the streams of keys to merge, the newest first */
@@ -47,7 +47,7 @@ static enum status load_key(struct key_stream *s, struct error *err)
     return ST_OK;
 }
 
-/* Whether the walk has a single stream, whose rows are passed through without merging. */
+/* Whether only one checkpoint's list of keys is read, so that its rows are passed through without merging. */
 static bool is_single_stream(const struct ckpt_walk *w)
 {
     return w->n == 1 && !w->removed;
@@ -95,7 +95,7 @@ static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t tabl
 static enum status make_buffers(struct ckpt_walk *w, struct error *err)
 {
     const struct ckpt_table *t = w->table;
-    if (is_single_stream(w)) return ST_OK; /* the reader's buffers are used */
+    if (is_single_stream(w)) return ST_OK; /* nothing is merged, so the file reader's own buffers are used */
     ARENA_WITH(mem_array, &w->arena, w->keys, MERGED_ROWS);
     if (w->part == CKPT_ROWS || w->part == CKPT_USES) {
         ARENA_WITH(mem_array, &w->arena, w->last_step, MERGED_ROWS);
@@ -192,7 +192,7 @@ static void copy_row(const struct ckpt_walk *w, const struct key_stream *s, size
     }
 }
 
-/* The newest stream that has the smallest key; NULL at the end. */
+/* Returns the list of keys with the smallest current key, and of several the newest checkpoint's; NULL at the end. */
 static struct key_stream *find_smallest(const struct ckpt_walk *w)
 {
     struct key_stream *least = &w->streams[0];

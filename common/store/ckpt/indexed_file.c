@@ -18,10 +18,10 @@ enum {
 };
 
 struct indexed_file {
-    int fd; /* -1 while the file is suspended */
+    int fd; /* -1 after indexed_file_suspend() */
     uint64_t *words;
     struct sparse_index index;
-    _Atomic uint8_t *verified; /* [index.n_pieces] a bit for each column whose checksum has matched */
+    _Atomic uint8_t *verified; /* [index.n_pieces] for each piece of rows, a bit for each verified column */
     char path[];
 };
 
@@ -48,8 +48,8 @@ static enum status find_index(const struct indexed_file *f, struct extent *out, 
     if (bytes < sizeof tail) return has_changed(f->path, missing, err);
     const struct extent end = {bytes - sizeof tail, sizeof tail};
     TRY(read_extent(f->fd, f->path, end, tail, err));
-    /* An index takes about 1 % of the file, apart from the heads of empty lists. A damaged
-     * length must not look like a lack of memory. */
+    /* Limits the index's length, since a damaged length must not look like a lack of memory. An index takes about 1
+     * % of the file, apart from the entries of empty tables. */
     uint64_t most_words = smaller(bytes, bytes / 32 + (16 << 20)) / sizeof *tail;
     if (tail[TAIL_MAGIC] != SPARSE_INDEX_MAGIC || tail[TAIL_LENGTH] > most_words)
         return has_changed(f->path, missing, err);

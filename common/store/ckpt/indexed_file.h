@@ -11,20 +11,21 @@
 
 struct indexed_file;
 
-/* Reads the index. ST_NOINPUT unless it has this hash. */
+/* Opens a checkpoint's file of embedding rows, and reads its index. ST_NOINPUT unless the index has this hash. */
 enum status indexed_file_open(const char *path, const char sha256[SHA256_HEX], struct indexed_file **out,
                               struct error *err) MUST_USE;
 void indexed_file_close(struct indexed_file *f); /* NULL is fine */
-/* Closes the descriptor alone, while nobody reads. A resume must follow before a read. */
+/* Closes only the file descriptor, while nobody reads. indexed_file_resume() must follow before a read. */
 void indexed_file_suspend(struct indexed_file *f);
 enum status indexed_file_resume(struct indexed_file *f, struct error *err) MUST_USE;
 
 const struct sparse_index *indexed_file_index(const struct indexed_file *f);
 
-/* Reads and verifies one column of these pieces. ST_NOINPUT if they are damaged. */
+/* Reads and verifies one column, such as the keys or the weights, of a range of pieces of PIECE_ROWS rows.
+ * ST_NOINPUT if they are damaged. */
 enum status indexed_file_read(struct indexed_file *f, const struct row_list *l, size_t column, struct range pieces,
                               void *out, struct error *err) MUST_USE;
-/* Asks the system to prefetch one column of these pieces from the disk, and does not wait. */
+/* Asks the system to prefetch one column of a range of pieces of PIECE_ROWS rows from the disk, and does not wait. */
 void indexed_file_prefetch(const struct indexed_file *f, const struct row_list *l, size_t column, struct range pieces);
 
 /* Verifies every byte that no read has verified so far. */
@@ -32,15 +33,16 @@ enum status indexed_file_check_rest(struct indexed_file *f, struct error *err) M
 /* Verifies every byte of a file that is not open. */
 enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX], struct error *err) MUST_USE;
 
-/* For the writer: computes the index's rest_check from the file. */
+/* For the writer: computes the checksum of the file's bytes that are neither rows nor index, which is
+ * index->rest_check. */
 enum status indexed_file_hash_rest(int fd, const char *path, const struct sparse_index *index, uint64_t *check,
                                    struct error *err) MUST_USE;
 
-/* Verifies only the index and the bytes that belong to no list. */
+/* Verifies only the file's index and the bytes that hold no rows, such as HDF5's own structures. */
 enum status indexed_file_check_between_rows(const char *path, const char sha256[SHA256_HEX],
                                             struct error *err) MUST_USE;
-/* Explains why a file of so many bytes is too short: it fails with the cause if the file ends where its HDF5 data
- * does. A stored file may have its index outside of that data, where HDF5 cuts it off. */
+/* Explains why a file of embedding rows with so many bytes is too short: it fails with the cause if the file ends
+ * where its HDF5 data does. A stored file may have its index behind that data, where HDF5 cuts it off. */
 enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err) MUST_USE;
 
 #endif

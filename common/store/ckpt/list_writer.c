@@ -1,5 +1,5 @@
-/* A list that fits the writer's buffers becomes contiguous datasets. A longer one gets
- * chunks, which are added as its rows come (list_writer.h). */
+/* A list of rows that fits the writer's buffers becomes contiguous HDF5 datasets. A longer one gets chunked
+ * datasets, which grow as its rows come (list_writer.h). */
 #include "common/store/ckpt/list_writer.h"
 
 #include <assert.h>
@@ -18,7 +18,7 @@ enum {
     MOST_BUFFER_ROWS = 8192,
     MOST_CHUNK_BYTES = 16 << 20,
     DIRECT_ROWS = 1024,        /* shorter runs of rows are buffered, to save system calls */
-    WRITEBACK_BYTES = 8 << 20, /* written between two requests to the disk */
+    WRITEBACK_BYTES = 8 << 20, /* bytes written between two calls of start_writeback() */
     CACHED_BYTES = 32 << 20    /* so much of a file stays in the page cache */
 };
 
@@ -31,7 +31,7 @@ struct open_list {
     const struct ckpt_column *columns;
     size_t n_columns;
     uint64_t widths[CKPT_COLUMNS];
-    size_t rows, chunk_rows;            /* rows written; chunk_rows is 0 until the layout is chosen */
+    size_t rows, chunk_rows; /* rows written, and rows of an HDF5 chunk, which is 0 until the layout is chosen */
     struct h5_data *data[CKPT_COLUMNS]; /* each column's HDF5 dataset, if the list has chunks */
     struct words offsets, pieces;       /* the index entries so far, laid out as in struct row_list */
     char *buffers[CKPT_COLUMNS];
@@ -117,8 +117,8 @@ struct h5 *list_writer_h5(struct list_writer *w)
     return w->h5;
 }
 
-/* Ends the index with its tail. The checksum of the bytes outside the lists can be computed only now that HDF5 has
- * written its last byte. */
+/* Writes the last words of the file's index. They have the checksum of the bytes that hold no rows, which can be
+ * computed only now that HDF5 has written its last byte. */
 static enum status complete_index(struct list_writer *w, uint64_t offset, struct error *err)
 {
     const uint64_t tail[TAIL_WORDS] = {
@@ -153,7 +153,8 @@ enum status list_writer_finish(struct list_writer *w, struct ckpt_file_info *inf
 
 /* ---- a list ---- */
 
-/* Returns the rows of as many whole pieces as keep the widest column within so many bytes, but at least one piece. */
+/* Returns the largest multiple of PIECE_ROWS rows whose widest column fits into so many bytes, but at least
+ * PIECE_ROWS. */
 static size_t rows_within(const struct ckpt_column *columns, size_t n, size_t bytes)
 {
     size_t widest = 1;
@@ -168,7 +169,8 @@ size_t list_writer_chunk_rows(const struct ckpt_column *columns, size_t n)
     return smaller(rows_within(columns, n, BUFFER_BYTES), MOST_BUFFER_ROWS);
 }
 
-/* Returns the rows of a chunk. All chunks are of equal size, so that the last one is nearly full. */
+/* Returns the rows of each HDF5 chunk, for a list of so many rows. All chunks are of equal size, chosen so that the
+ * last one is nearly full. */
 static size_t fitted_chunk_rows(const struct open_list *l, uint64_t rows)
 {
     size_t most = rows_within(l->columns, l->n_columns, MOST_CHUNK_BYTES);
@@ -192,7 +194,7 @@ static enum status add_chunk(struct list_writer *w, struct error *err)
     struct open_list *l = &w->list;
     uint64_t offsets[CKPT_COLUMNS];
     if (w->cached_bytes > CACHED_BYTES) {
-        release_cache(w); /* now, because no earlier page will be written again */
+        release_cache(w); /* now, because no page before the new chunk will be written again */
         w->cached_bytes = 0;
     }
     for (size_t i = 0; i < l->n_columns; i++) {
@@ -237,7 +239,8 @@ static void start_writeback(struct list_writer *w)
     w->dirty_bytes = 0;
 }
 
-/* Writes these rows of the values. Only the last call may end within a piece. */
+/* Writes the range `rows` of each column in `values`. Only the last call for a list may end between multiples of
+ * PIECE_ROWS. */
 static enum status write_rows(struct list_writer *w, const void *const *values, struct range rows, struct error *err)
 {
     struct open_list *l = &w->list;

@@ -1,4 +1,4 @@
-/* Runs of pieces, and their prefetching (piece_scan.h). */
+/* Reads and prefetches consecutive pieces of a checkpoint's embedding rows (piece_scan.h). */
 #include "common/store/ckpt/piece_scan.h"
 
 #include <assert.h>
@@ -6,9 +6,9 @@
 #include "common/base/smaller.h"
 
 enum {
-    MOST_GAP = 2,          /* so many unwanted pieces are read along, since a second request would cost more */
-    PREFETCH_PIECES = 64,  /* the most pieces in one request */
-    WINDOW_BYTES = 8 << 20 /* so much of the list is prefetched */
+    MOST_GAP = 2,          /* unwanted pieces of rows that are read along, since a second read would cost more */
+    PREFETCH_PIECES = 64,  /* the most pieces of rows in one prefetch request */
+    WINDOW_BYTES = 8 << 20 /* how far ahead the rows are prefetched */
 };
 
 size_t piece_keys_before(const uint64_t *keys, size_t n, uint64_t key)
@@ -25,7 +25,7 @@ size_t piece_keys_before(const uint64_t *keys, size_t n, uint64_t key)
     return low;
 }
 
-/* Moves to a piece, and drops the keys that come before it. */
+/* Moves the cursor to a piece of rows, and drops the wanted keys that come before that piece. */
 static void skip_to(const struct row_list *l, struct piece_cursor *c, size_t piece)
 {
     c->pieces.first = piece;
@@ -36,7 +36,7 @@ static void skip_to(const struct row_list *l, struct piece_cursor *c, size_t pie
     c->pieces.first = c->n_keys ? row_list_find(l, c->pieces, *c->keys) : c->pieces.end;
 }
 
-/* Takes at most so many pieces from a cursor. The run is empty at the end. */
+/* Takes from the cursor the next consecutive pieces of rows to read, at most `most`. The range is empty at the end. */
 static struct range take_run(const struct row_list *l, struct piece_cursor *c, size_t most)
 {
     skip_to(l, c, c->pieces.first);

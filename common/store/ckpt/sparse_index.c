@@ -28,7 +28,7 @@ struct extent row_list_extent(const struct row_list *l, size_t column, struct ra
     return (struct extent){start + before * width, n * width};
 }
 
-/* The first piece whose first key is in this bucket or a later one. */
+/* Returns the first piece of rows whose first key is in this hash bucket or a later one. */
 static size_t first_from(const struct row_list *l, size_t bucket)
 {
     size_t low = 0, high = l->n_pieces;

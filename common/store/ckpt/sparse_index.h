@@ -1,6 +1,6 @@
-/* The index at the end of a sparse file: where the values of each piece of rows lie, and
- * their checks. It lets a reader fetch and verify a few rows without the HDF5 library.
- * Internal to common/store. docs/spec/checkpoint-format.md has the layout. */
+/* The index at the end of a checkpoint's file of embedding rows: where the values of each *piece* of PIECE_ROWS rows
+ * lie, and their checksums. It lets a reader fetch and verify a few rows without the HDF5 library. Internal to
+ * common/store. docs/spec/checkpoint-format.md has the layout. */
 #ifndef MTPS_STORE_CKPT_SPARSE_INDEX_H
 #define MTPS_STORE_CKPT_SPARSE_INDEX_H
 
@@ -12,32 +12,32 @@
 
 enum {
     PIECE_ROWS = 256,
-    LIST_COLUMNS = 6 /* keys, last_step, count, weights and two slots */
+    LIST_COLUMNS = 6 /* keys, last_step, count, weights and two arrays of optimiser state */
 };
 
 /* The words that end an index, in their order. */
 enum { TAIL_LISTS, TAIL_REST_CHECK, TAIL_LENGTH, TAIL_MAGIC, TAIL_WORDS };
 #define SPARSE_INDEX_MAGIC UINT64_C(0x315844495350544d) /* "MTPSIDX1" */
 
-/* The rows of one table in a file, or the keys that the table has lost. Column 0 has the
- * keys. Each column is stored in chunks, and no piece lies in two chunks. */
+/* The rows of one table in a file, or the keys that were removed from it. Column 0 has the keys. Each column is
+ * stored in HDF5 chunks, and checksummed in pieces of PIECE_ROWS rows. No piece lies in two chunks. */
 struct row_list {
     size_t rows, n_columns, chunk_rows, n_pieces;
-    size_t first_piece;      /* the number of pieces in the lists before this one */
+    size_t first_piece;      /* the pieces, of PIECE_ROWS rows, that the file's earlier lists have */
     const uint64_t *widths;  /* [n_columns] bytes of a row */
-    const uint64_t *offsets; /* [chunks, n_columns] where each chunk's columns are in the file */
-    const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] each piece's first key, and its columns' checksums */
+    const uint64_t *offsets; /* [chunks, n_columns] the file offset of each column in each HDF5 chunk */
+    const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] every PIECE_ROWS rows' first key and checksums */
 };
 
 struct sparse_index {
     struct row_list *lists;
     size_t n_lists, n_pieces;
     uint64_t offset;     /* where the index begins in the file */
-    uint64_t rest_check; /* the checksum of the bytes before the index that belong to no list */
+    uint64_t rest_check; /* the checksum of the bytes before the index that hold no rows */
 };
 
-/* Parses an index, and borrows its words. ST_NOINPUT unless its lists all lie before `offset` and it is well-formed.
- * The path is for messages. */
+/* Parses the index of a file of embedding rows, and borrows its words. ST_NOINPUT unless it is well-formed, and all
+ * rows lie before `offset`, where the index begins. The path is for messages. */
 enum status sparse_index_parse(const uint64_t *words, size_t n, uint64_t offset, const char *path,
                                struct sparse_index *out, struct error *err) MUST_USE;
 void sparse_index_close(struct sparse_index *index);
@@ -46,18 +46,19 @@ struct extent {
     uint64_t offset, bytes;
 };
 
-/* Lists the parts of the file before the index that belong to no list, in their order:
- * HDF5's own structures, and the unused ends of chunks. Free *out with mem_free(). */
+/* Lists the parts of the file before the index that hold no rows, in their order: HDF5's own structures, and the
+ * unused ends of chunks. Free *out with mem_free(). */
 enum status sparse_index_rest(const struct sparse_index *index, struct extent **out, size_t *n,
                               struct error *err) MUST_USE;
 
-/* The rows of these pieces. */
+/* Returns the range of rows in a range of pieces, which have PIECE_ROWS rows each. */
 struct range row_list_rows(const struct row_list *l, struct range pieces);
-/* Where a column has the first of these rows, and those that follow it in its chunk. */
+/* Returns where in the file a column has the first of these rows, and those of them that follow in the same HDF5
+ * chunk. */
 struct extent row_list_extent(const struct row_list *l, size_t column, struct range rows);
-/* The pieces that may have rows of these buckets. */
+/* Returns the pieces, of PIECE_ROWS rows each, that may have keys of these hash buckets. */
 struct range row_list_pieces(const struct row_list *l, struct range buckets);
-/* The only one of these pieces that may have the key; `among` must not be empty. */
+/* Returns the only piece of rows in `among` that may have the key. `among` must not be empty. */
 size_t row_list_find(const struct row_list *l, struct range among, uint64_t key);
 
 static inline uint64_t row_list_first_key(const struct row_list *l, size_t piece)

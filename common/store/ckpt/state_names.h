@@ -1,4 +1,4 @@
-/* The names of a checkpoint's state arrays, for a caller that needs none of their values. */
+/* Lists the names of the arrays in a checkpoint's training state, for a caller that needs none of their values. */
 #ifndef MTPS_STORE_CKPT_STATE_NAMES_H
 #define MTPS_STORE_CKPT_STATE_NAMES_H
 

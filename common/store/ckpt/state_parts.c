@@ -6,8 +6,8 @@
 
 enum { MOST_PATTERNS = 6 };
 
-/* The arrays of each part, as names or patterns. Counters, statistics of lists and the catalogue reach a bundle too,
- * but in a form of their own. */
+/* The checkpoint's arrays for each enum state_part, as names or patterns. Counters, statistics of lists and the
+ * catalogue reach a bundle too, but in a form of their own. */
 static const struct {
     const char *served[MOST_PATTERNS], *others[MOST_PATTERNS];
 } ARRAYS[N_STATE_PARTS] = {

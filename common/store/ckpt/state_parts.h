@@ -28,9 +28,9 @@ enum state_part {
     N_STATE_PARTS
 };
 
-/* The part that has the array of this name, or N_STATE_PARTS. */
+/* Returns the kind of training state to which the checkpoint's array of this name belongs, or N_STATE_PARTS. */
 enum state_part state_part_of(const char *array);
-/* Whether exports and published versions get the array as it is. */
+/* Whether exports and published versions get this array of the checkpoint's training state as it is. */
 bool state_is_served(const char *array);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum {
     CAPACITY = 1024, /* files remembered; then the oldest entry is overwritten */
-    MIN_AGE_S = 2    /* a more recent file could change again within one timestamp */
+    MIN_AGE_S = 2    /* a newer file is not remembered: it could change again within one timestamp */
 };
 
 struct verified_file {

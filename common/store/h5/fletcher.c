@@ -1,9 +1,9 @@
-/* Fletcher32 in independent lanes, which the compiler vectorises (fletcher.h). */
+/* Fletcher32 in independent SIMD lanes, which the compiler vectorises (fletcher.h). */
 #include "common/store/h5/fletcher.h"
 
 #include <string.h>
 
-/* A lane's second sum fits into 32 bits for this many rounds. */
+/* Fletcher's second sum in each SIMD lane fits into 32 bits for this many rounds. */
 enum { LANES = 16, ROUNDS = 256, WORDS = LANES * ROUNDS, MODULUS = 65535 };
 
 /* Sums of little-endian words. HDF5 adds big-endian words, which only swaps the bytes

@@ -27,7 +27,8 @@ static struct h5_data *data_new(struct h5 *f, const char *name)
     return d;
 }
 
-/* Returns an access list with a cache of two chunks. Whole ones are evicted first, since rows are streamed in order. */
+/* Returns an HDF5 access property list with a cache of two chunks. Whole ones are evicted first, since rows are
+ * streamed in order. */
 static hid_t data_access(size_t chunk_bytes)
 {
     hid_t p = H5Pcreate(H5P_DATASET_ACCESS);
@@ -121,7 +122,7 @@ enum status h5_data_create_full(struct h5 *f, const char *name, enum dtype type,
     return h5_leave(data_create(f, name, type, cols, rows, chunk_rows, out, err));
 }
 
-/* The creation list of contiguous datasets, whose headers keep no room for attributes. */
+/* Returns the HDF5 property list for creating contiguous datasets, whose headers keep no room for attributes. */
 static hid_t contiguous_list(void)
 {
     const hid_t p = h5_plain_creation_list(H5P_DATASET_CREATE);
@@ -320,7 +321,8 @@ static enum status data_fill(struct h5_data *d, hid_t id, struct error *err)
     int rank = 0;
     d->id = id;
     TRY(read_shape(d, size, &rank, err));
-    /* What this process is writing may still be in the library's cache. */
+    /* The stored size is not checked in a file that this process is writing, since its data may still be in HDF5's
+     * cache. */
     return d->file->writing ? ST_OK : check_storage(d, size, rank, err);
 }
 

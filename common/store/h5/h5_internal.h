@@ -29,7 +29,7 @@ struct h5 {
     hid_t reading;    /* the property list for opening datasets; made with the first */
     hid_t transfer;   /* the property list for reading datasets */
     hid_t contiguous; /* the property list of h5_write_contiguous(); made on first use */
-    hid_t group;      /* the group used last: long names are looked up once a group */
+    hid_t group;      /* the HDF5 group used last, kept open so that long names are looked up once a group */
     char group_name[H5_NAME_LIMIT];
     struct h5_names names; /* the sorted names of all datasets when the file was opened */
     struct {               /* how the last dataset was made: the next one may be alike */
@@ -74,7 +74,7 @@ hid_t h5_file_type(enum dtype t);
 hid_t h5_memory_type(enum dtype t);
 /* Returns the dtype of a stored type, or DTYPE_COUNT if it is none of ours. */
 enum dtype h5_type_of(hid_t type);
-/* Returns a creation list that stores no times, so that equal contents give equal bytes. */
+/* Returns an HDF5 creation property list that stores no times, so that equal contents give equal bytes. */
 hid_t h5_plain_creation_list(hid_t class);
 
 /* ---- files and groups ---- */
@@ -83,7 +83,7 @@ hid_t h5_plain_creation_list(hid_t class);
 enum status h5_check_hard(struct h5 *f, const char *name, int type, struct error *err);
 /* Refuses every H5O_type_t but a group or a dataset, and an object with several links. */
 enum status h5_check_plain(struct h5 *f, const char *name, int type, unsigned n_links, struct error *err);
-/* Closes the lists in f->made. */
+/* Closes the HDF5 property lists in f->made. */
 void h5_forget_made(struct h5 *f);
 /* Is there a link of this name in a group? Keeps the library's errors. */
 bool h5_has_link(hid_t group, const char *name);
@@ -92,7 +92,8 @@ bool h5_name_exists(const struct h5 *f, const char *name);
 enum status h5_make_group(struct h5 *f, const char *name, struct error *err);
 /* Makes the groups that lead to name. */
 enum status h5_make_parents(struct h5 *f, const char *name, struct error *err);
-/* Goes to the group of a usable name, if it is there; gives the name's last part. */
+/* Opens the HDF5 group that contains the object `name`, if it exists, and returns the name's last part. The name
+ * must pass h5_name_ok(). */
 const char *h5_go_to(struct h5 *f, const char *name, hid_t *group);
 
 /* ---- datasets ---- */

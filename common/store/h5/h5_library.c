@@ -19,7 +19,8 @@
 static pthread_mutex_t library_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t library_once = PTHREAD_ONCE_INIT;
 
-/* The library's types. They are set once, because each use of its name for a type is a call that takes a lock. */
+/* HDF5's ids of the data types. They are looked up once, because each use of HDF5's macro for a type is a call that
+ * takes a lock. */
 static struct h5_types {
     hid_t file[DTYPE_COUNT], memory[DTYPE_COUNT];
 } types;

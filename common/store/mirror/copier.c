@@ -1,6 +1,6 @@
-/* Checkpoints are uploaded from the oldest to the newest, and an index lists them up to the first
- * gap. An index therefore has the base of each incremental checkpoint that it lists. For each
- * rollback in its journal, it also has the checkpoint to return to, or an earlier one. */
+/* Checkpoints are uploaded from the oldest to the newest, and the mirror's index lists them up to the first gap. So
+ * with each incremental checkpoint, an index also lists the one that it builds on. For each rollback in its journal,
+ * it also has the checkpoint to return to, or an earlier one. */
 #include "common/store/mirror/copier.h"
 
 #include <inttypes.h>
@@ -17,7 +17,7 @@
 
 enum {
     SCAN_ATTEMPTS = 10,
-    INDEXES_PER_SWEEP = 32 /* each index leaves an old index and a piece of the journal behind */
+    INDEXES_PER_SWEEP = 32 /* indexes between clean-ups; each leaves an old index and a piece of the journal behind */
 };
 
 static struct transfer transfer_of(const struct copier *c)
@@ -32,7 +32,7 @@ static bool is_of_checkpoint(const struct mirror_file *f)
     return *mirror_file_checkpoint(f).text;
 }
 
-/* The oldest checkpoint that is not stored, and the newest before it. Either may be none. */
+/* The oldest checkpoint that the mirror lacks, and the newest before it. Either may be none. */
 struct frontier {
     struct checkpoint_name stored, lacked;
 };
@@ -78,8 +78,8 @@ void copier_prepare(struct copier *c)
 
 /* ---- uploading ---- */
 
-/* Lists the unstored files of this checkpoint, or those outside all checkpoints. A name is used for
- * one attempt only, so an object never changes, and one that was dropped never comes back. */
+/* Lists the files of this checkpoint that the mirror lacks, or those outside all checkpoints. An object's name is
+ * used for one attempt only, so an object never changes, and one that was dropped never comes back. */
 static enum status list_uploads(struct copier *c, struct checkpoint_name checkpoint, struct mirror_files *out,
                                 struct error *err)
 {
@@ -129,8 +129,8 @@ static enum status store_small_files(struct copier *c, struct error *err)
 /* ---- the index ---- */
 
 /* Fails if the run directory has lost its lock, its checkpoints or its journal: a disk that fails or is being erased
- * must not take the copy along. A job loses all of its checkpoints only by a rollback to the beginning of a whole
- * journal. */
+ * must not empty the mirror too. A job rightly loses all of its checkpoints only by a rollback to the beginning of
+ * an untrimmed journal. */
 static enum status check_directory(const struct copier *c, struct frontier at, struct error *err)
 {
     bool has_whole_journal = mirror_files_find(&c->known, RUN_JOURNAL "/000000000001.jsonl", 0) != NULL;
@@ -143,8 +143,9 @@ static enum status check_directory(const struct copier *c, struct frontier at, s
                      c->tenure->run_dir);
 }
 
-/* Uploads an index, and checks the generation. The marker comes first, so the directory never seems older than its
- * own index. If it cannot be written, as on a full disk, the next start only fetches the copy again. */
+/* Uploads the mirror's index, and checks that no later job has taken the mirror over. The run directory's
+ * mirror.json is updated first, so the directory never seems older than its own index. If that fails, as on a full
+ * disk, the next start merely fetches the mirror again. */
 static enum status put_index(struct copier *c, struct index_name name, const struct buffer *text, struct error *err)
 {
     char object[PATH_MAX];
@@ -153,7 +154,7 @@ static enum status put_index(struct copier *c, struct index_name name, const str
     (void)marked;
     TRY(remote_put(object, text->text, text->n, err));
     enum status st = generation_check(c->tenure->address, c->tenure->generation, err);
-    /* The address has been emptied, and a new run there must not find this index. */
+    /* Somebody has emptied the mirror's address, so the index is removed again: a new run there must not find it. */
     if (st == ST_CANTCREATE && remote_remove(object, NULL) != ST_OK)
         error_hint(err, st, "delete %.300s before the address is used again", object);
     return st;
@@ -268,8 +269,8 @@ enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, 
 {
     const struct mirror_tenure *t = c->tenure;
     enum status st = ST_NOINPUT;
-    /* The training's state is read before the scan, so that the scan has the last checkpoint of a training that has
-     * ended. */
+    /* Reads whether training has ended before listing the files, so that the list has the last checkpoint of a
+     * training that has ended. */
     const enum mirror_training training = atomic_load(c->training);
     end_haul(c);
     for (int i = 0; st == ST_NOINPUT && i < SCAN_ATTEMPTS; i++) st = store_small_files(c, err);

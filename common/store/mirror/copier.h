@@ -5,52 +5,53 @@
 #include "common/store/mirror/haul.h"
 #include "common/store/mirror/start.h"
 
-/* The state of the copying to a mirror. Its owner sets the first group of members, and `known` to the inherited
- * files. */
+/* The state of copying a run directory to its mirror. The caller sets the fields up to `arg`, and `known` to the
+ * files that the mirror has already. */
 struct copier {
     const struct mirror_tenure *tenure;
     const struct lock *lock;
     const atomic_bool *stop;
     const _Atomic enum mirror_training *training;
-    /* Callbacks, with `arg`: `wake` when an upload (haul.h) is over, and `pin` when the pinned checkpoints have
-     * changed. */
+    /* Callbacks, with `arg`: `wake` when a background upload (haul.h) is over, and `pin` when the checkpoints that
+     * must not be deleted yet have changed. */
     void (*wake)(void *arg);
     void (*pin)(void *arg, struct mirror_pins pins);
     void *arg;
 
-    struct mirror_files known; /* the run's files at the last scan, with the objects that are stored */
-    bool is_unfinished;        /* what the next index will say of the run */
+    struct mirror_files known; /* the run's files when they were last listed, with the objects that store them */
+    bool is_unfinished;        /* whether the mirror's next index will call the run unfinished */
     uint64_t next_object, next_index;
     struct {
-        struct index_name name; /* the last index that was written and checked */
-        uint64_t hash;          /* a hash of its text; 0 while a later index may have arrived */
-        uint64_t checkpoints;   /* a hash of the files of its checkpoints */
+        struct index_name name; /* the mirror's index, its list of files, that was last written and checked */
+        uint64_t hash;          /* a hash of the index's text; 0 while a later index may have arrived */
+        uint64_t checkpoints;   /* a hash of the checkpoint files that the index lists */
         struct checkpoint_name newest;
         char last_journal[64];
     } index;
     struct {
         struct index_name index;
-        uint64_t number, checkpoints; /* next_index and index.checkpoints when the sweep began */
+        uint64_t number, checkpoints; /* next_index and index.checkpoints when deleting unused objects began */
     } swept, sweeping;
     struct haul haul;
     enum status haul_status; /* the outcome of the last background upload (haul.h) */
     struct error haul_err;
 };
 
-/* What the address had at the end of a round, of what the directory had at its beginning. */
+/* How much of the run directory the mirror has after one call of copier_round(). */
 enum copier_reach {
-    COPIER_WAITS,       /* a checkpoint must arrive before an index can be written */
+    COPIER_WAITS,       /* a checkpoint must be uploaded before the mirror's index can be written */
     COPIER_HAS_JOURNAL, /* the address has the journal, but lacks checkpoints or has objects to delete */
     COPIER_HAS_ALL
 };
 
-/* Notes which files the address has already. Call it once, before the first round. */
+/* Notes which files the mirror has already. Call it once, before the first copier_round(). */
 void copier_prepare(struct copier *c);
-/* Scans the directory, stores its small files and an index, checks the generation, and starts a
- * haul if there is work for one. With `tidies`, every unused object is such work. ST_BUSY and
- * ST_CANTCREATE come from the check, and are final. */
+/* Updates the mirror once: lists the run directory, uploads its small files and an index of them, and checks that no
+ * later job has taken the mirror over. It then starts the background work of uploading a checkpoint and deleting
+ * unused objects, if that is due. With `tidies`, any unused object makes it due. ST_BUSY and ST_CANTCREATE come from
+ * the check, and are final. */
 enum status copier_round(struct copier *c, bool tidies, enum copier_reach *out, struct error *err) MUST_USE;
-/* Closes a copier. It waits for a running upload, which the stop flag ends. */
+/* Closes a copier. It waits for a running upload, which *c->stop ends early. */
 void copier_close(struct copier *c);
 
 #endif

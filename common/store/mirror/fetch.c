@@ -20,7 +20,7 @@
 
 enum { FETCH_ATTEMPTS = 4, MOST_BEST_BYTES = 1 << 16, MOST_STATUS_BYTES = 64 << 20 };
 
-/* The name that a checkpoint gets whose folder is not named by its step. */
+/* The local name for a fetched checkpoint whose folder is not named by its step. */
 static const struct checkpoint_name UNNAMED = {"single"};
 
 struct fetch {
@@ -29,7 +29,7 @@ struct fetch {
     bool is_inner;                /* the address went on with /checkpoints */
     struct checkpoint_name named; /* the checkpoint that the address names, if any */
     struct index_name index;      /* the mirror's index; "" if the files were uploaded as they are */
-    bool is_unfinished;           /* the index says that the run is unfinished */
+    bool is_unfinished;           /* the mirror's index says that the run is unfinished */
     struct mirror_files files;
 };
 
@@ -58,7 +58,8 @@ static void split_address(struct fetch *f, const char *address)
     f->is_inner = cut(f->root, RUN_CHECKPOINTS);
 }
 
-/* Adds the files in a folder of the address, or in its folders, to a folder of the run. */
+/* Adds the objects in the folder `from` of the address, or in its subfolders, to the files to fetch, as the run's
+ * folder `to`. */
 static enum status add_uploaded(struct fetch *f, const char *from, const char *to, struct error *err)
 {
     char text[2 * PATH_MAX], object[2 * PATH_MAX];
@@ -77,7 +78,8 @@ static enum status add_uploaded(struct fetch *f, const char *from, const char *t
     return st;
 }
 
-/* Lists the files of an upload, whose root is a run directory, a checkpoint, or a folder of checkpoints. */
+/* Lists the files at an address that is no mirror, but an uploaded run directory, checkpoint or folder of
+ * checkpoints. */
 static enum status list_uploaded(struct fetch *f, struct error *err)
 {
     char text[2 * PATH_MAX];
@@ -120,7 +122,7 @@ static enum status fetch_under(const struct fetch *f, const char *prefix, bool t
     return transfer_download(&transfer, &some, tolerant, err);
 }
 
-/* Fetches a checkpoint and its bases. Bases are older, so the chain has an end. */
+/* Fetches a checkpoint and those that it builds on. They are older, so the chain has an end. */
 static enum status fetch_chain(const struct fetch *f, struct checkpoint_name name, struct error *err)
 {
     char prefix[64], path[PATH_MAX];
@@ -138,7 +140,7 @@ static enum status fetch_chain(const struct fetch *f, struct checkpoint_name nam
     return has_base ? fetch_chain(f, base, err) : ST_OK;
 }
 
-/* Whether the checkpoint is valid, and not undone by a rollback. If it is not, it is deleted. */
+/* Whether the checkpoint is valid, and not undone by a rollback. If it is not, its fetched copy is deleted. */
 static enum status try_checkpoint(const struct fetch *f, struct checkpoint_name name, struct error *err)
 {
     char path[PATH_MAX], *chosen = NULL;
@@ -176,7 +178,7 @@ static bool has_moved_on(const struct fetch *f)
     return strcmp(now.text, f->index.text) != 0;
 }
 
-/* Tries the best checkpoint, and then all from the newest on. */
+/* Fetches the first usable checkpoint. It tries the best one, and then all from the newest on. */
 static enum status fetch_chosen(const struct fetch *f, struct error *err)
 {
     struct checkpoint_name name = read_best(f), last = {""};
@@ -220,7 +222,7 @@ static enum status fetch_if_uploaded(const struct fetch *f, const char *name, st
     return st;
 }
 
-/* Gives the folder the files that tell whether the run has finished. */
+/* Gives the local run directory the files that tell whether the run has finished. */
 static enum status fetch_status(const struct fetch *f, struct error *err)
 {
     char path[PATH_MAX];
@@ -250,7 +252,8 @@ static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope, s
     return fetch_status(f, err);
 }
 
-/* A running job may delete the objects of an index once it has written the next. */
+/* May have to try again, since a running job may delete the objects of the mirror's index once it has written the
+ * next. */
 enum status fetch_checkpoints(const char *address, const char *folder, enum fetch_scope scope, char out[PATH_MAX],
                               struct error *err)
 {
@@ -293,7 +296,7 @@ enum status fetch_scratch_path(const char *name, char out[PATH_MAX], struct erro
     return ST_OK;
 }
 
-/* A link in the temporary folder remembers the outcome of each fetch. */
+/* Remembers the result for each address as a link in the temporary folder, so that it is fetched only once. */
 enum status fetch_for_reading(const char *path, enum fetch_scope scope, char out[PATH_MAX], struct error *err)
 {
     char folder[PATH_MAX], link[PATH_MAX];

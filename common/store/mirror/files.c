@@ -43,7 +43,7 @@ void mirror_files_close(struct mirror_files *l)
     *l = (struct mirror_files){0};
 }
 
-/* The first entry that does not come before the key, or NULL. */
+/* Returns the first file of a sorted list that does not come before `key`, or NULL. */
 static struct mirror_file *seek(const struct mirror_files *l, struct mirror_file key)
 {
     size_t low = 0, high = l->n;

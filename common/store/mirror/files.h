@@ -17,7 +17,7 @@ extern const char *const MIRROR_FOLDERS[];
 struct mirror_file {
     const char *path; /* the file's path within the run directory */
     uint64_t offset, bytes;
-    const char *sha256; /* the file's hash; NULL for an object that no index lists */
+    const char *sha256; /* the file's hash; NULL for an object that the mirror's index does not list */
     const char *object; /* the object's name within the address; NULL until it is stored */
     uint64_t stamp;     /* mirror_stamp() of the local file when it was hashed; 0: none */
 };

@@ -1,5 +1,5 @@
-/* A claim is a small object whose name is the generation. Its text names a host and a process for people, and
- * ends with the job, if there is one. */
+/* A job claims a mirror with a small object, whose name is the job's *generation* (generation.h). Its text names a
+ * host and a process for people, and ends with the Slurm job, if there is one. */
 #include "common/store/mirror/generation.h"
 
 #include <inttypes.h>

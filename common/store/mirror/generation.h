@@ -19,21 +19,23 @@ struct generation {
     char name[GENERATION_LENGTH + 1]; /* "" means no generation, and sorts before all others */
 };
 
-/* The generation with which the text begins, or none. */
+/* Parses the name of a generation, which is one job's claim to a mirror, from the start of the text. It is "" if
+ * there is none. */
 struct generation generation_of(const char *text);
 bool generation_is_older(struct generation a, struct generation b);
-/* Returns a new generation whose name is above `last`. */
+/* Returns a new name for a job's claim to a mirror, which sorts above `last`. */
 struct generation generation_after(struct generation last);
 
-/* The highest claim at the address. */
+/* Finds the newest claim that a job has made to the mirror at this address. */
 enum status generation_newest(const char *address, struct generation *out, struct error *err) MUST_USE;
-/* Claims a generation at the address, and checks the claim. `job` is as in struct mirror_spec. */
+/* Claims the mirror at this address under the name `own`, and checks that no later job has claimed it. `job` is the
+ * id of the Slurm job, or NULL. */
 enum status generation_claim(const char *address, struct generation own, const char *job, struct error *err) MUST_USE;
-/* Whether this generation's claim exists and names the job. */
+/* Whether the claim `g` to the mirror exists, and was made by this Slurm job. */
 enum status generation_is_of_job(const char *address, struct generation g, const char *job, bool *out,
                                  struct error *err) MUST_USE;
-/* Checks that this generation still owns the mirror. ST_BUSY if there is a higher claim, and ST_CANTCREATE if this
- * one has been deleted. */
+/* Checks that the claim `own` still owns the mirror. ST_BUSY if a later job has claimed it, and ST_CANTCREATE if
+ * this claim has been deleted. */
 enum status generation_check(const char *address, struct generation own, struct error *err) MUST_USE;
 
 #endif

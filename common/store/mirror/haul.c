@@ -1,6 +1,5 @@
-/* A sweep may be arbitrarily late, as in a job that was frozen. It still does no harm, because it
- * touches nothing of a later generation, and every later generation has begun with its index or a
- * newer one. */
+/* Deleting unused objects may happen arbitrarily late, as in a job that was frozen. It still does no harm: it
+ * touches nothing that a later job has written, and every later job has begun with this job's index or a newer one. */
 #include "common/store/mirror/haul.h"
 
 #include <inttypes.h>
@@ -16,8 +15,8 @@
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_recheck.h"
 
-/* Whether the sweep may delete an object, which is "FOLDER/NAME". Whatever does not begin with a generation is not
- * ours. */
+/* Whether an object of the mirror, which is "FOLDER/NAME", is unused and may be deleted. A name that does not begin
+ * with a job's generation (generation.h) is not ours. */
 static bool is_garbage(const struct sweep *s, const char *folder, const char *name, const char *object)
 {
     const struct generation own = generation_of(s->index.text), its = generation_of(name);
@@ -38,7 +37,7 @@ static uint64_t hash_object(const char *object, uint64_t bytes)
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f)
 {
     if (!h->has_listed || !f->object) return false;
-    /* Any other object may have been stored after the listing. */
+    /* Only an object that had to be kept can count as missing. Any other may have been stored after the listing. */
     const struct text name = {f->object, strlen(f->object)};
     if (text_set_find(&h->sweep.needed, name) == SET_NONE) return false;
     return key_set_find(&h->listed, hash_object(f->object, f->bytes)) == SET_NONE;
@@ -75,8 +74,8 @@ static enum status sweep(struct haul *h, struct error *err)
     return ST_OK;
 }
 
-/* Verifies a checkpoint before its upload, since a damaged one would displace a sound one. The check marks it, so
- * later scans leave it out. */
+/* Verifies a checkpoint before its upload, since a damaged one would displace a sound one. The check marks it as
+ * damaged, so it is not listed for upload again. */
 static enum status verify_upload(struct haul *h, struct error *err)
 {
     char path[PATH_MAX];
@@ -90,7 +89,8 @@ static enum status verify_upload(struct haul *h, struct error *err)
     const enum status st = ckpt_recheck(path, how, err);
     if (st == ST_OK) return ST_OK;
     for (size_t i = 0; i < h->upload.n; i++) h->upload.v[i].object = NULL;
-    /* Without the mark, as on a full disk, only a failure makes the next attempt wait. */
+    /* If the checkpoint could not be marked as damaged, as on a full disk, this must fail, or the next attempt would
+     * follow at once. */
     if (st == ST_NOINPUT && stamp && stamp == ckpt_stamp(path, false)) return ST_IO;
     if (st == ST_NOINPUT && file_exists(path))
         log_line(LOG_WARN, "mirror", "a checkpoint is not mirrored: %s", err->text);

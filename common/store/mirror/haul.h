@@ -9,32 +9,34 @@
 #include "common/store/mirror/index.h"
 #include "common/store/mirror/transfer.h"
 
-/* The background job that deletes a mirror's unused objects and uploads one checkpoint. Its owner fills a zeroed one
- * in, starts it, and reads it again once it is over. */
+/* The background job that deletes a mirror's unused objects and uploads one checkpoint. The caller fills a zeroed
+ * one in, starts it, and reads it again once it is over. */
 struct haul {
     struct transfer transfer;
     struct mirror_files upload; /* the files to upload, as transfer_upload() takes them */
     struct sweep {
-        /* The index that decides what is deleted; a check of the generation has followed it. "": nothing is deleted. */
+        /* The mirror's index that decides which objects are deleted. The job still owned the mirror after writing
+         * it. "": nothing is deleted. */
         struct index_name index;
-        struct text_set needed; /* the objects to keep, including all that the index lists */
-        uint64_t next_object;   /* this generation's objects from this number on are not deleted either */
+        struct text_set needed; /* the objects to keep, including all that the mirror's index lists */
+        uint64_t next_object;   /* objects that this job uploads with this number or a higher one are kept too */
     } sweep;
-    void (*ended)(void *arg); /* called by the haul's thread, once it is over */
+    void (*ended)(void *arg); /* called by the background thread, once its work is over */
     void *arg;
 
     struct background thread;
     atomic_bool is_over;
     bool has_swept, has_listed;
-    struct key_set listed; /* hashes of the names and sizes of the objects that the sweep saw */
+    struct key_set listed; /* hashes of the names and sizes of the objects found while deleting unused ones */
     enum status status;
     struct error err;
 };
 
 enum status haul_start(struct haul *h, struct error *err) MUST_USE;
-/* Whether the sweep has shown that the object of this file is missing or has another size. */
+/* Whether the background job's listing of the mirror has shown that this file's object is missing or has another
+ * size. */
 bool haul_has_missed(const struct haul *h, const struct mirror_file *f);
-/* Waits for a haul to end, frees it and zeroes it. */
+/* Waits for the background work on the mirror to end, and frees and zeroes `h`. */
 void haul_close(struct haul *h);
 
 #endif

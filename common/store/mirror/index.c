@@ -155,7 +155,7 @@ static enum status read_named(const char *address, const struct index_name *name
     return error_hint(err, ST_NOINPUT, "restore that object, or use the release that wrote it");
 }
 
-/* A running job may delete an index between the listing and the reading. */
+/* May have to try again, since a running job may delete an index between the listing and the reading. */
 enum status index_read(const char *address, struct index_name *name, struct mirror_index **out, struct error *err)
 {
     enum status st = ST_NOINPUT;

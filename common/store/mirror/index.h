@@ -10,7 +10,8 @@
 #define INDEX_FOLDER "index"
 #define OBJECT_FOLDER "files"
 
-/* The name of an index, GENERATION-NUMBER.json. Such names sort by age, and "" is none. */
+/* The name of one of a mirror's indexes, which list its files: GENERATION-NUMBER.json. Such names sort by age, and
+ * "" is none. */
 struct index_name {
     char text[GENERATION_LENGTH + 32];
 };
@@ -19,13 +20,13 @@ struct index_name index_name(struct generation g, uint64_t number);
 struct mirror_index {
     uint64_t version;
     const char *checksum;      /* the checksum of the index's text; NULL in the indexes of older releases */
-    const char *run;           /* a random id, which all generations of a run share */
-    const char *config;        /* the configuration of the start that wrote the index */
+    const char *run;           /* a random id of the run, which stays the same across restarts */
+    const char *config;        /* the configuration of the job that wrote the index */
     struct mirror_files files; /* the run's files, sorted; all are in the store */
     bool unfinished;           /* the checkpoints end short of where the run was asked to stop */
 };
 
-/* Whether the run has left (retire.h), so that any job may begin here. */
+/* Whether --fresh has moved the run away from this mirror (retire.h), so that any job may begin here. */
 static inline bool index_is_vacant(const struct mirror_index *index)
 {
     return !*index->config && !index->files.n;
@@ -36,18 +37,18 @@ enum status index_print(struct mirror_index index, struct buffer *out, struct er
 /* Parses an index into one block (mem_free). ST_DATA if the text is damaged, or a file lies outside the mirrored
  * folders. */
 enum status index_parse(struct text json, struct mirror_index **out, struct error *err) MUST_USE;
-/* Reads the newest index. *out is NULL if the address has none. */
+/* Reads the newest index of the mirror at this address. *out is NULL if there is none. */
 enum status index_read(const char *address, struct index_name *name, struct mirror_index **out,
                        struct error *err) MUST_USE;
 
 struct mirror_marker {
     const char *address, *run;
-    const char *generation; /* the last generation that this directory has claimed */
-    const char *index;      /* the directory has at least what this index lists */
-    bool restoring;         /* the directory has only a part of the copy so far */
+    const char *generation; /* the name of the last claim to the mirror made from this run directory (generation.h) */
+    const char *index;      /* the run directory has at least the files that this index of the mirror lists */
+    bool restoring;         /* the run directory has fetched only a part of the mirror so far */
 };
 
-/* Reads a run directory's marker into one block (mem_free). *out is NULL if it has none. */
+/* Reads a run directory's mirror.json into one block (mem_free). *out is NULL if it has none. */
 enum status marker_read(const char *run_dir, struct mirror_marker **out, struct error *err) MUST_USE;
 enum status marker_write(const char *run_dir, const struct mirror_marker *marker, struct error *err) MUST_USE;
 

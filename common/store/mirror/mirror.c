@@ -1,5 +1,5 @@
-/* The thread of a mirror runs the copier's rounds. Each wish for a round gets a ticket, and a round
- * serves all tickets that were drawn before it began. */
+/* A background thread updates the mirror in *rounds* (copier.h). Each request for an update gets a rising number,
+ * its *ticket*, and a round serves all requests that were made before it began. */
 #include "common/store/mirror/mirror.h"
 
 #include <assert.h>
@@ -14,7 +14,7 @@
 #include "common/remote/remote.h"
 #include "common/store/mirror/copier.h"
 
-/* An idle job learns of a successor within this time. */
+/* An idle job checks this often whether another job has taken its mirror over. */
 static const double IDLE_ROUND_S = 10;
 static const double FIRST_RETRY_S = 0.5, PULSE_S = 1;
 
@@ -34,11 +34,11 @@ struct mirror {
 
     pthread_mutex_t mutex; /* guards the members below */
     pthread_cond_t changed;
-    uint64_t drawn;                       /* the newest ticket; 0 until the job has something to copy */
-    uint64_t urgent;                      /* the newest ticket of mirror_secure_all() */
-    uint64_t tried, has_journal, has_all; /* the newest ticket for which a round has got that far */
+    uint64_t drawn;  /* the number of the newest request for an update; 0 until the job has something to copy */
+    uint64_t urgent; /* the number of the newest request by mirror_secure_all() */
+    uint64_t tried, has_journal, has_all; /* the newest request for which an update has got that far */
     bool haul_is_over;
-    struct outcome journal, all; /* the last round's outcome, for the journal and for everything */
+    struct outcome journal, all; /* the last update's outcome, for the journal and for everything */
     struct mirror_pins pins;
 };
 
@@ -63,14 +63,14 @@ static void set_pins(void *mirror, struct mirror_pins pins)
 
 struct round {
     uint64_t ticket;
-    bool tidies; /* mirror_secure_all() is waiting for this round */
+    bool tidies; /* mirror_secure_all() is waiting for this update */
     bool is_new_attempt;
     enum copier_reach reach;
     struct outcome outcome;
 };
 
-/* Waits until a round is due, or returns false if the thread ends. After a failure only mirror_secure_all() cuts the
- * pause short. */
+/* Waits until an update of the mirror is due, or returns false if the thread ends. After a failure only
+ * mirror_secure_all() cuts the pause short. */
 static bool await_round(struct mirror *m, double pause_s, struct round *out)
 {
     double until = clock_seconds() + pause_s;
@@ -95,8 +95,8 @@ static void run_round(struct mirror *m, struct round *r)
                           : generation_check(m->tenure.address, m->tenure.generation, &o->err);
 }
 
-/* Tells the waiting threads the outcome of a round. A failed upload holds the journal up only if no index can be
- * written without it. */
+/* Tells the waiting threads the outcome of an update of the mirror. A failed upload counts against the journal only
+ * if the mirror's index cannot be written without it. */
 static void publish_round(struct mirror *m, const struct round *r)
 {
     const struct copier *c = &m->copier;
@@ -196,7 +196,7 @@ enum status mirror_set_config(struct mirror *m, const char *config, struct error
 {
     if (!m) return ST_OK;
     pthread_mutex_lock(&m->mutex);
-    assert(m->drawn == 0); /* so the thread does not read the tenure yet */
+    assert(m->drawn == 0); /* nothing was requested, so the thread does not read the configuration yet */
     const char *copy = arena_strdup(&m->tenure.arena, config);
     if (copy) m->tenure.config = copy;
     pthread_mutex_unlock(&m->mutex);
@@ -208,7 +208,7 @@ void mirror_set_training(struct mirror *m, enum mirror_training training)
     if (m) atomic_store(&m->training, training);
 }
 
-/* Asks for a round, and returns the request's ticket. The caller holds the mutex. */
+/* Asks for an update of the mirror, and returns the request's number. The caller holds the mutex. */
 static uint64_t draw_ticket(struct mirror *m)
 {
     pthread_cond_broadcast(&m->changed);
@@ -246,7 +246,7 @@ enum status mirror_secure_journal(struct mirror *m, struct error *err)
     return st;
 }
 
-/* Waits a little for the outcome of an urgent ticket. */
+/* Waits a little for the outcome of the update that mirror_secure_all() has requested as `ticket`. */
 static enum status await_all(struct mirror *m, uint64_t ticket, bool *is_done, struct error *err)
 {
     pthread_mutex_lock(&m->mutex);

@@ -17,20 +17,20 @@
 struct mirror_spec {
     const char *address, *run_dir;
     const struct lock *lock; /* the lock on the run directory */
-    const char *config;      /* the configuration of this start; NULL: the copy keeps its own */
-    const char *job;         /* the id of the Slurm job that this start belongs to, or NULL */
-    /* Refuses a copy that was made with this configuration, before the job that made it is
-     * disturbed. It is not asked if the copy was made from this directory. May be NULL. */
+    const char *config;      /* the job's configuration; NULL: the mirror keeps the one that it has */
+    const char *job;         /* the id of the Slurm job that this process belongs to, or NULL */
+    /* May refuse an existing mirror by its configuration, before the job that writes it is disturbed. It is not
+     * asked if the mirror was made from this run directory. May be NULL. */
     enum status (*accepts)(void *arg, const char *config, struct error *err);
     void *arg;
-    /* The job is restarted automatically, and must yield if it has been started elsewhere. */
+    /* The job is restarted automatically, and must leave the mirror alone if the run has been started elsewhere. */
     bool yields;
     struct mirror_pulse pulse; /* called while files are fetched, and in mirror_secure_all() */
 };
 
-/* Claims a generation, and makes the run directory equal to the copy if it is empty or older.
- * ST_MISMATCH if the copy belongs to another run. Nothing is copied before the first
- * mirror_update(), so a start that the job refuses leaves the copy as it was. */
+/* Takes the mirror over from any earlier job, and restores the run directory from it if that is empty or older.
+ * ST_MISMATCH if the mirror belongs to another run. Nothing is uploaded before the first mirror_update(), so a job
+ * that then refuses to start leaves the mirror's files as they were. */
 struct mirror;
 enum status mirror_open(const struct mirror_spec *spec, struct mirror **out, struct error *err) MUST_USE;
 /* Closes the mirror, and abandons what is being copied. */
@@ -42,9 +42,9 @@ enum status mirror_address_of(const char *run_dir, char **out, struct error *err
 /* Replaces mirror_spec.config. It must come before the first mirror_update(). */
 enum status mirror_set_config(struct mirror *m, const char *config, struct error *err) MUST_USE;
 
-/* Says how far this start has come, so that readers of the copy can tell an unfinished run (unfinished_run.h). */
+/* Says how far this job has come, so that readers of the mirror can tell an unfinished run (unfinished_run.h). */
 enum mirror_training {
-    MIRROR_UNTRAINED, /* the copy keeps what an earlier start has said */
+    MIRROR_UNTRAINED, /* the mirror keeps what an earlier job has said of the run */
     MIRROR_TRAINING,
     MIRROR_TRAINED /* the step at which the run was asked to stop is saved */
 };
@@ -53,18 +53,18 @@ void mirror_set_training(struct mirror *m, enum mirror_training training);
 /* Says that the run directory has changed. It does not wait. */
 void mirror_update(struct mirror *m);
 
-/* Fails once a later start has taken over (ST_BUSY), or the copy was deleted. It is cheap. */
+/* Fails once a later job has taken the mirror over (ST_BUSY), or the mirror was deleted. It is cheap. */
 enum status mirror_check(struct mirror *m, struct error *err) MUST_USE;
 
-/* Waits until the copy has the journal as it is now, with all that its passes need, and no later
- * start can have missed that. During an outage it fails at once. */
+/* Waits until the mirror has the journal as it is now, with all that its passes need, and any job that takes the
+ * mirror over will see that. During an outage of the store it fails at once. */
 enum status mirror_secure_journal(struct mirror *m, struct error *err) MUST_USE;
-/* Waits until the copy has the journal and all checkpoints, and has lost whatever the run directory has deleted.
- * Unlike mirror_secure_journal(), it makes a new attempt even during an outage. */
+/* Waits until the mirror has the journal and all checkpoints, and has lost whatever the run directory has deleted.
+ * Unlike mirror_secure_journal(), it makes a new attempt even during an outage of the store. */
 enum status mirror_secure_all(struct mirror *m, struct error *err) MUST_USE;
 
-/* The checkpoints that must not be deleted yet. They are being copied, or the copy of the journal
- * goes on from them. During an outage there are none, so the disk does not fill. */
+/* The checkpoints that must not be deleted yet: they are being uploaded, or the mirrored journal goes on from them.
+ * During an outage of the store there are none, so the disk does not fill. */
 enum { MIRROR_PINS = 3 };
 struct mirror_pins {
     struct checkpoint_name v[MIRROR_PINS];

@@ -1,5 +1,5 @@
-/* Stores cannot rename, so the objects are copied, and their index follows them. Only then does a
- * vacant index replace the old one. The new run's first sweep deletes the originals. */
+/* Object stores cannot rename, so the objects are copied, and then the index that lists them. Only then does an
+ * empty index replace the old one. The new run's first clean-up deletes the originals. */
 #include "common/store/mirror/retire.h"
 
 #include <inttypes.h>
@@ -17,10 +17,10 @@
 struct retiring {
     const struct mirror_spec *spec;
     bool is_requeued;
-    struct mirror_marker *marker; /* the run directory's marker, or NULL */
+    struct mirror_marker *marker; /* the run directory's mirror.json, or NULL */
     struct mirror_index *index;
     struct index_name name;
-    char place[PATH_MAX]; /* the new address */
+    char place[PATH_MAX]; /* the address to which the old run is moved */
 };
 
 static bool is_own(const struct retiring *r)
@@ -68,7 +68,8 @@ static enum status copy_run(struct retiring *r, struct error *err)
     return marker_write(r->spec->run_dir, r->marker, err);
 }
 
-/* Finds whether the requeued job has written the mirror's run on another host. A sweep keeps the claim of the newest index. */
+/* Finds whether the requeued Slurm job has itself written the mirror's run, on another host. The claim under which
+ * the newest index was written tells that, and is never cleaned up. */
 static enum status check_requeue(const struct retiring *r, bool *stays, struct error *err)
 {
     const struct mirror_spec *spec = r->spec;
@@ -100,7 +101,7 @@ static enum status retire(struct retiring *r, struct error *err)
     const struct generation indexed = generation_of(r->name.text);
     const struct generation own = generation_after(generation_is_older(last, indexed) ? indexed : last);
     TRY(generation_claim(spec->address, own, spec->job, err));
-    mem_free(r->index); /* the index is read again: its job may have written a newer one before the claim */
+    mem_free(r->index); /* the index is read again: the old job may have written a newer one before the takeover */
     TRY(index_read(spec->address, &r->name, &r->index, err));
     if (r->index) TRY(copy_run(r, err));
     snprintf(run, sizeof run, "%08" PRIx32 "%08" PRIx32, unique_number(), unique_number());

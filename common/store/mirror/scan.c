@@ -1,7 +1,7 @@
-/* The order of a scan makes its result consistent. The job writes a pass and its side tables, then
- * their record, then a checkpoint; the scan reads these in reverse, so it has whatever they refer
- * to. The job deletes only what comes before its oldest checkpoint, so the scan has missed nothing
- * if that checkpoint is still the same at the end. */
+/* The order in which files are listed makes the list consistent. The job writes a pass and its side tables, then
+ * their record in the journal, then a checkpoint. The scan reads these in reverse, so it has whatever they refer to.
+ * The job deletes only what comes before its oldest checkpoint, so the scan has missed nothing if that checkpoint is
+ * still the same at the end. */
 #include "common/store/mirror/scan.h"
 
 #include <fcntl.h>
@@ -45,15 +45,16 @@ static enum status list(const struct scan *s, const char *folder, const char ***
 
 /* ---- files ---- */
 
-/* The hash of a file that has been seen with this stamp, or NULL. */
+/* Returns the hash that an earlier listing found for the file, if its mirror_stamp() is unchanged; otherwise NULL. */
 static const char *known_hash(const struct scan *s, const struct mirror_file *f)
 {
     const struct mirror_file *known = mirror_files_find(s->known, f->path, f->offset);
     return known && known->stamp == f->stamp ? known->sha256 : NULL;
 }
 
-/* The object of a file of counters that another checkpoint has linked, or NULL. No sweep deletes an object while it is
- * known. Neighbours share no file, so they share no object either. */
+/* For a file of counters' states that is hard-linked with one in another checkpoint, returns that one's object in
+ * the mirror; otherwise NULL. Such an object is never cleaned up while it is in s->known. Consecutive checkpoints
+ * share no file, so they share no object either. */
 static const char *object_of_link(const struct scan *s, const struct mirror_file *f)
 {
     if (!mirror_file_has_counters(f)) return NULL;
@@ -105,8 +106,8 @@ static enum status add_tree(struct scan *s, const char *name, struct error *err)
     return st == ST_OK && !file_is_dir(path) ? has_changed(s, name, err) : st;
 }
 
-/* Whether an entry is a finished pass or copy, which is named by a number or a hash, and at most one ending. Other
- * entries are unfinished or being deleted. */
+/* Whether a name is that of a finished pass, or of a finished copy of a side table: a number or a hash, and at most
+ * one extension. Other names are unfinished or being deleted. */
 static bool is_finished(const char *name)
 {
     const char *rest = name + strspn(name, "0123456789abcdef");
@@ -149,7 +150,8 @@ enum status mirror_read_piece(const char *run_dir, const struct mirror_file *pie
     return st;
 }
 
-/* Adds a piece of the journal. A job only appends to its journal, so the length of a piece serves as its stamp. */
+/* Adds a piece of the journal to the list. A job only appends to its journal, so a piece's length is enough to tell
+ * whether it has changed. */
 static enum status add_piece(struct scan *s, struct mirror_file piece, struct error *err)
 {
     char hash[SHA256_HEX];
@@ -181,7 +183,8 @@ static enum status add_pieces(struct scan *s, const char *name, struct error *er
 
 /* ---- checkpoints ---- */
 
-/* Whether the list has a checkpoint's base. A base comes before its increments, so it is there unless it is damaged. */
+/* Whether the list has the checkpoint that an incremental one builds on. That is listed earlier, so it is there
+ * unless it is damaged. */
 static bool has_base(const struct scan *s, const struct manifest *m)
 {
     if (!m->meta.base) return true;
@@ -201,7 +204,8 @@ static enum status add_listed(struct scan *s, const char *folder, const struct m
     return add_file(s, name, NULL, err);
 }
 
-/* Keeps the sound copy of a checkpoint that was damaged after its upload, until the job deletes it. */
+/* Keeps listing the mirror's sound copy of a checkpoint whose local files were damaged after the upload, until the
+ * job deletes it. */
 static enum status keep_copy(struct scan *s, const char *step, struct error *err)
 {
     const struct mirror_files *known = s->known;
@@ -212,8 +216,8 @@ static enum status keep_copy(struct scan *s, const char *step, struct error *err
     return ST_OK;
 }
 
-/* Adds the files of a checkpoint. `mtps forget` exchanges a checkpoint for another of its name, which the stamp of
- * the manifest shows. */
+/* Adds the files of a checkpoint to the list. `mtps forget` may replace a checkpoint by another of its name, which
+ * shows in the mirror_stamp() of the manifest. */
 static enum status add_checkpoint(struct scan *s, const char *step, struct error *err)
 {
     char name[PATH_MAX], folder[PATH_MAX], path[PATH_MAX];

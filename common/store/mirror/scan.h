@@ -4,15 +4,15 @@
 
 #include "common/store/mirror/files.h"
 
-/* The journal is stored in pieces of this size, so that a new record costs only the last one. */
+/* The journal is mirrored in pieces of this size, so that a new record uploads only the last piece again. */
 enum { MIRROR_PIECE_BYTES = 256 << 10 };
 
 /* Lists the files that a resume needs in the empty list *out, sorted. A file that `known` has with the same contents
- * gets its object, and is not read again if its stamp is the same too.
+ * keeps its object in the mirror, and is not read again if its mirror_stamp() is the same too.
  *
- * The list is a state from which the job can resume, also without any number of its newest checkpoints but the
- * oldest. Checkpoints that are known to be damaged are left out. A scan fails if the job deletes something under its
- * hands, and is then worth another try. Close *out also after a failure. */
+ * The job can resume from the listed files, also without any number of its newest checkpoints but the oldest.
+ * Checkpoints that are known to be damaged are left out. The call fails if the job deletes something meanwhile, and
+ * is then worth another try. Close *out also after a failure. */
 enum status mirror_scan(const char *run_dir, const struct mirror_files *known, struct mirror_files *out,
                         struct error *err) MUST_USE;
 

@@ -1,6 +1,6 @@
-/* A start reads the index twice. The first reading lets a wrong start fail before it claims a
- * generation, which would stop the running job. The second follows the claim and is the one that
- * is used, because it is at least as new as any index on which the earlier job has acted. */
+/* A starting job reads the mirror's index twice. The first reading lets a wrong job fail before it claims the
+ * mirror, which would stop the running job. The second follows the claim and is the one that is used, because it is
+ * at least as new as any index on which the earlier job has acted. */
 #include "common/store/mirror/start.h"
 
 #include <inttypes.h>
@@ -21,9 +21,9 @@ struct start {
     const struct mirror_spec *spec;
     struct mirror_tenure *tenure;
     bool has_state;               /* the run directory has a checkpoint or a journal */
-    struct mirror_marker *marker; /* the run directory's marker, or NULL */
-    struct index_name marked;     /* the index that the marker names */
-    struct mirror_index *index;   /* the newest index, or NULL */
+    struct mirror_marker *marker; /* the run directory's mirror.json, or NULL */
+    struct index_name marked;     /* the mirror's index that mirror.json names */
+    struct mirror_index *index;   /* the mirror's newest index, or NULL */
     struct index_name newest;
 };
 
@@ -97,9 +97,9 @@ static enum status read_copy(struct start *s, struct error *err)
     return arena_status(&t->arena, "the mirror", err);
 }
 
-/* Claims a generation above all that the address and the directory know, so names of indexes stay comparable when a
- * run moves to another address. The marker has it before the address does, so that a restart never takes its own
- * claim for another's. */
+/* Claims the mirror under a name above all that the mirror and the run directory know, so names of indexes stay
+ * comparable when a run moves to another address. mirror.json gets the name before the mirror does, so that a
+ * restart never takes its own claim for another job's. */
 static enum status claim(struct start *s, struct error *err)
 {
     struct mirror_tenure *t = s->tenure;
@@ -136,7 +136,7 @@ static enum status restore(struct start *s, struct error *err)
     TRY(mirror_tenure_mark(t, (struct index_name){""}, true, err));
     TRY(transfer_prune(t->run_dir, files, err));
     enum status st = transfer_download(&transfer, files, true, err);
-    /* An object may be missing because a still later start has deleted it. */
+    /* An object may be missing because a later job has taken the mirror over and deleted it. */
     struct error why;
     if (generation_check(t->address, t->generation, &why) == ST_BUSY) {
         *err = why;

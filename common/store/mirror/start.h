@@ -6,18 +6,18 @@
 #include "common/store/mirror/index.h"
 #include "common/store/mirror/mirror.h"
 
-/* What one start of a job holds of its mirror. The texts are in the arena. */
+/* What a job knows of its mirror after taking it over. The texts are in the arena. */
 struct mirror_tenure {
     struct arena arena;
     const char *address, *run_dir, *run, *config;
     struct generation generation;
-    struct mirror_files inherited; /* what the address has stored, sorted */
-    bool was_unfinished;           /* the stored index says that the run is unfinished */
+    struct mirror_files inherited; /* the files that the mirror had when it was taken over, sorted */
+    bool was_unfinished;           /* the mirror's index said that the run is unfinished */
 };
 
-/* Takes a mirror over for this start. Close the tenure also after a failure. */
+/* Takes a mirror over for this job. Close *out also after a failure. */
 enum status mirror_start(const struct mirror_spec *spec, struct mirror_tenure *out, struct error *err) MUST_USE;
-/* Notes in the run directory that it has at least what this index lists. */
+/* Notes in the run directory's mirror.json that it has at least the files that this index of the mirror lists. */
 enum status mirror_tenure_mark(const struct mirror_tenure *t, struct index_name index, bool restoring,
                                struct error *err) MUST_USE;
 void mirror_tenure_close(struct mirror_tenure *t);

@@ -21,7 +21,7 @@ enum { PARALLEL_FILES = 4 };
 
 /* ---- several files at a time ---- */
 
-/* A file with its two places. */
+/* A file, with its local path and its address in the mirror. */
 struct item {
     const struct transfer *transfer;
     struct mirror_file *file;
@@ -172,7 +172,8 @@ static bool is_there(const struct item *item)
     char hash[SHA256_HEX];
     uint64_t bytes;
     if (!f->sha256 || !mirror_stamp(item->path, &bytes) || bytes != f->bytes) return false;
-    /* The hash of a checkpoint's sparse file is that of its index, if it has one. */
+    /* For a checkpoint's file of embedding rows, the listed hash is that of the index at the file's end, if it has
+     * one. */
     if (*mirror_file_checkpoint(f).text && indexed_file_check(item->path, f->sha256, NULL) == ST_OK) return true;
     return file_sha256(item->path, hash, NULL, NULL, NULL) == ST_OK && !strcmp(hash, f->sha256);
 }

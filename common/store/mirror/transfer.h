@@ -19,20 +19,20 @@ struct transfer {
     struct mirror_pulse pulse; /* called in the calling thread, after each of its files */
 };
 
-/* Stores each file as its object. Those that are not stored lose their object. ST_NOINPUT if a
- * file is no longer as it was listed. */
+/* Uploads each file to the object that it names. A file that is not uploaded gets NULL as its object. ST_NOINPUT if
+ * a file is no longer as it was listed. */
 enum status transfer_upload(const struct transfer *t, struct mirror_files *files, struct error *err) MUST_USE;
 
-/* Gives the directory these files, and keeps those that it has already. An object that is missing
- * or damaged is ST_NOINPUT, unless it is of a checkpoint or a pass and `tolerant` is set. Such a
- * file is left out with a warning, since the job can do without as after damage on its disk. */
+/* Downloads these files into the run directory, and keeps those that it has already. An object that is missing or
+ * damaged is ST_NOINPUT, unless it is of a checkpoint or a pass and `tolerant` is set. Such a file is left out with
+ * a warning, since the job can do without it, as after damage on its disk. */
 enum status transfer_download(const struct transfer *t, struct mirror_files *files, bool tolerant,
                               struct error *err) MUST_USE;
 
 /* Removes the objects of the list. */
 enum status transfer_remove(const struct transfer *t, struct mirror_files *files, struct error *err) MUST_USE;
 
-/* Deletes whatever the directory's mirrored folders have beyond the sorted list, and its journal. */
+/* Deletes from the run directory's mirrored folders whatever the sorted list lacks, and always the journal. */
 enum status transfer_prune(const char *run_dir, const struct mirror_files *files, struct error *err) MUST_USE;
 
 #endif
