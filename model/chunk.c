@@ -13,7 +13,7 @@ static size_t most_experts(const struct net *net)
     return n;
 }
 
-/* Counts the uses of experts by all mixes. A mix may read one expert several times. */
+/* Counts the experts that all gates mix together. An expert counts each time that it is read, even by the same gate. */
 static size_t all_uses(const struct net *net)
 {
     size_t n = 0;

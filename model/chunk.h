@@ -12,25 +12,25 @@ struct item_grads {
     size_t max_items;
 };
 
-/* The buffers of up to `max` rows. Each buffer is [n, buffer.width]. Those of NET_Y are set by the caller; grad is
- * all NULL when there is no backward pass. */
+/* The activations and gradients of up to `max` rows, in buffers of shape [n, buffer.width]. The caller sets those of
+ * NET_Y, the first layer's output. grad is all NULL when there is no backward pass. */
 struct level_chunk {
     struct arena arena;
     size_t n, max;       /* rows now, and at most */
     float **act, **grad; /* [n_buffers] */
-    /* [n_buffers] the columns of narrow layers (weights.h) in bf16, in place of act and grad; NULL where there is
-     * none. If those of NET_Y are set, they are what layer 1 writes and reads, and act and grad of NET_Y serve its
-     * other columns. */
+    /* [n_buffers] bf16 versions of act and grad, which replace them for layers whose outputs are stored as bf16
+     * (weights.h); NULL for other buffers. If those of NET_Y are set, the model's first layer writes and reads them,
+     * and act and grad of NET_Y hold that buffer's other columns. */
     uint16_t **act16, **grad16;
     float **pre;                /* [n_buffers] values before the activation; NULL where not needed */
     const uint64_t *keys;       /* [n] the rows' random keys for dropout; NULL: no dropout, as in scoring */
     float **norm;               /* [n_norms] memory of norm.h; NULL without a backward pass */
-    struct mix_rows *rows;      /* scratch: [most experts of a mix] */
+    struct mix_rows *rows;      /* scratch: [most experts that one gate mixes] */
     struct mix_expert *experts; /* scratch: [net.n_experts] */
-    struct mix_use *uses;       /* scratch: [the uses of all experts] */
+    struct mix_use *uses;       /* scratch: [the experts of each gate, summed over the gates] */
     float *scratch;             /* [net.scratch] for ops */
-    /* Attention reads a list where it lies, so a list may have any length. The chunk's rows begin
-     * at example `first` of the batch. */
+    /* The batch, from which attention reads its lists in place, so that a list may have any length. The chunk's rows
+     * begin at example `first` of the batch. */
     const struct batch *batch;
     const struct model_rows *embeddings;
     size_t first;
@@ -40,8 +40,8 @@ struct level_chunk {
     bool is_scoring;                     /* true also if the chunk has gradients for the health statistics */
 };
 
-/* Allocates every buffer but NET_Y for `rows` rows, zeroed so that padding stays 0. With 0
- * rows it makes a view. */
+/* Allocates zeroed activations for `rows` rows, so that padding stays 0. It leaves out NET_Y, the first layer's
+ * output, which the caller sets. With 0 rows it makes a view for level_chunk_view(). */
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows, struct level_chunk **out,
                                struct error *err) MUST_USE;
 /* Makes the chunk's products use these packed weights, which may be NULL. Call it at most once. */
@@ -49,7 +49,7 @@ enum status level_chunk_use(struct level_chunk *c, const struct net *net, const 
                             struct error *err) MUST_USE;
 void level_chunk_destroy(struct level_chunk *c);
 
-/* Points the view at the buffers that `of` has, from its row `first` on. */
+/* Points the view at the activations and gradients that `of` has, from its row `first` on. */
 void level_chunk_view(struct level_chunk *view, const struct net *net, const struct level_chunk *of, size_t first);
 
 #endif

@@ -28,7 +28,7 @@ struct ensemble {
 
 /* Creates all members. *out is member 0; model_destroy() of it frees everything. */
 enum status ensemble_create(const struct model_spec *spec, struct model **out, struct error *err) MUST_USE;
-/* Frees the ensemble and all members but its owner. NULL is fine. */
+/* Frees the ensemble and all members but member 0, which owns it. NULL is fine. */
 void ensemble_destroy(struct ensemble *e);
 
 /* A view of the embedding rows in which a member sees only its own columns. */

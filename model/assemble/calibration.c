@@ -35,7 +35,7 @@ static size_t find_feature(const struct schema *schema, const char *name, size_t
     return SIZE_MAX;
 }
 
-/* Why a feature cannot give segments, or NULL if it can. */
+/* Returns why calibration.by cannot name this feature, or NULL if it can. */
 static const char *obstacle(const struct schema_feature *f)
 {
     if (f->cfg->training_only) return "is for training only";

@@ -31,11 +31,11 @@ struct calibration_map {
 
 struct calibration {
     const struct schema *schema; /* borrowed */
-    size_t by;                   /* the schema's feature that gives the segments; SIZE_MAX: none */
-    uint64_t *segments;          /* [n_segments] ascending */
+    size_t by;                   /* the index of the feature whose values each get their own map; SIZE_MAX: none */
+    uint64_t *segments;          /* [n_segments] the keys of feature `by` that have a map, ascending */
     size_t n_segments;
-    /* [n_tasks][1 + n_segments] first the map for all other rows. NULL for a task that is
-     * not calibrated. */
+    /* [n_tasks][1 + n_segments] Each task's maps. The first is for rows whose segment has no map of its own. NULL
+     * for a task that is not calibrated. */
     struct calibration_map **maps;
     struct named_array *arrays; /* [n_arrays] views of the segments and maps, to be stored */
     size_t n_arrays;
@@ -54,18 +54,21 @@ enum status calibration_create(const struct schema *schema, size_t n_segments, s
                                struct error *err) MUST_USE;
 void calibration_destroy(struct calibration *c);
 
-/* Reads the stored arrays, which alone say what is calibrated. *out is NULL if there are
- * none. ST_MISMATCH if they are malformed or do not fit the schema. */
+/* Reads a calibration from the arrays of a checkpoint or bundle, which alone say which tasks are calibrated. *out is
+ * NULL if there are none. ST_MISMATCH if they are malformed or do not fit the schema. */
 enum status calibration_read(const struct schema *schema, const struct fit_source *from, struct calibration **out,
                              struct error *err) MUST_USE;
 
-/* The segment of a one_hot feature's level. A value without a level counts as missing. */
+/* Returns the key under which a one_hot feature's level has its calibration map. A value without a level counts as
+ * missing. */
 uint64_t calibration_level_key(const struct fit *fit, size_t one_hot, uint32_t level);
-/* The index of a segment's map in maps[task]; 0 if it has none of its own. */
+/* Returns the index in maps[task] for `segment`, a key of the feature calibration.by; 0 if that key has no map of
+ * its own. */
 size_t calibration_find(const struct calibration *c, uint64_t segment);
 /* Returns the calibrated logit for the logit z. */
 double calibration_map_value(const struct calibration_map *map, double z);
-/* Calibrates logits[n_tasks] of one row in place. Without `by`, any segment will do. */
+/* Calibrates logits[n_tasks] of one row in place. `segment` is the row's key of the feature calibration.by, and is
+ * ignored without that setting. */
 void calibration_apply(const struct calibration *c, uint64_t segment, float *logits);
 
 #endif

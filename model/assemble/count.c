@@ -1,5 +1,6 @@
-/* Counts the parameters of each block. Only the plan of a net knows a block's tensors, so a model is built for the
- * count. It has a table for each id, one member, and nothing that lies outside the graph. */
+/* Counts the dense parameters of each block. A block's tensors are known only after compiling, so a simplified model
+ * is built for the count. It has a table for each id feature, no ensemble, and nothing that lies outside the graph
+ * of blocks. */
 #include "model/assemble/count.h"
 
 #include "common/base/containers/name_index.h"
@@ -140,7 +141,8 @@ static enum status try_graph(struct arena *a, const struct settings *s, const st
     struct model *model;
     TRY(assemble_graph_spec(a, s, NULL, NULL, &spec, err));
     TRY(describe(a, &spec, g, &m, err));
-    /* The rows may have the numbers of levels that the blocks need, where one level does not fit. */
+    /* Each one_hot feature is assumed to have one level. If the blocks do not fit with that, it is no error: the
+     * data may have the numbers of levels that they need. */
     spec.features = m.features;
     enum status st = graph_build(&spec, &exact, err);
     if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;

@@ -8,14 +8,14 @@
 struct param_counts {
     size_t *of_block; /* [graph.n_blocks] */
     size_t total;     /* parameters of all blocks of one ensemble member */
-    bool is_open;     /* one_hot features were counted with one level each */
+    bool is_open;     /* the counts are lower bounds, with one level for each one_hot feature */
 };
 
 /* Counts the dense parameters of each block of g, the graph of the specification. The result is in the arena. */
 enum status assemble_count_params(struct arena *a, const struct graph_spec *spec, const struct graph *g,
                                   struct param_counts *out, struct error *err) MUST_USE;
-/* Compiles a model of the features that the settings name, to find what the compiler refuses. It serves where the
- * data's columns are not known, and so does nothing if the features have patterns. */
+/* Compiles a trial model from the features that the settings name, to find errors before the data's columns are
+ * known. It does nothing if features are named by patterns. */
 enum status assemble_try_named(const struct settings *s, struct error *err) MUST_USE;
 /* Counts the dense parameters of a model that has been built, exactly. */
 struct model;

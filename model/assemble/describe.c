@@ -140,8 +140,8 @@ static enum status warn_unread(struct settings *s, const struct graph *g, struct
     return config_warn(s, err, f->at, "features.%s: no block reads this feature, nor %zu more", f->name, n - 1);
 }
 
-/* Warns of a block that leads to no output. An `of` replaces a part's usual input, so it can cut off all that came
- * before that part. */
+/* Warns of a block that leads to no output. A block's `of` replaces its usual input, so it can cut off all blocks
+ * that came before. */
 static enum status warn_left_out(struct settings *s, const struct graph *g, struct error *err)
 {
     const struct block *b = g->left_out;

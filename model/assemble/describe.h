@@ -7,15 +7,15 @@
 #include "data/feature/schema.h"
 #include "model/blocks/graph.h"
 
-/* The specification of the graph, in the arena; it borrows from the other arguments.
+/* Makes the input of graph_build(), in the arena; it borrows from the other arguments.
  *   schema  NULL: the features are those that the settings name. If they have patterns, then
  *           out->features is NULL.
- *   fit     NULL: the numbers of levels are not known. */
+ *   fit     NULL: the numbers of one-hot levels are not known. */
 enum status assemble_graph_spec(struct arena *a, const struct settings *s, const struct schema *schema,
                                 const struct fit *fit, struct graph_spec *out, struct error *err) MUST_USE;
 
-/* The graph without the numbers of levels, after all checks of the model against its features.
- * *out is NULL if the schema is NULL and the features have patterns. */
+/* Builds the graph of blocks without the numbers of one-hot levels, and checks the model against its features. *out
+ * is NULL if the schema is NULL and the features have patterns. */
 enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
                            struct error *err) MUST_USE;
 

@@ -5,7 +5,8 @@
 #include "common/base/mem.h"
 #include "data/feature/schema_plan.h"
 
-/* The feature among the marked blocks that is computed from this column alone, or NULL. */
+/* Returns the name of a feature that is computed from this column alone and whose block is marked in `reached`, or
+ * NULL. */
 static const char *feature_of_column(const struct schema *s, const struct graph *graph, const bool *reached,
                                      const char *column)
 {

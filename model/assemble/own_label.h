@@ -8,7 +8,8 @@
 /* Returns the status `refusal` if the inputs of task k hold every column of its label. */
 enum status own_label_check(const struct schema *schema, const struct graph *graph, size_t k, enum status refusal,
                             struct error *err) MUST_USE;
-/* Checks those tasks of a new model whose label is just a column. A formula of the features may be meant. */
+/* Refuses a task of a new model if its label is a plain column that is also among its inputs. Labels that are
+ * expressions are not checked, since learning a formula of the features may be intended. */
 enum status own_label_check_columns(const struct schema *schema, const struct graph *graph, struct error *err) MUST_USE;
 
 #endif

@@ -19,7 +19,8 @@ static const struct schema_feature *only_one_hot(const struct schema *schema, co
     return found;
 }
 
-/* Replaces t->fit, and checks the shapes of the blocks with it. */
+/* Replaces t->fit by assumed statistics with this number of one-hot levels, and checks the shapes of the blocks with
+ * it. */
 static enum status try_levels(const struct schema *schema, size_t levels, struct model_trial *t, struct error *err)
 {
     struct arena arena = {0};

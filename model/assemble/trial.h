@@ -8,8 +8,8 @@
 struct model_trial {
     struct model_tables *tables;
     struct fit *fit;
-    /* The trial model, or NULL if the blocks tie the widths of several one_hot features to other widths. Only the
-     * rows show whether their numbers of levels fit. */
+    /* The model built from assumed statistics. It is NULL if the blocks need several one_hot features to have
+     * certain widths, since only the data can show whether their numbers of levels fit. */
     struct model *model;
 };
 

@@ -26,14 +26,14 @@ struct shape_field {
  * vectors, one for each item of a list feature. */
 struct shape {
     size_t width;
-    /* The data decide the width (levels of one_hot features), and they are not known yet. `width`
-     * is then a lower bound. No shape is open in the graph of a model. */
+    /* True while the width depends on numbers of one-hot levels that the data have yet to give. `width` is then a
+     * lower bound. It is never true in the graph of a built model. */
     bool is_open;
     const struct shape_field *fields;
     size_t n_fields;
     bool is_sequence;
-    size_t max_len; /* of a sequence; 0: the list has no limit */
-    size_t list;    /* of a sequence: the feature that gives each row its length */
+    size_t max_len; /* the most items of a sequence; 0: no limit */
+    size_t list;    /* the list feature that gives a sequence its length in each row */
 };
 
 /* ---- blocks ---- */
@@ -47,34 +47,36 @@ struct block_list {
 
 /* A width that is written as a number or as `like NAME`. */
 struct block_width {
-    const char *written; /* first, because WIDTH_AT() decodes into it; NULL: not given, and n is 0 */
+    const char
+        *written; /* the text as written, first so that WIDTH_AT() can decode into it; NULL if not given, and n is 0 */
     size_t n;
     bool is_open;
-    const struct block *like; /* the block NAME, which is not an input; NULL for a number */
+    const struct block *like; /* the block named in `like NAME`, which is not an input; NULL for a number */
 };
 
-/* Declare an option that is a struct block_list or a struct block_width: {"out", WIDTH_AT(mlp_options, out), .help =
- * ...}. Such rows must be in the kind's own group or the one that it shares, not in a nested mapping. */
+/* Declare a block's option of type struct block_list or struct block_width: {"out", WIDTH_AT(mlp_options, out),
+ * .help = ...}. Such options must be in the kind's own table of options or the one that it shares, not in a nested
+ * mapping. */
 #define INPUTS_AT(type, field) OPTION_STRINGS, AT(type, field), .role = OPTION_ROLE_INPUTS
 #define WIDTH_AT(type, field) OPTION_STRING, AT(type, field), .role = OPTION_ROLE_WIDTH
 
-/* One entry of model.blocks gives one block for each of its tasks and each of its `count`.
- * Features are blocks, too: they have no kind and one field, and read only their attention target. */
+/* A node of the model's graph. One entry of model.blocks gives one block for each of its tasks and each of its
+ * `count`. Features are blocks, too: they have no kind and one field, and read only their attention target. */
 struct block {
     const char *name;              /* NAME[/TASK][/NUMBER], the prefix of its tensors */
     const char *stem;              /* NAME, without the task and the number */
     const struct block_kind *kind; /* NULL if the block is a feature */
-    size_t index;                  /* in graph.blocks; that of a feature also in graph.features */
-    size_t task;                   /* the block's task; BLOCK_NONE unless the entry has `for` */
+    size_t index;                  /* the index in graph.blocks, and for a feature also in graph.features */
+    size_t task;                   /* the block's task; BLOCK_NONE unless its entry of model.blocks has `for` */
     const void *options;           /* the kind's struct, with this block's inputs and widths */
     struct block_list of;
-    struct block_list reads; /* `of`, followed by the inputs in its options */
+    struct block_list reads; /* all inputs: those in `of`, then those in the block's options */
     struct shape in;         /* if the kind has BLOCK_JOINS: the shape of the inputs in `of`, side by side */
     struct shape shape;      /* the shape of the block's output */
     /* The task at whose base rate the block's last bias starts, or BLOCK_NONE. */
     size_t base_task;
     size_t n_readers; /* the blocks and task outputs that read this block */
-    /* [n_tasks] All blocks of this block's entry, if the kind has BLOCK_ALL_TASKS. */
+    /* [n_tasks] The blocks that the same entry of model.blocks gives each task, if the kind has BLOCK_ALL_TASKS. */
     const struct block *const *siblings;
     struct origin at;
 };
@@ -97,7 +99,7 @@ enum block_flags {
     BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through such a block */
 };
 
-/* What a shape function works with. */
+/* The arguments of a block kind's shape(), which checks a block and sets the shape of its output. */
 struct shaping {
     struct graph *graph; /* the features, the tasks and the blocks before this one */
     struct block *block;
@@ -115,10 +117,10 @@ struct block_kind {
     const struct option_group *options; /* the kind's options, with .size set; NULL if it has none */
     size_t min_inputs, max_inputs;      /* limits on the entries of `of`; max_inputs 0: any number */
     unsigned flags;                     /* enum block_flags */
-    /* Checks the inputs and the options, and sets s->block->shape. The blocks of an entry that is
-     * BLOCK_ALL_TASKS all have their inputs by then. */
+    /* Checks the inputs and the options, and sets s->block->shape. With BLOCK_ALL_TASKS, the blocks of all tasks
+     * have their inputs by then. */
     enum status (*shape)(struct shaping *s);
-    /* Adds the block's nodes to a net (model/plan/plan.h). */
+    /* Compiles the block into the nodes that a step runs (model/plan/plan.h). */
     enum status (*plan)(struct plan *p, const struct block *b);
 };
 
@@ -143,18 +145,21 @@ struct shape_text {
 };
 struct shape_text shape_text(const struct shape *shape);
 
-/* Sets the block's shape to one field with the block's name. */
+/* Sets the block's output to a vector with one field, named after the block. With is_open, `width` is only a lower
+ * bound. */
 enum status shape_set_vector(struct shaping *s, size_t width, bool is_open) MUST_USE;
 /* Sets the block's shape to one field of this width or, for a width `like NAME`, to the fields of NAME. */
 enum status shape_set_width(struct shaping *s, const struct block_width *width) MUST_USE;
-/* Counts n new fields against the graph's limit; call it before making them. ST_USAGE once the graph has too many. */
+/* Counts n new fields (named runs of columns) against the graph's size limit; call it before making them. ST_USAGE
+ * once the graph has too many. */
 enum status shape_spend(struct shaping *s, size_t n) MUST_USE;
 /* Computes the shape of a list's vectors side by side. A field whose name is already in use becomes INPUT/FIELD. */
 enum status shape_join(struct shaping *s, const struct block_list *list, struct shape *out) MUST_USE;
-/* An input as a sequence: it is one, or it is a list feature, which is then not pooled. */
+/* Gives the shape of an input that is read as a sequence. The input must be a sequence, or a list feature, which is
+ * then not pooled. */
 enum status shape_as_sequence(struct shaping *s, const struct block *input, struct shape *out) MUST_USE;
 
-/* Whether two widths are equal, or can still turn out to be. */
+/* Whether two widths are equal, or can still turn out to be once the numbers of one-hot levels are known. */
 bool shape_widths_fit(const struct shape *a, const struct shape *b);
 /* Fails with ST_USAGE, naming both blocks and their shapes, unless their widths fit. */
 enum status shape_need_same_width(const struct shaping *s, const struct block *a, const struct block *b) MUST_USE;

@@ -8,7 +8,7 @@
 
 enum { MOST_BLOCKS = 1 << 18, MOST_WIDTH = 1 << 28, MOST_UNITS = 65536 };
 
-/* An entry whose blocks are being made. */
+/* An entry of model.blocks whose blocks are being made. */
 struct entry {
     const struct block_cfg *cfg;
     const struct block_kind *kind;
@@ -118,7 +118,7 @@ static enum status begin_graph(struct builder *b)
     return arena_status(g->arena, "the model's blocks", b->err);
 }
 
-/* The task of the entry's i-th run of blocks. */
+/* Finds the i-th of the tasks for which an entry of model.blocks makes blocks. */
 static enum status find_task(const struct builder *b, const struct block_cfg *cfg, size_t i, size_t *task)
 {
     const struct graph *g = b->graph;
@@ -246,7 +246,8 @@ static const char *block_name(const struct builder *b, const struct entry *e, si
     return name && e->cfg->count ? arena_printf(g->arena, "%s/%zu", name, number) : name;
 }
 
-/* Adds one block of an entry. `before` is the entry's previous block, whose inputs serve again if they are the same. */
+/* Adds one block of an entry of model.blocks. `before` is that entry's previous block, whose inputs are reused if
+ * they are the same. */
 static enum status add_block(struct builder *b, struct entry *e, size_t task, size_t number, const struct block *before)
 {
     struct graph *g = b->graph;
@@ -262,7 +263,8 @@ static enum status add_block(struct builder *b, struct entry *e, size_t task, si
     block->task = task;
     block->options = memcpy(options, repeats ? before->options : e->options, size);
     b->blocks[g->n_blocks++] = block;
-    /* Whoever walks the graph visits each block's inputs and fields, shared or not. */
+    /* Inputs and fields that are shared with the previous block count again, since every walk over the graph visits
+     * them again. */
     b->n_visits += before ? before->reads.n + before->in.n_fields : 0;
     if (b->n_visits > MOST_WIDTH)
         return config_fail(b->err, e->at, "block '%s': its copies have too many inputs in all", e->stem);

@@ -7,7 +7,7 @@
 #include "common/config/presets/presets.h"
 #include "model/blocks/graph.h"
 
-/* The blocks that one entry gives one task, or all tasks together. */
+/* The consecutive blocks that one entry of model.blocks makes for one task, or for all tasks to share. */
 struct block_run {
     size_t task;
     size_t first, n; /* the run's range in builder.blocks */
@@ -20,10 +20,10 @@ struct builder {
     struct arena *scratch;
     struct definition definition;
     struct block **blocks; /* graph.blocks, while they can be changed */
-    size_t *entry_end;     /* [definition.n_blocks] where each entry's blocks end in `blocks` */
+    size_t *entry_end;     /* [definition.n_blocks] where the blocks of each entry of model.blocks end in `blocks` */
     struct block_run *runs;
     size_t n_runs, run_capacity;
-    struct name_index stems;    /* name of an entry -> its first run */
+    struct name_index stems;    /* name in model.blocks -> its first index in `runs` */
     struct name_index names;    /* full name -> block */
     struct name_index features; /* name -> feature */
     size_t *by_name;            /* [n_features] features in order of name */
@@ -47,7 +47,8 @@ enum status graph_preset_features(struct arena *a, const struct graph_spec *spec
 /* scope.c: sets up and frees the indexes in which the names of inputs are looked up. */
 enum status scope_open(struct builder *b) MUST_USE;
 void scope_close(struct builder *b);
-/* Lets later entries read the blocks from `first` on, which all come from one entry. */
+/* Makes the blocks from `first` on, which all come from one entry of model.blocks, available as inputs to later
+ * entries. */
 enum status scope_publish(struct builder *b, size_t first) MUST_USE;
 /* Replaces list->written by the blocks that it names. */
 enum status scope_resolve(struct builder *b, struct reader *reader, struct block_list *list) MUST_USE;
@@ -58,8 +59,8 @@ enum status outputs_finish(struct builder *b) MUST_USE;
 /* retrieval.c: fills graph.retrieval and graph.side_reads of a finished graph. */
 enum status retrieval_finish(struct builder *b) MUST_USE;
 
-/* options.c: an entry's kind, and its options as that kind's struct. *effective also has the
- * defaults. The struct borrows texts from the entry. */
+/* options.c: reads the kind of an entry of model.blocks, and decodes its options into that kind's struct. *effective
+ * gets the options with their defaults. The struct borrows texts from the entry. */
 enum status block_read_options(struct arena *a, const struct block_cfg *entry, const struct block_kind **kind,
                                void **options, struct node **effective, struct error *err) MUST_USE;
 

@@ -244,8 +244,8 @@ struct plan_value plan_dot(struct plan *p, struct plan_value a, struct plan_valu
 
 /* ---- gates ---- */
 
-/* A gate by column is one op, y = x * 2 sigmoid(z), because passes over memory take most of its time.
- * Nothing else reads z, so training keeps the sigmoid in its place. */
+/* A gate with a factor for each column is fused into one op, y = x * 2 sigmoid(z), because passes over memory take
+ * most of its time. Nothing else reads z, so training overwrites it with its sigmoid. */
 enum { GATE_X, GATE_Z };
 enum { GATE_SCALE = 2 };
 
@@ -288,8 +288,9 @@ ALWAYS_INLINE void gate_columns_backward(const bool add, const bool derives, flo
     }
 }
 
-/* The backward pass of a gate, with prefetching. Only dy is fresh. The rest has left the cache since the forward
- * pass, and often lies between the columns of other tasks, where the processor does not prefetch by itself. */
+/* The backward pass of a gate, with prefetching. Only dy is still in the cache. The other arrays have left it since
+ * the forward pass, and often lie between the columns of other tasks, where the processor does not prefetch by
+ * itself. */
 ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives, float relu_scale, size_t n,
                                          const struct op_rows rows[3])
 {
@@ -310,7 +311,8 @@ ALWAYS_INLINE void gate_rows_backward_as(const bool add, const bool derives, flo
     }
 }
 
-/* The backward pass of a gate for n rows. relu_scale is as in struct mix_expert. */
+/* The backward pass of a gate for n rows. relu_scale is 0 unless x is the output of a ReLU times that factor; the
+ * gradient is then passed through the ReLU too. */
 VECTOR_CLONES
 static void gate_rows_backward(size_t n, struct op_rows x, struct op_rows z, struct op_rows y, float relu_scale)
 {

@@ -59,8 +59,8 @@ bool graph_has_vectors(const struct graph *g)
     return true;
 }
 
-/* Whether a term of the task's output is free of the label's unit (see graph_fixes_unit()). Sums within sums are not
- * followed further, and count as fixed. */
+/* Whether b, a term of the task's output, can be rescaled because it is not tied to the label's unit (see
+ * graph_fixes_unit()). Sums within sums are not followed further, and count as tied. */
 static bool is_free_term(const struct graph *g, const struct block *b, size_t task)
 {
     static const struct block_kind *const free_kinds[] = {&block_mlp,    &block_chosen, &block_fm,  &block_wide,

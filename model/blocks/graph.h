@@ -13,7 +13,7 @@
 struct graph_feature {
     const char *name;
     enum feature_kind kind;
-    size_t width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
+    size_t width; /* an id's dim in one ensemble member, or the count of levels or numbers; 0: levels not known yet */
     bool is_list;
     size_t max_len;         /* the most items of a list; 0: no limit */
     const char *target;     /* the target of pool: attention; else NULL */
@@ -31,15 +31,15 @@ struct graph_spec {
     size_t n_tasks;
     const struct graph_feature *features; /* in config order, without those for training only */
     size_t n_features;
-    size_t default_dim; /* of embedding tables */
+    size_t default_dim; /* the default width of an embedding */
     size_t most_blocks; /* more blocks give ST_DATA, for untrusted settings; 0: the usual limit */
 };
 
 /* Flags for how the model reads a feature. An unread feature has none. */
 enum feature_use {
     USE_VALUE = 1,        /* a block reads the feature's embedding, levels or numbers */
-    USE_WIDE_WEIGHTS = 2, /* its weights in the table wide/NAME (BLOCK_WIDE_WEIGHTS) */
-    USE_OWN_WEIGHTS = 4,  /* weights in its own table; never with USE_VALUE for an id */
+    USE_WIDE_WEIGHTS = 2, /* a block reads the feature's weights in the table wide/NAME (BLOCK_WIDE_WEIGHTS) */
+    USE_OWN_WEIGHTS = 4,  /* a block reads the feature's own table as weights; never with USE_VALUE for an id */
 };
 
 struct graph_task {
@@ -47,15 +47,15 @@ struct graph_task {
     struct block_list output; /* blocks of width 1, whose sum is the task's logit */
 };
 
-/* A retrieval task's score is <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. All of them have the
- * same vector of the item. */
+/* The blocks that give a retrieval task's score, <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. All retrieval tasks
+ * share the item's vector. */
 struct graph_retrieval {
     const struct block *vector[N_SIDES];
     const struct block *bias; /* the item's bias, or NULL */
 };
 
 struct graph {
-    struct graph_feature *features; /* as in the specification */
+    struct graph_feature *features; /* a copy of graph_spec.features */
     unsigned *uses;                 /* [n_features] enum feature_use */
     size_t n_features;
     const struct block **blocks; /* the features, then the other blocks in written order */
@@ -66,22 +66,25 @@ struct graph {
     size_t n_tasks, n_outputs;
     struct graph_retrieval *retrieval; /* [n_outputs - n_tasks] */
     const struct block *popularity;    /* the regression of retrieve.popularity, or NULL */
-    /* [n_blocks] what the vectors of each side are computed from; NULL if the model has none. */
+    /* [n_blocks] For the user's side and the item's, the blocks that its vectors are computed from; NULL if the
+     * model has no such vectors. */
     bool *side_reads[N_SIDES];
     struct sizes_cfg steps; /* tasks of model.funnel */
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */
     double funnel_constraint;
-    bool *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
-    /* A block of the last entry that computes something but leads to no output; or NULL. */
+    bool *is_entry_used; /* for each entry of model.blocks, whether any of its blocks leads to an output */
+    /* For a warning: a block that computes something but leads to no output, from the last entry of model.blocks
+     * that has one; or NULL. */
     const struct block *left_out;
-    size_t n_links; /* inputs and fields, at most GRAPH_MOST_LINKS */
+    size_t n_links; /* the inputs and fields of all blocks, at most GRAPH_MOST_LINKS */
     struct arena *arena;
 };
 enum { GRAPH_MOST_LINKS = 1 << 22 };
 
-/* Builds and checks the graph. ST_USAGE with the place, the block and the shapes if it is wrong. A pattern among a
- * block's inputs gives its features in order of name, so the order of `features` never matters. */
+/* Builds and checks the graph. If it is wrong, ST_USAGE names the position in the configuration, the block and the
+ * shapes. A pattern among a block's inputs gives its features in order of name, so the order of `features` never
+ * matters. */
 enum status graph_build(const struct graph_spec *spec, struct graph **out, struct error *err) MUST_USE;
 void graph_destroy(struct graph *g);
 
@@ -89,8 +92,8 @@ void graph_destroy(struct graph *g);
 
 /* The first block of a kind, or NULL. */
 const struct block *graph_first(const struct graph *g, const struct block_kind *kind);
-/* The block that a tensor belongs to: the one with the longest name in front of a '/'. NULL if
- * there is none. */
+/* Returns the block that a tensor belongs to: the one with the longest name that, followed by '/', begins the
+ * tensor's name. NULL if there is none. */
 const struct block *graph_owner(const struct graph *g, const char *tensor);
 /* reached[g->n_blocks]: marks, in place, everything that the marked blocks are computed from. */
 void graph_mark_sources(const struct graph *g, bool *reached);

@@ -1,4 +1,4 @@
-/* Reads the kind of an entry of model.blocks and its options, by the rows that the kind declares. */
+/* Reads the kind of an entry of model.blocks, and its options by the table that the kind declares. */
 #include <stdio.h>
 #include <string.h>
 

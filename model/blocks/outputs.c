@@ -21,8 +21,8 @@ static bool leaves_base_to_others(const struct block *term)
     return term->kind->flags & BLOCK_WIDE_WEIGHTS || graph_starts_at_zero(term);
 }
 
-/* Chooses the block whose bias starts at the task's base rate: the first term that can have a bias, unless it is
- * asked to start at zero. A block that several tasks share has no single base rate. */
+/* Chooses the block whose bias starts at the task's base rate: the first term of the task's logit that can have a
+ * bias, unless it is asked to start at zero. A block that several tasks share has no single base rate. */
 static void give_base(struct builder *b, size_t task)
 {
     const struct block_list *output = &b->graph->tasks[task].output;
@@ -73,8 +73,8 @@ static enum status add_output(struct builder *b, size_t task, bool *is_used)
     return ST_OK;
 }
 
-/* Refuses an entry that nothing reads, which is most likely a mistake in the wiring. A single task may do without
- * its block, unless one node computes the blocks of all tasks. */
+/* Refuses an entry of model.blocks that nothing reads, which is most likely a mistake in the wiring. A single task
+ * may leave its block unread, unless the kind computes the blocks of all tasks together. */
 static enum status check_used(const struct builder *b, size_t entry, const bool *is_used)
 {
     size_t first = entry ? b->entry_end[entry - 1] : b->graph->n_features, n_used = 0;
@@ -162,7 +162,7 @@ enum status outputs_finish(struct builder *b)
     if (!is_used || !g->is_entry_used) return config_no_memory(b->err);
     for (size_t k = 0; k < g->n_outputs; k++) TRY(add_output(b, k, is_used));
     graph_mark_sources(g, is_used);
-    /* The last unused entry is the cause of those before it. */
+    /* The entries of model.blocks are checked backwards, since an unused one also leaves its inputs unused. */
     for (size_t i = b->definition.n_blocks; i-- > 0;) TRY(check_used(b, i, is_used));
     drop_unused(b, is_used);
     for (size_t i = g->n_features; i < g->n_blocks; i++) note_reads(b, g->blocks[i]);

@@ -186,8 +186,8 @@ static enum status take_name(struct resolving *r, const char *name)
     return names_is_pattern(name) ? take_pattern(r, name) : unknown_name(r, name);
 }
 
-/* Reads and checks the names in `except`. A misspelt one would otherwise leave its feature in the model without a
- * warning. */
+/* Reads and checks the names that a block's `except` leaves out of its inputs. A misspelt one would otherwise leave
+ * its feature in the model without a warning. */
 static enum status read_except(struct resolving *r)
 {
     const struct list_cfg *except = r->reader->except;

@@ -47,8 +47,8 @@ enum status shape_set_width(struct shaping *s, const struct block_width *width)
     return ST_OK;
 }
 
-/* Gives a field a unique name, since fields name the tensors of a first layer. A name that is already in use gets
- * that of its input in front, INPUT/FIELD, until it is free. */
+/* Gives a field (a named run of columns) a name that is not in `taken`, since a first layer's tensors are named
+ * after its input's fields. A name in use gets that of its input in front, INPUT/FIELD, until it is free. */
 static enum status name_field(struct shaping *s, const struct block *input, struct text_set *taken,
                               struct shape_field *field)
 {

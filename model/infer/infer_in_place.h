@@ -4,7 +4,8 @@
 
 #include "model/model.h"
 
-/* As infer_create(), but params[P] are borrowed until infer_destroy(), and then only fit to be freed. */
+/* As infer_create(), but params[P] are borrowed until infer_destroy(). Scoring may overwrite them, so the caller can
+ * only free them afterwards. */
 enum status infer_create_in_place(const struct model *m, float *params, struct infer **out, struct error *err) MUST_USE;
 /* Returns the bytes of the borrowed dense parameters, and of the weights that scoring lays out anew. */
 uint64_t infer_in_place_bytes(const struct model *m);

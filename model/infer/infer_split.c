@@ -1,4 +1,4 @@
-/* Computes partials, and logits from them. */
+/* Computes the partial results of users and items, and logits from them (infer_split.h). */
 #include <assert.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 static_assert((int)INFER_SPLIT_ROWS <= (int)NET_CHUNK, "a call's rows fit one chunk");
 
-/* The work of one member on the inputs of one role. */
+/* One ensemble member's forward pass over the user's inputs, the item's, or those of the pair. */
 struct pass {
     const struct infer_split *s;
     const struct infer *f; /* the ensemble member's scorer */
@@ -40,7 +40,8 @@ static struct columns buffer_of(const struct pass *p, size_t buf)
     return (struct columns){p->w->chunk->act[buf], p->f->m->net.buffers[buf].width};
 }
 
-/* Returns the columns of the tasks' logits, which stand side by side in a model with direct inputs. */
+/* Returns the columns of the tasks' logits. They stand side by side in a model with direct inputs, which are
+ * features whose weights are added straight to the logits. */
 static struct columns direct_logits(const struct pass *p)
 {
     const struct net_head *head = &p->f->m->net.heads[0];
@@ -94,7 +95,8 @@ static void run_steps(const struct pass *p, size_t first, size_t end)
         level_forward(&p->f->m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
 }
 
-/* Gathers the role's inputs into the parts, and runs its early nodes. */
+/* Does what precedes the first layer for this pass's inputs (the user's, the item's or the pair's): gathers them
+ * into their buffers, and runs the nodes that need no result of that layer. */
 static void before_layer1(const struct pass *p)
 {
     const struct model *m = p->f->m;
@@ -157,8 +159,8 @@ static void add_levels(const struct pass *p, size_t input, struct columns y)
         if (level[r] != ONE_HOT_NONE) vec_add(width, weights + level[r] * width, y.v + r * y.ld);
 }
 
-/* Adds the role's terms to layer 1's sums, which begin at 0 unless `goes_on` is set. The products
- * come first, because they can begin the sums without reading them. */
+/* Adds the terms of this pass's inputs to the first layer's sums, which begin at 0 unless `goes_on` is set. The
+ * matrix products come first, because they can begin the sums without reading them. */
 static void add_layer1(const struct pass *p, bool goes_on, struct columns y)
 {
     const struct role_plan *role = p->role;
@@ -190,8 +192,8 @@ static void store_direct(const struct pass *p, struct columns to)
     copy_rows(p->n, n_tasks, z, to);
 }
 
-/* Begins layer 1's sums with the role's terms. The bias goes with the role that has all of layer 1, or else with the
- * user. */
+/* Begins the first layer's sums with the terms of the user's or the item's inputs. The bias goes with the one that
+ * has all of that layer's inputs, or else with the user. */
 static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
 {
     size_t width = p->s->n_sums;
@@ -228,7 +230,7 @@ void infer_split_partials(const struct infer_split *s, enum infer_role role, con
 
 /* ---- logits ---- */
 
-/* Returns this ensemble member's part of a row's partial. */
+/* Returns this ensemble member's floats in the partial result of a row's user or item. */
 static const float *partial_of(const struct pass *p, const struct infer_partials *row, enum infer_role role)
 {
     return (role == ROLE_USER ? row->user : row->item) + p->member * p->s->roles[role].width;

@@ -21,29 +21,33 @@
 enum infer_role {
     ROLE_USER,
     ROLE_ITEM,
-    ROLE_PAIR, /* computed for each row, so no partial result is kept */
+    ROLE_PAIR, /* depends on both the user and the item, so it is computed for each row */
     N_ROLES
 };
 
 enum { INFER_SPLIT_ROWS = 128 }; /* the most rows of one call */
 
 struct infer_split_spec {
-    /* [n_inputs] the role of each input. A list that attention pools has its target's role, or else ROLE_PAIR. */
+    /* [n_inputs] Whether each input belongs to the user, the item or the pair. A list that attention pools has its
+     * target's role, or else ROLE_PAIR. */
     const enum infer_role *role;
-    const bool *projected; /* [n_inputs] the input comes as projected rows */
-    bool many_users;       /* a call may have many users, so the user role's weights are worth packing */
+    const bool *projected; /* [n_inputs] the input's embedding rows come multiplied by the first layer's weights */
+    bool many_users;       /* a call may have many users, so the weights of the user's inputs are worth packing */
 };
 
-/* A plan for scoring with the inputs split by role. It is read-only after creation, and borrows f. */
+/* A plan for scoring that computes the user's and the item's inputs apart, so that their results can be reused. It
+ * is read-only after creation, and borrows f. */
 struct infer_split;
 enum status infer_split_create(const struct infer *f, const struct infer_split_spec *spec, struct infer_split **out,
                                struct error *err) MUST_USE;
 void infer_split_destroy(struct infer_split *s);
 
-/* Returns the number of floats in a role's partial: a multiple of 16, and possibly 0. */
+/* Returns the number of floats in the reusable partial result of a user or an item: a multiple of 16, and possibly
+ * 0. */
 size_t infer_split_width(const struct infer_split *s, enum infer_role role);
 
-/* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values. */
+/* Rows [first, first + n) of a batch. Only the inputs that the call computes need values: the user's, the item's or
+ * the pair's. */
 struct infer_split_rows {
     const struct batch *batch;
     const struct model_rows *rows;
@@ -51,16 +55,17 @@ struct infer_split_rows {
     size_t first, n;
 };
 
-/* Computes partials[n, width] of ROLE_USER or ROLE_ITEM. */
+/* Computes partials[n, width], the reusable results of the user's inputs (ROLE_USER) or the item's (ROLE_ITEM). */
 void infer_split_partials(const struct infer_split *s, enum infer_role role, const struct infer_split_rows *in,
                           struct infer_work *w, float *partials);
 
-/* The partials of one row. `item` may be NULL if no input has that role. */
+/* The partial results of one row's user and item. `item` may be NULL if no input belongs to the item. */
 struct infer_partials {
     const float *user, *item;
 };
 
-/* Computes logits[n, K] from partials[n] and from the inputs of ROLE_PAIR. */
+/* Computes logits[n, K] from partials[n], the results for each row's user and item, and from the inputs that depend
+ * on both (ROLE_PAIR). */
 void infer_split_finish(const struct infer_split *s, const struct infer_partials *partials,
                         const struct infer_split_rows *in, struct infer_work *w, float *logits);
 

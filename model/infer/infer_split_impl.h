@@ -1,4 +1,5 @@
-/* The plan of a split, which infer_split_plan.c makes and infer_split.c follows. */
+/* The plan for scoring the user's and the item's inputs apart (infer_split.h). infer_split_plan.c makes it, and
+ * infer_split.c follows it. */
 #ifndef MTPS_MODEL_INFER_INFER_SPLIT_IMPL_H
 #define MTPS_MODEL_INFER_INFER_SPLIT_IMPL_H
 
@@ -11,13 +12,14 @@ struct input_list {
     size_t width; /* the sum of the inputs' widths */
 };
 
-/* A role's rows of layer 1's weights, for one member. If both pointers are NULL, the weights are read in place. */
+/* One ensemble member's first-layer weights for the inputs of the user, the item or the pair. If both pointers are
+ * NULL, the weights are read in place. */
 struct role_weights {
     float *packed;
     uint32_t *rounded; /* the weights rounded to bf16, for products in that format */
 };
 
-/* An input's place in a part. */
+/* The buffer into which an input is gathered, and its columns there. */
 struct role_gathered {
     const struct net_part *part;
     const struct net_gathered *at;
@@ -29,11 +31,11 @@ struct role_plan {
     struct role_weights *weights; /* [members] layer 1's weights for the inputs in `multiplied` */
     struct input_list direct;
     struct role_gathered *gathered;
-    struct net_level *steps;  /* the nodes that the role runs, in order */
-    struct net_columns *kept; /* the role's columns that the nodes of pairs read, or that are logits */
+    struct net_level *steps;  /* the nodes to run for the user, the item or the pair, in order */
+    struct net_columns *kept; /* the user's or item's columns that are logits, or that a node run for each pair reads */
     size_t n_gathered, n_steps, n_kept;
-    size_t n_early_steps; /* the steps before layer 1 */
-    /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
+    size_t n_early_steps; /* so many of `steps` run before the first layer */
+    /* Offsets in one ensemble member's partial result, and its width. Sums of the first layer, if any, come first. */
     size_t at_kept, at_logits, width;
 };
 
@@ -43,11 +45,13 @@ struct infer_split {
     struct role_plan roles[N_ROLES];
     size_t n_members; /* the models of the ensemble; 1 without one */
     size_t n_sums;    /* the outputs of layer 1 (N); 0 without layer 1 */
-    /* The role that finishes layer 1. Partials hold its sums only if that is ROLE_PAIR. */
+    /* Whether the first layer is finished for the user, the item or the pair. Partial results hold its unfinished
+     * sums only with ROLE_PAIR. */
     enum infer_role x_role;
 };
 
-/* infer_split_nodes.c: fills x_role, and the gathered inputs, steps and kept columns of each role. */
+/* infer_split_nodes.c: assigns each node to the user, the item or the pair, by the roles of the inputs. It fills
+ * s->x_role, and `gathered`, `steps` and `kept` of each of s->roles. */
 enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles, struct error *err) MUST_USE;
 
 /* The first of an input's rows of layer 1's weights, which have N columns. */

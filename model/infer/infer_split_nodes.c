@@ -1,8 +1,8 @@
-/* Gives each node of a net the role of the inputs that it depends on. Buffers can hold the values of
- * several roles side by side, so it follows single columns. */
+/* Assigns each node of a net to the user, the item or the pair (its role), by the inputs that it depends on. A
+ * buffer can hold the values of several roles side by side, so single columns are tracked. */
 #include "model/infer/infer_split_impl.h"
 
-/* What is known of a column: the role that computes it, if any, and who needs it. */
+/* Flags of a column of activations: whether it is computed for the user, the item or the pair, and who needs it. */
 enum { ROLE_BITS = (1 << N_ROLES) - 1, READ_BY_PAIR = 1 << N_ROLES };
 
 struct sorting {
@@ -11,7 +11,8 @@ struct sorting {
     uint8_t **columns; /* [n_buffers][width] */
 };
 
-/* Returns the role of a node whose inputs have this set of roles. A node without inputs runs once, for the user. */
+/* Returns whether a node runs for the user, the item or the pair, given the set of these roles that its inputs have.
+ * A node without inputs runs once, for the user. */
 static enum infer_role role_of(unsigned roles)
 {
     if (roles == 0 || roles == 1U << ROLE_USER) return ROLE_USER;
@@ -76,7 +77,7 @@ static void sort_block(const struct sorting *g, size_t i)
         (struct net_level){.first_block = i, .n_blocks = 1, .first_unit = b->first_unit, .n_units = b->n_units};
 }
 
-/* Returns the columns of a mix's input i. A mix reads its experts, and then its gate. */
+/* Returns the columns of input i of a mixture of experts, which reads its experts and then its gate. */
 static struct net_columns mix_input(const struct net *net, const struct net_mix *m, size_t i)
 {
     if (i == m->n) return columns_at(m->gate_buf, m->gate_col, m->n);
@@ -84,8 +85,8 @@ static struct net_columns mix_input(const struct net *net, const struct net_mix 
     return columns_at(e->buf, e->col, e->width);
 }
 
-/* Assigns a level's mixes to roles. Neighbouring mixes stay one step, in which they share their experts' rows in the
- * cache. */
+/* Assigns each mixture of experts in this level of the net to the user, the item or the pair. Neighbouring mixtures
+ * stay one step, in which they share their experts' rows in the cache. */
 static void sort_mixes(const struct sorting *g, const struct net_level *level)
 {
     struct net_level *step = NULL;
@@ -106,8 +107,8 @@ static void sort_mixes(const struct sorting *g, const struct net_level *level)
     }
 }
 
-/* Assigns op i to a role. The op of a pooled list reads the list from the batch, so its result has been marked
- * before. */
+/* Assigns op i to the user, the item or the pair. An op that pools a list by attention reads the list from the
+ * batch, so its result has been assigned already. */
 static void sort_op(const struct sorting *g, size_t i)
 {
     const struct net_op *op = &g->net->ops[i];
@@ -121,7 +122,8 @@ static void sort_op(const struct sorting *g, size_t i)
 
 /* ---- what a partial keeps ---- */
 
-/* Counts the runs of a role's columns that pairs read, and lists them if `out` is not NULL. */
+/* Counts the runs of the user's or the item's columns that are needed again for each pair, and lists them if `out`
+ * is not NULL. */
 static size_t list_kept(const struct sorting *g, enum infer_role role, struct net_columns *out)
 {
     const unsigned kept = 1U << role | READ_BY_PAIR;

@@ -1,4 +1,5 @@
-/* Sorts a model's inputs by role, and lays out the partials. */
+/* Sorts a model's inputs into the user's, the item's and the pair's, and lays out the partial results
+ * (infer_split.h). */
 #include <string.h>
 
 #include "common/math/gemm/gemm.h"
@@ -71,8 +72,9 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p, struct 
 
 /* ---- the whole ---- */
 
-/* Whether a role's partial holds sums of layer 1. Without an input of the item in layer 1, the other inputs' roles
- * decide x_role. The item's partial must not depend on those. The user's sums always have the bias. */
+/* Whether the user's or the item's partial result holds sums of the first layer. If that layer has no input of the
+ * item, x_role depends on the other inputs' roles, and the layout of the item's result must not. The user's sums
+ * always have the bias. */
 static bool holds_sums(const struct infer_split *s, enum infer_role role)
 {
     const struct role_plan *p = &s->roles[role];
@@ -104,7 +106,7 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
     TRY(split_sort_nodes(s, spec->role, err));
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);
-        /* One row reads weights as fast in place, where all threads share them. */
+        /* A single user's row is multiplied as fast with the unpacked weights, which all threads share. */
         bool in_place = role == ROLE_USER && !spec->many_users && s->f->rounded_w == NULL;
         if (!in_place) TRY(pack_role(s, &s->roles[role], err));
     }

@@ -7,16 +7,18 @@
 
 #include "model/layer1/layer1_impl.h"
 
-/* The cost of the three products of each form, for one float of an embedding row. Those of gather skip the zeros
- * that ReLU leaves in dy, and those of project are small. */
+/* The cost of the three matrix products (forward, input gradient, weight gradient) for one float of an embedding
+ * row, when rows are gathered for each example or projected once for each id. Those of gather skip the zeros that
+ * ReLU leaves in dy, and those of project are small. */
 static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
 /* The cost of adding an occurrence's projected row, forward and backward. */
 static const double OCCURRENCE_COST = 6;
-/* The cost of the passes over y and dy. With bf16 or BLAS, each run of neighbouring gathered features has products
- * of its own, with such passes. The project form as a whole has them too. */
+/* The cost of passing over the layer's output y and its gradient dy. With bf16 or BLAS, each run of neighbouring
+ * gathered features has products of its own, with such passes. All projected features together pay it once. */
 static const double PASS_COST = 25;
 
-/* The cost that projecting a feature saves. Levels are never multiplied, and so end a run. */
+/* Returns the cost saved by multiplying each of a feature's distinct rows once (project) and not each example's
+ * (gather). A one-hot feature is never multiplied, and so ends a run of gathered features. */
 static double saving_of(const struct layer1_form_choice *f)
 {
     if (f->kind == INPUT_ONE_HOT) return INFINITY;
@@ -39,8 +41,8 @@ static double total_cost(const struct layer1_form_choice *features, size_t n, bo
     return cost;
 }
 
-/* Chooses the forms as a shortest path through the features, with the two forms as states. A feature's lead is by
- * how much the cheapest path that projects it beats the cheapest one that gathers it. */
+/* Chooses gather or project for each feature, as a shortest path through the features with these two states. A
+ * feature's `lead` is by how much the cheapest path that projects it beats the cheapest one that gathers it. */
 void layer1_choose_forms(struct layer1_form_choice *features, size_t n)
 {
     double lead = PASS_COST;

@@ -1,5 +1,6 @@
-/* Chooses the form of each feature of layer 1 (layer1.h). Only counts enter, never timings or
- * threads, so the choice is the same everywhere. */
+/* Chooses for each feature of the first layer (layer1.h) whether to gather its embeddings for each example, or to
+ * project each distinct one through the weights once. Only counts enter, never timings or threads, so the choice is
+ * the same everywhere. */
 #ifndef MTPS_MODEL_LAYER1_LAYER1_FORMS_H
 #define MTPS_MODEL_LAYER1_LAYER1_FORMS_H
 
@@ -12,11 +13,12 @@ struct layer1_form_choice {
     bool is_given;
     double distinct_share; /* distinct ids per row of a batch, U_f / B */
     double mean_per_row;   /* occurrences in an example */
-    bool project;          /* the result: project the feature, or else gather it */
+    bool project;          /* the result: multiply each distinct row once (project), or each example's (gather) */
     double lead;           /* scratch */
 };
 
-/* Sets `project` of each feature. The features are those of layer 1's input x, in their order. */
+/* Chooses for each feature whether to multiply its distinct embedding rows once (`project`) or each example's. The
+ * features are those of the first layer's input x, in their order. */
 void layer1_choose_forms(struct layer1_form_choice *features, size_t n);
 
 #endif

@@ -41,7 +41,7 @@ struct layer {
     size_t ld;
 };
 
-/* The items of one example within a piece. */
+/* One example's range among the items that go through the network together (a piece). */
 struct segment {
     size_t example;  /* the example's index within the block */
     size_t item;     /* its first item, as an index in the list */
@@ -57,7 +57,7 @@ struct attention_network {
     size_t dim, ld, h, ldh;
     float *a, *b, *p;    /* [dim, ldh] the first layer's matrices A, B and W_p */
     float *a_t, *p_t;    /* [h, ld] the transposes of A and W_p */
-    float *own;          /* an example's matrix, its transpose or its gradient */
+    float *own;          /* an example's first-layer matrix A + diag(q) W_p, its transpose or its gradient */
     float *da, *dp;      /* [dim, ldh] the gradients of A and W_p */
     float *q, *dq;       /* [BLOCK, ld] the targets and their gradients */
     float *pooled;       /* [BLOCK, ld] the pooled vectors, or their gradients */
@@ -65,7 +65,7 @@ struct attention_network {
     float *e, *de;       /* [PIECE, ld] the items and their gradients */
     float *x;            /* [PIECE, 4 dim] the input of the formula; in training, a packed b */
     struct layer *layers;
-    struct segment segments[BLOCK]; /* the segments of the current piece */
+    struct segment segments[BLOCK]; /* each example's range among the items now in the network */
     size_t n_segments, n_items;
 };
 
@@ -80,7 +80,8 @@ static bool is_large(const struct attention_mlp *mlp, size_t j)
     return list_product_is_large(PIECE, j > 0 ? mlp->layers[j].in : mlp->dim, mlp->layers[j].out);
 }
 
-/* Returns the floats of attention_network.x, which must hold the b of each list_product(). */
+/* Returns the floats of the scratch attention_network.x, which must hold the packed right operand of each
+ * list_product(). */
 static size_t floats_of_x(const struct attention_mlp *mlp)
 {
     size_t most = PIECE * 4 * mlp->dim;
@@ -197,7 +198,7 @@ void attention_network_prepare_as_written(struct attention_network *t, const flo
     t->as_written = true;
 }
 
-/* Sets t->own to A + diag(q) W_p. */
+/* Sets t->own to the first layer's matrix for an example with the target q: A + diag(q) W_p. */
 VECTOR_CLONES static void own_matrix(const struct attention_network *t, const float *q)
 {
     const size_t ldh = t->ldh;
@@ -266,8 +267,8 @@ static struct block begin_block(struct attention_network *t, const struct attent
     return (struct block){.lists = lists, .a = t->mlp, .t = t, .n = lists->n};
 }
 
-/* Moves on to the block's next items, if there are any. Only lists that are longer than a
- * piece are split. */
+/* Moves on to the next PIECE items of these examples, if there are any. Only lists that are longer than that are
+ * split. */
 static bool next_piece(struct block *k)
 {
     struct attention_network *t = k->t;
@@ -310,7 +311,7 @@ static void first_layer(const struct block *k, const struct segment *s)
                                     .relu = ends_in_relu(k->a, 0)});
 }
 
-/* Leaves the attention weights of the piece in the last layer's y. */
+/* Computes the attention weights of the current items, and leaves them in the last layer's y. */
 static void score(const struct block *k)
 {
     const struct attention_network *t = k->t;
@@ -426,8 +427,8 @@ static void add_rows(size_t rows, size_t n, const float *x, size_t ldx, float *s
     gemm_chain(&g);
 }
 
-/* Takes the gradient of the attention weights back to the outputs of the first layer.
- * grad is the partial gradient, and grad[0] belongs to parameter `first`. */
+/* Takes the gradient of the attention weights back to the outputs of the first layer. It adds the parameters'
+ * gradients to `grad`, where grad[0] belongs to parameter `first`. */
 static void later_layers_backward(const struct block *k, float *grad, size_t first)
 {
     const struct attention_network *t = k->t;
@@ -462,7 +463,7 @@ static void later_layers_backward(const struct block *k, float *grad, size_t fir
     }
 }
 
-/* Passes t->own, the gradient of an example's matrix, on to A, W_p and q. */
+/* Passes t->own, the gradient of an example's first-layer matrix A + diag(q) W_p, on to A, W_p and the target q. */
 VECTOR_CLONES static void own_matrix_backward(const struct attention_network *t, const float *q, float *dq)
 {
     const size_t ldh = t->ldh;

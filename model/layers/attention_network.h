@@ -23,12 +23,13 @@ struct attention_network;
 size_t attention_network_floats(const struct attention_mlp *mlp);
 struct attention_network *attention_network_in(const struct attention_mlp *mlp, float *memory);
 
-/* Sets the weights for the calls that follow. They must not change in between. Unless bf16 is NULL, training
- * multiplies with these kernels where the products are large (list_product.h). */
+/* Sets the attention network's weights for the calls that follow. They must not change in between. Unless bf16 is
+ * NULL, training multiplies with these kernels where the products are large (list_product.h). */
 void attention_network_prepare(struct attention_network *t, const float *params, enum product kind,
                                const struct bf16_kernels *bf16, bool backward);
-/* Sets the weights for scoring in the order of the formula, which takes about twice as long. Stored models with
- * `pool: attention` need it, because another order moves their scores by more than 1e-6. */
+/* Sets the weights for scoring that evaluates the attention's formula term by term as written, which takes about
+ * twice as long. Stored models with `pool: attention` need it, because the faster order of sums moves their scores
+ * by more than 1e-6. */
 void attention_network_prepare_as_written(struct attention_network *t, const float *params);
 
 /* The lists of up to NET_BLOCK examples. Items and targets have mlp->dim floats. */

@@ -12,12 +12,13 @@ struct matrix {
     size_t in, out;
     size_t w, ldw;            /* the matrix's offset and row stride in the parameters */
     void *forward, *backward; /* packed copies; NULL: that product reads the parameters themselves */
-    /* `rows` and `gradient` are NULL unless the matrix consists of rows that are not neighbours. */
+    /* `rows` and `gradient` are NULL unless the matrix's rows are scattered in the parameters. */
     const size_t *rows; /* [in] row i is at w + rows[i] * ldw */
     float *gradient;    /* [in, out] where the matrix's gradient is summed, and copied from */
 };
 
-/* Whether a matrix with these kernels may have `rows`. It needs its packed copies then. */
+/* Whether a matrix with these kernels may consist of scattered rows of the parameters (matrix.rows). It needs its
+ * packed copies then. */
 static inline bool matrix_allows_rows(const struct bf16_kernels *bf16)
 {
     return bf16 == NULL && !gemm_is_blas();

@@ -23,7 +23,7 @@ struct table_sources {
 struct row_grads {
     struct table_sources *tables;
     size_t n_tables;
-    const struct row_grads *pool; /* the sources for the negatives; NULL: none */
+    const struct row_grads *pool; /* the gradients from retrieval's negatives; NULL: none */
 };
 
 enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err)
@@ -136,7 +136,8 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
         }
 }
 
-/* Wraps the vector clones, to which a source cannot point: with debugging information, ld 2.40 aborts on them. */
+/* Wraps a function with VECTOR_CLONES, since a pointer to that itself makes ld 2.40 abort when there is debugging
+ * information. */
 static void add_pooled(const struct row_source *s, const struct batch_id *id, struct range distinct,
                        struct row_target to)
 {
@@ -232,7 +233,7 @@ struct table_job {
     size_t dim, n_sources;
 };
 
-/* Source i of a table, and the feature that it reads. */
+/* Returns the i-th source of gradients for the job's table, and the ids of the feature that it reads. */
 static const struct row_source *source_of(const struct table_job *job, size_t i, const struct batch_id **id)
 {
     const bool is_own = i < job->own->n;
@@ -270,8 +271,8 @@ static uint64_t cost_before(const void *arg, size_t row)
     return cost;
 }
 
-/* Whether all sources of the table are pooled inputs. Other sources walk through all occurrences, however few of the
- * ids they are asked for. */
+/* Whether all gradients of the table come from pooled inputs. The other kinds walk through all occurrences of a
+ * feature, however few of its ids they are asked for. */
 static bool all_are_pooled(const struct table_job *job)
 {
     for (size_t i = 0; i < job->n_sources; i++) {
@@ -283,7 +284,7 @@ static bool all_are_pooled(const struct table_job *job)
 
 static bool sum_rows(const struct table_job *job, struct range own, struct row_target to)
 {
-    /* Rows without gaps between them count as one. */
+    /* Rows that lie in memory without gaps are treated as one array. */
     size_t rows = own.end - own.first, pieces = job->dim == to.ld ? 1 : rows;
     size_t floats = rows / pieces * job->dim;
     float *first = to.rows + own.first * to.ld;

@@ -25,13 +25,16 @@ struct row_source {
     const void *owner;
 };
 
-/* The source for an input whose pooled vectors have the gradients d[B, width]. */
+/* Returns what adds an input's gradients to its embedding rows, given the gradients d[B, width] of its pooled
+ * vectors. */
 struct row_source row_source_pooled(const struct model_input *input, const float *d, size_t ld);
 
-/* The source for a list whose items have the gradients d[occurrences, width]. */
+/* Returns what adds a list's gradients to its embedding rows, given the gradients d[occurrences, width] of its
+ * items. */
 struct row_source row_source_items(const struct model_input *input, const float *d);
 
-/* The source for a list whose sequences have the gradients d[B, ld]. It borrows `items`. */
+/* Returns what adds a list's gradients to its embedding rows, given the gradients d[B, ld] of its sequences. It
+ * borrows `items`. */
 struct net_items;
 struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items, const float *d,
                                       size_t ld);
@@ -40,8 +43,8 @@ struct row_grads;
 enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err) MUST_USE;
 void row_grads_destroy(struct row_grads *g);
 enum status row_grads_add(struct row_grads *g, struct row_source source, struct error *err) MUST_USE;
-/* Appends the sources of `pool`, which read the negatives of a batch (batch.pool), to those of g. `pool` is
- * borrowed. */
+/* Makes g also add the gradients that `pool` has for the embedding rows of a batch's retrieval negatives
+ * (batch.pool), after its own. `pool` is borrowed. */
 void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool);
 
 /* Computes the gradients of this thread's part of a table's rows, and overwrites their first `dim` floats. Returns

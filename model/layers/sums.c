@@ -9,8 +9,8 @@
 #include "common/math/vec.h"
 #include "data/feature/batch.h"
 
-/* Threads divide a product into units of GROUP rows of a stripe of dw. Stripes are wide, because products skip zeros
- * faster then. */
+/* Threads divide a weight gradient dw into stripes of columns, and each stripe into units of GROUP rows. Stripes are
+ * wide, because products skip zeros faster then. */
 enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, STRIPE = 2 * PANEL, LINE = 16 };
 /* The cycles to fetch a cache line that follows the last one, and one that lies a row apart. */
 enum { FETCH = 3, FETCH_STRIDED = 24 };
@@ -84,7 +84,7 @@ static void add_columns(struct sums *s, size_t at, size_t rows, struct range col
     if (s->last) sums_check(s, 1, n, sum, n);
 }
 
-/* The columns of this thread's panels. */
+/* Returns this thread's range of n columns, which threads divide in whole panels. */
 static struct range take_panels(struct sums *s, size_t n, uint64_t cost)
 {
     struct range own = share_take(&s->share, pieces(n, PANEL), cost);
@@ -115,7 +115,7 @@ struct product_sum {
     struct sums_rows x, dy;
 };
 
-/* g is a piece of dw, beginning at its row i and column j. */
+/* Computes g in bf16. Its result is the part of the weight gradient dw that begins at row i and column j. */
 static void multiply_bf16(const struct sums *s, const struct product_sum *p, struct gemm g, size_t i, size_t j)
 {
     /* The loop runs once even without rows, because that clears dw. */
@@ -200,7 +200,7 @@ static void sum_single_output(struct sums *s, const struct product_sum *p)
 static void take_stripes(struct sums *s, const struct product_sum *p, struct share *share)
 {
     const struct matrix *w = p->w;
-    /* Neighbouring stripes with the same rows are multiplied together. */
+    /* Neighbouring column stripes of dw, of which this thread has the same rows, are multiplied together. */
     struct range in = {0, 0}, out = {0, 0};
     for (size_t j = 0, n; j < w->out; j += n) {
         n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;
@@ -218,8 +218,8 @@ static void take_stripes(struct sums *s, const struct product_sum *p, struct sha
     multiply(s, p, in, out);
 }
 
-/* Computes this thread's part of dw. The cost of a product depends on its zeros, which nobody has counted. So one
- * that is large enough is divided among all threads by itself. */
+/* Computes this thread's part of the weight gradient dw. A product's cost depends on its operands' zeros, and so is
+ * unknown. A large one is therefore divided evenly among all threads, not balanced against other work. */
 void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows, struct sums_rows x,
                   struct sums_rows dy)
 {
@@ -230,7 +230,7 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
         sum_single_output(s, &p);
     } else if (s->n_threads < 2 || w->in * w->out < s->n_threads * STRIPE * PANEL) {
         take_stripes(s, &p, &s->share);
-    } else if (s->share.end > 0) { /* a large product adds no cost to the walk that only counts */
+    } else if (s->share.end > 0) { /* the dry run that only adds up costs skips a large product */
         struct share own = {0};
         take_stripes(s, &p, &own);
         own = share_of(&own, s->thread, s->n_threads);

@@ -10,7 +10,7 @@
 #define SUMS_NO_BIAS ((size_t)-1)
 
 enum {
-    SUMS_ROUND = GEMM_TERMS,        /* a round before the last has a multiple of so many rows */
+    SUMS_ROUND = GEMM_TERMS,        /* examples are summed in rounds; all but the last have a multiple of so many */
     SUMS_SCRATCH = SUMS_ROUND * 512 /* 32-bit words of a thread's scratch */
 };
 
@@ -19,8 +19,8 @@ struct sums {
     struct share share;
     size_t thread, n_threads;
     float *grad;       /* the gradient of all dense parameters */
-    bool resume;       /* grad holds the sums of earlier rounds */
-    bool last;         /* this is the last round of rows */
+    bool resume;       /* grad already holds the sums over the lane's earlier examples */
+    bool last;         /* these are the lane's last examples */
     bool moderate;     /* cleared if a finished sum fails vec_is_moderate() */
     uint32_t *scratch; /* [SUMS_SCRATCH] for bf16 */
 };
@@ -38,12 +38,13 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
 /* The sums of the columns of dy[rows, n], at grad + at. */
 void sums_columns(struct sums *s, size_t at, size_t rows, size_t n, struct sums_rows dy);
 
-/* Sums the rows of dy[rows, n] by level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The caller has taken
- * this job from s->share, and gives all rows of the lane. */
+/* Sums the rows of dy[rows, n] by their one-hot level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The caller
+ * has claimed this work for its thread from s->share, and gives all rows of the lane. */
 void sums_levels(struct sums *s, size_t at, size_t ld, size_t n_levels, const uint32_t *level, size_t rows, size_t n,
                  const float *dy, size_t ldy);
 
-/* For callers that compute a finished sum[rows, n] themselves: updates s->moderate. */
+/* Clears s->moderate if sum[rows, n] fails vec_is_moderate(). It is for callers that compute a finished gradient
+ * themselves. */
 void sums_check(struct sums *s, size_t rows, size_t n, const float *sum, size_t ld);
 /* Adds the rows of dy to sum[n], in order. */
 void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *sum);

@@ -44,8 +44,8 @@ static struct matrix layer_matrix(const struct net_layer *l)
     return (struct matrix){.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
 }
 
-/* Describes each matrix, and chooses f32 or bf16 for it. The first layers of units are multiplied by their blocks,
- * or by layer 1. */
+/* Describes each weight matrix, and chooses f32 or bf16 for it. The first layer of a stack has no matrix of its own:
+ * it is fused into a net_block, or into the model's first layer. */
 static void choose_products(const struct net *net, const struct bf16_kernels *bf16, bool trains, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {
@@ -81,9 +81,9 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
     }
 }
 
-/* Chooses the blocks whose outputs are stored as bf16. One product writes the first layers of all units of a block,
- * so either all of their outputs are bf16 or none is. Gradient surgery (surgery.h) needs f32 gradients of a block
- * that several tasks' towers share. */
+/* Chooses the fused first layers (net_block) whose outputs are stored as bf16. One product writes the outputs for
+ * all stacks that are fused, so either all of them are bf16 or none is. Gradient surgery (surgery.h) needs f32
+ * gradients where several tasks' towers are fused. */
 static void choose_narrow_blocks(const struct net *net, struct weights *r)
 {
     for (size_t i = 0; i < net->n_blocks; i++) {

@@ -9,7 +9,8 @@
 
 struct weights;
 
-/* Tells whether a block may run in bf16. It may not if one of its units outputs logits. */
+/* Tells whether net->blocks[block], the fused first layers of several stacks, may run in bf16. It may not if one of
+ * them outputs logits. */
 bool weights_allow_bf16(const struct net *net, size_t block);
 
 /* Allocates the packed weights. With bf16 NULL, all products are in f32. Without `backward`, the weights are for
@@ -25,7 +26,7 @@ void weights_pack(const struct weights *r, const float *params, struct share *sh
 /* The matrix of net->blocks[i] or net->layers[i]. */
 struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i);
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i);
-/* The rows of a block's matrix that belong to net_block.learns. */
+/* Returns the rows of the matrix of net->blocks[i] whose input columns need a gradient (net_block.learns). */
 struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i);
 /* Returns the matrix of net->matrices[i], which belongs to an op. */
 struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i);

@@ -21,7 +21,7 @@ struct list_hits {
 struct judged_list {
     const bool *is_target; /* [n] for each item of the list, the best first */
     size_t n;
-    size_t n_targets; /* all targets of the query, listed or not */
+    size_t n_targets; /* all items that the query should find, listed or not */
 };
 struct list_hits list_hits_of(struct judged_list list, size_t k);
 void list_hits_add(struct list_hits *sum, struct list_hits more);

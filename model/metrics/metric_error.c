@@ -96,7 +96,7 @@ ALWAYS_INLINE void count_tie(struct metric_placements *s, struct metric_tie t)
     s->pn_xy += t.pn * x * y;
 }
 
-/* Gives the tie that begins at *row, and moves *row behind it. */
+/* Sums the examples from *row on that have the same score, and moves *row behind them. */
 ALWAYS_INLINE struct metric_tie take_tie(const struct metric_row **row, const struct metric_row *end)
 {
     struct metric_tie t = tie_of(*row);
@@ -148,8 +148,9 @@ void metric_placements_join(struct metric_placements *all, const struct metric_p
     all->last = rest.last;
 }
 
-/* Computes the AUC's error. Once x and y are centred, an example's influence is p x - n y, divided by the weight of
- * all pairs. */
+/* Computes the AUC's standard error. An example has the weights p as a positive and n as a negative, and below it
+ * lie negatives of weight x and positives of weight y. Once x and y are centred, its influence is p x - n y, divided
+ * by the weight of all pairs. */
 double metric_auc_error(struct metric_placements all, double auc)
 {
     if (isnan(auc)) return (double)NAN;
@@ -166,9 +167,11 @@ enum { SAMPLED_ROWS = 512 }; /* sampled examples with the label 0, and as many o
 struct xauc_sample {
     double stands_for[2]; /* examples that a sampled one stands for, by has_zero_label() */
     struct metric_part part;
-    /* [part.n] Each example's pairs with other labels: their weight, and that of the right minus the wrong ones. */
+    /* [part.n] For each example, the weight of its pairs with examples of other labels, and that of the correctly
+     * ordered pairs minus the wrong ones. */
     double *pairs, *lead;
-    /* [part.n] The weights so far by the rank of their score, plainly and as a Fenwick tree. */
+    /* [part.n] The weights of the examples counted so far, by the rank of their score: as a plain array and as a
+     * Fenwick tree. */
     double *at_rank, *tree;
 };
 
@@ -266,7 +269,7 @@ static void draw_rows(void *drawing, size_t thread)
             buffer_add(&d->drawn[thread], &s->rows[i], sizeof *s->rows);
 }
 
-/* Appends a sample of this member's examples to `out`, in which a failure shows. */
+/* Appends a sample of this worker's examples to `out`. Running out of memory is noted in that buffer. */
 static void draw_sample(const struct metric_share *s, const double stands_for[2], struct buffer *out)
 {
     struct drawing d = {s,

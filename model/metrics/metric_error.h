@@ -29,7 +29,8 @@ void metric_moments_join(struct metric_moments *m, struct metric_moments more);
 /* The error of the weighted mean sum / weight. */
 double metric_mean_error(struct metric_moments m, double sum, double weight);
 
-/* The error of a metric with `of_example`. `products` is the sum of squared weight * value * label. */
+/* The standard error of a metric that is computed from a value for each example (`of_example`). `products` is the
+ * sum of squared weight * value * label. */
 double metric_example_error(size_t metric, struct metric_totals totals, struct metric_moments values,
                             struct metric_moments labels, double products);
 
@@ -44,28 +45,31 @@ struct metric_tie {
 /* Running sums for the AUC's error, over examples in ascending order of their scores. Below each example lie
  * negatives of weight x and positives of weight y, where ties count half. */
 struct metric_placements {
-    struct metric_tie last; /* the highest tie so far; it may still grow, and is not yet in the sums below */
+    struct metric_tie
+        last; /* the examples with the highest score so far; they may grow, and are not yet in the sums below */
     double p, n;
-    struct metric_moments x, y;   /* weighted by pp, and by nn */
+    struct metric_moments x,
+        y; /* moments of the negatives' and the positives' weight below an example, weighted by pp and by nn */
     double pn, pn_x, pn_y, pn_xy; /* sums that stay 0 unless a label is a fraction */
 };
 
-/* The sums of one part of the examples in order of score. Its first tie may continue the last one of the part before
- * it. */
+/* The sums for the AUC's error over one range of the examples in order of score. The examples with its lowest score,
+ * `first`, may tie with the end of the range before. */
 struct metric_placed_part {
     struct metric_tie first;
     struct metric_placements rest;
 };
 
-/* Computes the sums of one part. rows[n], n > 0, are sorted by score. */
+/* Computes the sums for the AUC's error over one range of examples. rows[n], n > 0, are sorted by score. */
 struct metric_placed_part metric_place(const struct metric_row *rows, size_t n);
 void metric_placements_join(struct metric_placements *all, const struct metric_placed_part *next);
 double metric_auc_error(struct metric_placements all, double auc);
 
 /* ---- XAUC ---- */
 
-/* Estimates the error from a sample that depends on the examples' positions alone. The n_zeros examples
- * with the label 0 are sampled apart from the others, which may be rare. Collective; only the leader gets *out. */
+/* Estimates the standard error of the XAUC from a sample that depends on the examples' positions alone. The n_zeros
+ * examples with the label 0 are sampled apart from the others, which may be rare. Collective; only the leader gets
+ * *out. */
 enum status metric_xauc_error(const struct metric_share *s, uint64_t n_zeros, double *out, struct error *err) MUST_USE;
 
 #endif

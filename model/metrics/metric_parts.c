@@ -11,7 +11,7 @@
 
 enum {
     SAMPLES_PER_PART = 32,
-    /* The parts that a member of a team receives in one round. */
+    /* Bounds on the parts (buckets of the sort) that a worker receives in one round of messages. */
     LEAST_AT_ONCE = 16,
     MOST_AT_ONCE = 64,
     DIGIT_BITS = 11,
@@ -179,14 +179,16 @@ void metric_sort(struct metric_part *p, enum metric_word by)
 
 /* ---- reducing ---- */
 
-/* What the members add up before the first round. */
+/* The sizes that the workers add up before they exchange examples. */
 struct team_sizes {
     uint64_t most_threads;
-    uint64_t begins[METRIC_MOST_PARTS + 1]; /* where each part begins among the examples of all members */
+    uint64_t begins[METRIC_MOST_PARTS +
+                    1]; /* where each part (bucket of the sort) begins among the examples of all workers */
 };
 
 struct reducing_thread {
-    /* The thread's number of examples in each part, and then their next places in share->order. */
+    /* The thread's number of examples in each part (bucket of the sort), and later the position in share->order for
+     * the next of them. */
     uint32_t next[METRIC_MOST_PARTS + 1];
     struct buffer spare;
 };
@@ -195,11 +197,11 @@ struct reduction {
     const struct metric_share *share;
     const struct metric_reducer *reducer;
     size_t n_parts, at_once;
-    uint64_t own[METRIC_MOST_PARTS + 1]; /* where each part begins in share->order */
+    uint64_t own[METRIC_MOST_PARTS + 1]; /* where each part (bucket of the sort) begins in share->order */
     struct team_sizes all;
     struct reducing_thread *threads;
-    struct buffer *out; /* [members] the sizes of at_once parts, then their examples */
-    size_t first;       /* the first part of the current round */
+    struct buffer *out; /* [members] a message for each worker: the sizes of at_once parts, then their examples */
+    size_t first;       /* the first part of the examples that this round of messages sends */
     struct buffer parts[MOST_AT_ONCE], summaries;
 };
 
@@ -221,7 +223,8 @@ static void place_rows(void *reduction, size_t thread)
     for (size_t i = rows.first; i < rows.end; i++) s->order[next[s->part[i]]++] = (uint32_t)i;
 }
 
-/* Orders the examples by part, with a stable counting sort. Those that are in no part come last. */
+/* Orders the examples by their part (bucket of the sort), with a stable counting sort. Those that are in no part
+ * come last. */
 static void order_by_part(struct reduction *r)
 {
     const size_t n_threads = metric_n_threads(r->share);
@@ -247,8 +250,8 @@ static void add_own_sizes(void *arg, void *state)
     for (size_t p = 0; p <= r->n_parts; p++) all->begins[p] += r->own[p];
 }
 
-/* Chooses how many parts a member receives in a round. Each thread gets a part. Larger rounds save messages, of
- * which one process has none. */
+/* Chooses how many parts of the examples a worker receives in one round of messages. Each thread gets a part. Larger
+ * rounds save messages, which a single process does not need. */
 static size_t choose_at_once(const struct reduction *r)
 {
     const size_t members = team_size(r->share->team);
@@ -262,7 +265,8 @@ static uint64_t own_before(const struct reduction *r, size_t part)
     return r->own[smaller(part, r->n_parts)];
 }
 
-/* Begins a message with the sizes of its parts, and leaves room for their examples. */
+/* Begins a message to a worker with the sizes of the parts of the examples that it gets, and leaves room for those
+ * examples. */
 static void begin_message(const struct reduction *r, size_t first, struct buffer *out)
 {
     buffer_clear(out);
@@ -274,13 +278,13 @@ static void begin_message(const struct reduction *r, size_t first, struct buffer
     buffer_extend(out, n * sizeof(struct metric_row));
 }
 
-/* The first of the parts that a member receives in this round. */
+/* Returns the first part of the examples that worker `member` receives in this round of messages. */
 static size_t first_of(const struct reduction *r, size_t member)
 {
     return r->first + member * r->at_once;
 }
 
-/* Copies the examples at n places of share->order. */
+/* Copies the n examples that s->order lists from position `first` on. */
 static void gather(const struct metric_share *s, size_t first, size_t n, struct metric_row *to)
 {
     for (size_t i = 0; i < n; i++) to[i] = s->rows[s->order[first + i]];
@@ -299,8 +303,8 @@ static void fill_messages(void *reduction, size_t thread)
     }
 }
 
-/* Packs this round's examples into a message for each member. A member's message to itself stays empty. A failure
- * shows in the messages, and team_swap() reports it. */
+/* Packs the examples of this round of the exchange into a message for each other worker. A failure shows in the
+ * messages, and team_swap() reports it. */
 static void pack_parts(struct reduction *r)
 {
     const struct team *team = r->share->team;
@@ -351,7 +355,7 @@ static enum status take_parts(void *arg, size_t from, struct text bytes, struct 
 
 struct summarizing {
     struct reduction *reduction;
-    size_t parts[MOST_AT_ONCE], n; /* the round's parts that have examples, by their place in it */
+    size_t parts[MOST_AT_ONCE], n; /* which of the received parts have examples, counted from this round's first */
 };
 
 static void summarize_own_parts(void *summarizing, size_t thread)
@@ -373,7 +377,8 @@ static void summarize_own_parts(void *summarizing, size_t thread)
     }
 }
 
-/* Summarises the parts that this member has received. A failure shows in r->summaries, which team_gather() reports. */
+/* Summarises the parts of the examples that this worker has received. A failure shows in r->summaries, which
+ * team_gather() reports. */
 static void summarize_parts(struct reduction *r)
 {
     struct summarizing x = {.reduction = r};
@@ -392,7 +397,8 @@ static enum status join_summaries(void *arg, UNUSED size_t from, struct text byt
     return ST_OK;
 }
 
-/* Exchanges and reduces all parts. In each round, the members receive consecutive runs of at_once parts. */
+/* Exchanges and summarises all parts of the examples. In each round of messages, each worker receives at_once
+ * consecutive parts. */
 static enum status run_rounds(struct reduction *r, struct error *err)
 {
     const struct team *team = r->share->team;

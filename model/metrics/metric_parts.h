@@ -27,7 +27,7 @@ enum metric_word {
     WORD_GROUP_HIGH,
     WORD_RANK, /* position in another order, for counting reversed pairs */
     METRIC_WORDS,
-    WORD_SCORE_LOW = WORD_RANK /* the low word of a wide score, until it is narrowed */
+    WORD_SCORE_LOW = WORD_RANK /* the low word of a score that is a double, until it is replaced by a float */
 };
 
 struct metric_row {
@@ -52,7 +52,7 @@ static inline float metric_value_of(uint32_t word)
     return value;
 }
 
-/* A wide score is a double in two words, which keep its order. Only the metrics of groups
+/* Stores a double as the row's score (a *wide* score), in two words that keep its order. Only the metrics of groups
  * take such scores (metric_rank.h). */
 static inline void metric_set_wide_score(struct metric_row *row, double score)
 {
@@ -67,13 +67,13 @@ static inline uint64_t metric_key(const struct metric_row *row, enum metric_word
     return (uint64_t)row->word[major] << 32 | row->word[minor];
 }
 
-/* The examples that one member of the team holds, which follow those of the member before it. */
+/* One worker's share of a task's examples. The shares follow each other in the order of the team's workers. */
 struct metric_share {
     const struct team *team;
     struct metric_row *rows; /* [n] */
     size_t n;
-    uint64_t first, total;   /* the examples of earlier team members, and of the whole team */
-    uint16_t *part;          /* [n] each example's part, set by metric_split_by_key() or _by_group() */
+    uint64_t first, total;   /* the number of examples at earlier workers, and at all workers */
+    uint16_t *part;          /* [n] each example's bucket of the sort, set by metric_split_by_key() or _by_group() */
     uint32_t *order;         /* [n] scratch */
     struct threads *threads; /* NULL: the caller works alone */
 };
@@ -86,32 +86,34 @@ size_t metric_n_threads(const struct metric_share *s);
 void metric_run(const struct metric_share *s, void (*work)(void *arg, size_t thread), void *arg);
 
 size_t metric_n_parts(const struct metric_share *s);
-/* Splits the examples into parts by ranges of metric_key(). Equal keys are ordered by position and may span parts,
- * so ties do not unbalance them. Collective. */
+/* Splits the examples into parts (the buckets of a sample sort) by ranges of metric_key(). Equal keys are ordered by
+ * position and may span parts, so ties do not unbalance them. Collective. */
 enum status metric_split_by_key(struct metric_share *s, enum metric_word major, enum metric_word minor,
                                 struct error *err) MUST_USE;
-/* Splits the examples into parts, with each group in one part. Examples of the group *skipped (or NULL) are in no
- * part. */
+/* Splits the examples into parts that can be sorted separately, with each group (a user or request) in one part.
+ * Examples of the group *skipped (or NULL) are in no part. */
 void metric_split_by_group(struct metric_share *s, const uint64_t *skipped);
 
 struct metric_part {
     struct metric_row *rows; /* [n] the part's examples, at first in their original order */
     void *spare;             /* as many bytes as `rows`; metric_sort() overwrites them */
     size_t n;                /* the part's examples; at least 1 */
-    uint64_t first;          /* the examples in all earlier parts */
+    uint64_t first;          /* the number of examples in the parts that sort before this one */
 };
 /* A stable sort by one word. */
 void metric_sort(struct metric_part *p, enum metric_word by);
 
 struct metric_reducer {
     size_t summary_bytes; /* the size of a part's summary; a multiple of 8 */
-    /* Summarises a part, at the member that received it, on any of its threads. The summary is zeroed beforehand. */
+    /* Summarises one part of the examples, at the worker that received it, on any of its threads. The summary is
+     * zeroed beforehand. */
     void (*summarize)(const void *arg, struct metric_part *p, void *summary);
-    /* Adds a summary to the total. It runs at the leader, in the order of the parts. */
+    /* Adds the summary of one part of the examples to the total. It runs at the leader, in the order of the parts. */
     void (*join)(void *arg, const void *summary);
     void *arg;
 };
-/* Reduces all parts that have examples. A member holds only a few at a time. Collective. */
+/* Sends each non-empty part of the examples to a worker to be summarised, and joins the summaries at the leader. A
+ * worker holds only a few parts at a time. Collective. */
 enum status metric_reduce(const struct metric_share *s, const struct metric_reducer *reducer,
                           struct error *err) MUST_USE;
 

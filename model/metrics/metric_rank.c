@@ -1,4 +1,4 @@
-/* Each metric is a summary of one part and a way to join summaries (metric_parts.h). */
+/* Each metric summarises sorted parts of the examples, and joins those summaries (metric_parts.h). */
 #include "model/metrics/metric_rank.h"
 
 #include <assert.h>
@@ -111,7 +111,7 @@ struct xauc_summary {
 
 struct label_summary {
     struct xauc_summary counts;
-    double weights[]; /* of each score part */
+    double weights[]; /* the examples' weight in each range of scores */
 };
 
 struct xauc_total {
@@ -122,7 +122,7 @@ struct xauc_total {
 struct xauc_pass {
     struct xauc_total total;
     size_t n_parts;
-    double earlier[METRIC_MOST_PARTS]; /* weights of score parts in the label parts so far */
+    double earlier[METRIC_MOST_PARTS]; /* the weight in each range of scores, over the ranges of labels joined so far */
 };
 
 static double xauc_of(struct xauc_total t)
@@ -162,8 +162,8 @@ static void join_score_part(void *arg, const void *summary)
     total->reversed += s->reversed;
 }
 
-/* Counts the tied and the reversed pairs in a part that was split by label. An example's rank is the index of its
- * score part. */
+/* Counts the tied and the reversed pairs among the examples of one range of labels. An example's WORD_RANK is the
+ * index of its range of scores. */
 static void summarize_label_part(const void *arg, struct metric_part *p, void *summary)
 {
     const struct xauc_pass *pass = arg;
@@ -223,14 +223,14 @@ struct group_mean {
 struct group_summary {
     struct group_mean auc, xauc, list_auc;
     struct group_mean ndcg[MOST_TOP_K], recall[MOST_TOP_K];
-    struct group_mean entries[N_METRICS * MOST_TOP_K]; /* as in group_pass */
+    struct group_mean entries[N_METRICS * MOST_TOP_K]; /* the means of the metrics in group_pass.entries */
 };
 
 struct group_pass {
     const struct metric_grouping *which;
     const struct metric_result *result;
     struct group_summary total;
-    struct metric_at entries[N_METRICS * MOST_TOP_K]; /* the metrics that have `of_group` */
+    struct metric_at entries[N_METRICS * MOST_TOP_K]; /* the metrics that are computed for each group (`of_group`) */
     size_t n_entries;
 };
 
@@ -292,7 +292,8 @@ static bool has_equal_labels(const struct metric_part *group)
     return true;
 }
 
-/* Adds a group to the metrics with `of_group`. The rows are sorted by score, so the best is the last. */
+/* Adds one group, such as a user's rows, to the metrics that are means over groups (`of_group`). The rows are sorted
+ * by score, so the best is the last. */
 static void add_group_entries(struct group_summary *s, const struct group_pass *pass, const struct metric_part *group)
 {
     static_assert(sizeof(struct metric_example) <= sizeof(struct metric_row), "fits spare");
@@ -338,7 +339,7 @@ static struct metric_lists lists_of(const struct group_summary *s)
                                  .mrr = (double)NAN};
 }
 
-/* Sorts a group by one word. Most groups are too small to repay the tables of a radix sort. */
+/* Sorts a group's rows by the field `by`. Most groups are too small to repay the tables of a radix sort. */
 static void sort_group(struct metric_part *group, enum metric_word by)
 {
     enum { FEW_ROWS = 192 };
@@ -355,8 +356,8 @@ static void sort_group(struct metric_part *group, enum metric_word by)
     }
 }
 
-/* Replaces wide scores by floats in the same order: each distinct one gets the next float. The rows are sorted by
- * their wide scores. */
+/* Replaces scores that are doubles by floats in the same order: each distinct one gets the next float. The rows are
+ * sorted by those scores. */
 static void narrow_scores(struct metric_row *rows, size_t n)
 {
     uint32_t word = metric_word_of(FLT_MIN);
@@ -482,7 +483,7 @@ enum status metric_rank_groups(struct metric_share *s, const struct metric_group
 
 void metric_group_narrow(struct metric_part *group)
 {
-    sort_group(group, WORD_SCORE); /* the low words seldom decide */
+    sort_group(group, WORD_SCORE); /* by the high words of the double scores; the low ones seldom decide */
     if (!is_sorted_wide(group->rows, group->n)) {
         sort_group(group, WORD_SCORE_LOW);
         sort_group(group, WORD_SCORE);

@@ -6,7 +6,7 @@
 #include "model/metrics/metric.h"
 #include "model/metrics/metric_parts.h"
 
-/* Sets auc and tenths. Labels must be in [0, 1]. */
+/* Sets out->auc and out->tenths. Labels must be in [0, 1]. */
 enum status metric_rank_auc(struct metric_share *s, bool with_error, struct metric_result *out,
                             struct error *err) MUST_USE;
 enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out, struct error *err) MUST_USE;
@@ -15,17 +15,17 @@ struct metric_grouping {
     bool gauc, gxauc, top;   /* the metrics to set; `top` uses the k in the result */
     const uint64_t *missing; /* the key of examples without a group, or NULL */
     bool has_classes;        /* every label is 0 or 1 */
-    bool wide;               /* the rows have wide scores */
+    bool wide;               /* the scores are doubles, from metric_set_wide_score() */
 };
 enum status metric_rank_groups(struct metric_share *s, const struct metric_grouping *which, struct metric_result *out,
                                struct error *err) MUST_USE;
 
-/* Sorts one group by its wide scores, and replaces them with floats in the same order. The
- * rows and the spare may change places. */
+/* Sorts one group's rows by their double scores (metric_set_wide_score()), and replaces those with floats in the
+ * same order. group->rows and group->spare may be swapped. */
 void metric_group_narrow(struct metric_part *group);
 
-/* The metrics of one group alone, which need no team. The rows may be in any order, and they
- * and the spare are overwritten. NaN means that the group is left out of the mean. */
+/* The metrics of one group, such as a user's rows, computed without other workers. The rows may be in any order, and
+ * they and group.spare are overwritten. NaN means that the group is left out of the mean over groups. */
 double metric_group_auc(struct metric_part group);
 double metric_group_xauc(struct metric_part group);
 double metric_group_ndcg(struct metric_part group, size_t k);

@@ -9,8 +9,8 @@
 
 #define FIELD(name) (1 + offsetof(struct metric_result, name))
 
-/* The members of a result that hold these metrics, which warnings and the guard read by name. A new metric needs no
- * member. */
+/* The members of struct metric_result that hold these metrics, so that warnings and the guard can read them by name.
+ * A new metric needs no member. */
 static const size_t fields[N_METRICS] = {
     [METRIC_auc] = FIELD(auc),
     [METRIC_logloss] = FIELD(logloss),

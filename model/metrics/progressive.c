@@ -27,7 +27,8 @@ struct totals {
     uint64_t rows;
 };
 
-/* The most rows that wait to enter the histogram together, since a training step pushes it out of the caches. */
+/* The most rows that are buffered to enter the histogram of logits together, since each training step pushes the
+ * histogram out of the caches. */
 enum { MOST_WAITING = 32768 };
 struct waiting_row {
     float logit, label, weight;
@@ -148,8 +149,8 @@ void progressive_add(struct progressive *p, size_t n, const float *logits, const
 
 /* ---- joining the members ---- */
 
-/* Packs the sums into a message, which has for each task the totals, the bins in use after their indices, and
- * N_BINS. */
+/* Packs the sums into a message. For each task it has the totals, then the index and contents of each histogram bin
+ * in use, and N_BINS as an end mark. */
 static void pack_sums(const struct progressive *p, struct buffer *out)
 {
     for (const struct task_sums *s = p->sums; s < p->sums + p->n_tasks; s++) {

@@ -1,4 +1,4 @@
-/* The ops that the compiler adds by itself. They alone may have inputs whose gradient stops. */
+/* The ops that the compiler of models adds by itself. Only they may have inputs behind a stop_gradient. */
 #ifndef MTPS_MODEL_OPS_OWN_OPS_H
 #define MTPS_MODEL_OPS_OWN_OPS_H
 

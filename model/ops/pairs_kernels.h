@@ -12,15 +12,17 @@
 
 #include "model/ops/op.h"
 
-/* Padded fields are multiples of this width, which is the number of running sums of vec_dot(). */
+/* Each field's vector is padded to a multiple of this width, which is the number of running sums of vec_dot(). */
 enum { PAIRS_PAD = 16 };
 
-/* A field begins at `col` in the input, and at `padded_col` in the padded copy. */
+/* The columns of one field, such as a feature's embedding. They begin at `col` in the input, and at `padded_col` in
+ * the kernels' zero-padded copy of it. */
 struct pairs_field {
     size_t width, col, padded_col;
 };
 
-/* Where the two fields of a pair begin in the padded copy, and the padded width of the narrower. */
+/* Where the two fields of a dot product begin in the zero-padded copy of the input, and the padded width of the
+ * narrower. */
 struct pairs_operands {
     uint32_t a, b, width;
 };
@@ -41,11 +43,12 @@ static inline size_t pairs_count(size_t n_fields)
 /* Completes p, whose caller has allocated both arrays and set the width of each field. */
 void pairs_lay_out(struct pairs *p);
 
-/* A pass over `rows` examples, of which x has the fields and y the pairs. `scratch` has p->padded_width floats. */
+/* A forward or backward pass over `rows` examples. x has their fields' vectors, and y the dot products of all pairs
+ * of fields. `scratch` has p->padded_width floats. */
 typedef void pairs_kernel(const struct pairs *p, size_t rows, struct op_rows x, struct op_rows y, float *scratch);
 
 struct pairs_kernels {
-    /* Computes the pairs, each with the bits of vec_dot(). */
+    /* Computes the dot products of all pairs of fields, each with the bits of vec_dot(). */
     pairs_kernel *forward;
     /* Computes the fields' gradients. Each gets the bits of one vec_axpy() for each other field, in their order. */
     pairs_kernel *backward;

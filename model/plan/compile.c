@@ -4,7 +4,7 @@
 #include "common/config/rules/rules.h"
 #include "model/blocks/graph.h"
 
-/* Plans the lists that attention pools, which are the only features that read something. */
+/* Plans the list features with `pool: attention`. They are the only features with an input, their target. */
 static void plan_attentions(struct plan *p)
 {
     const struct graph *g = p->m->graph;
@@ -36,8 +36,8 @@ static enum status plan_blocks(struct plan *p, const bool *only)
     return ST_OK;
 }
 
-/* Copies the gates that a mix must not overwrite. A mix replaces its gate's output with the weights, which is safe
- * only for a linear layer without other readers. */
+/* Copies the gate outputs that must not be overwritten. A mixture of experts replaces its gate's output with the
+ * softmax weights, which is safe only if the gate is a linear layer without other readers. */
 static void separate_gates(struct plan *p)
 {
     for (size_t i = 0; i < p->n_nodes && p->status == ST_OK; i++) {

@@ -14,17 +14,17 @@
 
 #include "model/plan/plan.h"
 
-/* Fills m->net, m->tensors and the inputs of x from m->graph. */
+/* Compiles m->graph: fills m->net, m->tensors and the list of the first layer's inputs. */
 enum status compile_model(struct model *m, struct error *err) MUST_USE;
 /* Compiles one side of the graph's retrieval task into m, a model without tasks (retrieval/sides.h). */
 enum status compile_side(struct model *m, enum model_side side, struct error *err) MUST_USE;
 
-/* Columns [col, col + width) of a feature or of a node's output. */
+/* A *piece* of a value: columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
-    size_t input;  /* the feature; NET_NONE for a piece of an output, as are all that nodes read */
+    size_t input;  /* the feature, or NET_NONE for columns of a node's output, which is what nodes read */
     size_t output; /* an index into plan.outputs */
     size_t col, width;
-    bool stops; /* no gradient goes back through this piece */
+    bool stops; /* no gradient goes back through these columns */
 };
 
 struct plan_output {
@@ -41,7 +41,7 @@ struct plan_node {
     const char *name;
     const char *block; /* the name of the node's block, as in struct model_tensor */
     size_t task;       /* the node's task; NET_NONE if it works for several */
-    /* The node's inputs. A part reads features, and a mix its gate and then its experts. */
+    /* The node's inputs. A NODE_PART gathers features, and a NODE_MIX reads its gate and then its experts. */
     struct plan_piece *in;
     size_t n_in;
     const size_t *in_task; /* [n_in] the task for which each input is read; NULL: `task` for all */
@@ -49,13 +49,13 @@ struct plan_node {
     size_t level;
     bool is_bias; /* the node belongs to the bias tower */
 
-    struct net_items items; /* of a part */
+    struct net_items items; /* which items of a list a NODE_PART gathers */
 
     /* The members for a stack of dense layers. */
     struct plan_stack stack;
-    struct plan_value source; /* the stack's input, whose fields name the first layer's tensors */
+    struct plan_value source; /* the input of the dense layers; its fields name the first one's tensors */
     enum unit_role role;
-    bool reads_x;  /* layer 1 computes the stack's first layer */
+    bool reads_x;  /* the node's first dense layer is fused into the model's first layer */
     bool is_logit; /* the node's output is, unchanged, the logit of task `logit` */
     size_t logit;
     size_t unit; /* the node's index in net.units; NET_NONE until it is placed */
@@ -81,15 +81,16 @@ struct plan {
     size_t n_nodes, n_outputs, n_tensors, n_matrices;
     size_t max_nodes, max_outputs, max_tensors, max_matrices;
     size_t n_layers;
-    size_t n_early_nodes;      /* so many of the first nodes make up the early level (net.h) */
+    size_t n_early_nodes;      /* so many of the first nodes pool lists by attention, before the first layer (net.h) */
     size_t *order;             /* [n_nodes] the nodes, each after those that it reads */
     struct plan_piece *logits; /* [K] */
     bool *has_own_term;        /* [K] whether own_term_take() was called for the task; or NULL */
     size_t *bias_outputs;      /* [K] the bias tower's indices into `outputs`; NULL without one */
-    size_t vectors[N_SIDES];   /* each side's index into `outputs`, if net.vectors.width is not 0 */
+    size_t vectors
+        [N_SIDES]; /* the user's and the item's vectors as indexes into `outputs`, if net.vectors.width is not 0 */
     struct plan_retrieval {
         struct plan_piece vector, item_bias, popularity;
-    } * retrieval; /* [net.n_retrieval] the pieces that become net.retrieval */
+    } * retrieval; /* [net.n_retrieval] the columns that become net.retrieval */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -125,18 +126,18 @@ void *plan_scratch(struct plan *p, size_t n, size_t size) MUST_USE;
 /* Adds a node that reads a copy of node.in, and has outputs of these widths. It gives NULL after a
  * failure, and otherwise a pointer that holds until the next node is added. */
 struct plan_node *node_add(struct plan *p, struct plan_node node, const size_t *widths);
-/* All columns of output i of a node, or of none after a failure. */
+/* Returns all columns of output i of a node, or no columns after a failure. */
 struct plan_piece node_piece(const struct plan *p, const struct plan_node *node, size_t i);
-/* Makes a node read something else in the place of its input i. */
+/* Replaces input i of a node by the columns in `piece`. */
 void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece);
-/* Adds a node that copies some pieces side by side, and returns its output. */
+/* Adds a node that copies n runs of columns side by side, and returns its output. */
 struct plan_piece node_join(struct plan *p, struct plan_piece *pieces, size_t n);
-/* A value as one run of columns, which is gathered or copied if it must be. */
+/* Returns a block's value as one run of columns. A node that gathers or copies them is added if needed. */
 struct plan_piece node_source(struct plan *p, struct plan_value v);
 
 /* ---- values.c ---- */
 
-/* A value of one piece and one field. */
+/* Wraps one run of columns as a block's value, with a single field of this name. */
 struct plan_value value_of_piece(struct plan *p, struct plan_piece piece, const char *name);
 
 /* ---- own_term.c ---- */
@@ -153,7 +154,8 @@ void outputs_add_side(struct plan *p, enum model_side side);
 void outputs_add_bias_tower(struct plan *p);
 
 void sharing_find_tasks(struct plan *p);
-/* Adds a fork where tasks read one value in a way that no block and no level of mixes balances. */
+/* Adds a node that splits the gradient by task (a fork) where several tasks read one value, unless fused first
+ * layers or a level of mixtures already keep their gradients apart for balancing. */
 void sharing_add_forks(struct plan *p);
 /* Marks where the gradients of several tasks meet (`meeting` in the net), and tells whether they do anywhere. */
 bool sharing_mark_meetings(struct plan *p);

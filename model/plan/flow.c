@@ -19,8 +19,8 @@ static bool write_gradient(uint8_t *const *state, size_t buf, size_t col, size_t
     return add;
 }
 
-/* Decides for each reader in a level whether it adds to a gradient or overwrites it, in the order of
- * level_backward(). */
+/* Decides for each node in one level of the net whether it adds to its inputs' gradients or overwrites them, in the
+ * order of level_backward(). */
 static void follow_level(struct net *net, const struct net_level *level, uint8_t *const *state)
 {
     for (size_t i = level->n_ops; i-- > 0;) {
@@ -43,8 +43,8 @@ static void follow_level(struct net *net, const struct net_level *level, uint8_t
     }
 }
 
-/* Marks the gradients that nobody writes as cleared, since a node reads that of its result all the same. An op's
- * further outputs are its own memory unless another node reads them. */
+/* Marks the gradients that no node writes as ones to clear, since a node reads its result's gradient all the same.
+ * An op's outputs after the first are its private memory, and need no gradient unless another node reads them. */
 static void clear_unread(const struct plan *p, uint8_t *const *state)
 {
     for (size_t i = 0; i < p->n_outputs; i++) {
@@ -58,7 +58,8 @@ static void clear_unread(const struct plan *p, uint8_t *const *state)
     }
 }
 
-/* Counts the runs of cleared columns, and lists them if `out` is not NULL. */
+/* Counts the runs of gradient columns that are cleared before the backward pass, and lists them if `out` is not
+ * NULL. */
 static size_t list_cleared(const struct net *net, uint8_t *const *state, struct net_columns *out)
 {
     size_t n = 0;
@@ -85,7 +86,7 @@ void flow_gradients(struct plan *p)
         write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
         write_gradient(state, r->popularity.buf, r->popularity.col, r->popularity.width);
     }
-    for (size_t i = 0; i < net->n_attentions; i++) { /* layer 1 comes before the copies */
+    for (size_t i = 0; i < net->n_attentions; i++) { /* the first layer is their first writer */
         const struct net_columns *result = net->ops[i].out;
         if (p->m->x_offset[net->attentions[i].input] != NET_NONE)
             write_gradient(state, result->buf, result->col, result->width);

@@ -13,7 +13,7 @@ static size_t add_buffer(struct net *net, size_t width)
     return net->n_buffers++;
 }
 
-/* Gives an output a buffer of its own. */
+/* Gives a node's output a buffer of activations of its own. */
 static size_t place_alone(struct plan *p, size_t output)
 {
     struct plan_output *o = &p->outputs[output];
@@ -29,7 +29,7 @@ static struct net_columns columns_of(const struct plan *p, struct plan_piece pie
 
 /* ---- parts ---- */
 
-/* Whether piece i of a node is a feature of a part that an early op computes. */
+/* Whether input i of a node that gathers features is a list pooled by attention, whose value an op computes. */
 static bool is_computed(const struct plan *p, const struct plan_node *node, size_t i)
 {
     if (node->sort != NODE_PART || node->is_bias) return false;
@@ -39,7 +39,8 @@ static bool is_computed(const struct plan *p, const struct plan_node *node, size
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0) return; /* layer 1 has taken over all readers of the part */
+    if (p->outputs[node->first_out].n_reads == 0)
+        return; /* all readers of these gathered features have been fused into the model's first layer */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;
@@ -52,7 +53,7 @@ static void place_part(struct plan *p, const struct plan_node *node)
     net->parts[net->n_parts++] = (struct net_part){buf, inputs, n, node->items, node->name};
 }
 
-/* Adds the ops that copy the results of attention into a part. */
+/* Adds the ops that copy lists pooled by attention into a node's buffer of gathered features. */
 static void place_copies(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
@@ -79,7 +80,7 @@ static enum net_keep keep_of(enum activation act, double dropout)
     return act == ACT_TANH && dropout > 0 ? KEEP_OUTPUT : KEEP_NOTHING;
 }
 
-/* An activated layer of a stack, norm and dropout with it. */
+/* Describes hidden layer i of a stack of dense layers, with its activation, norm and dropout. */
 static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp, const char *unit, size_t i)
 {
     struct net_layer l = {.out = mlp->layers.v[i],
@@ -92,7 +93,7 @@ static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp,
     return l;
 }
 
-/* Adds a stack's unit and the shapes of its layers. */
+/* Adds a node's stack of dense layers to net->units, with the shapes of its layers. */
 static struct net_unit *add_unit(struct net *net, struct plan_node *node)
 {
     const struct plan_stack *s = &node->stack;
@@ -110,8 +111,8 @@ static struct net_unit *add_unit(struct net *net, struct plan_node *node)
     return u;
 }
 
-/* Gives the layers after a unit's first their weights and a buffer of their own. A logit goes into the buffer that
- * has those of all tasks. */
+/* Allocates weights and an output buffer for each dense layer of the node but the first. A logit goes into the
+ * buffer that has those of all tasks. */
 static void place_later_layers(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
@@ -156,14 +157,14 @@ static void place_unit(struct plan *p, const struct net_block *b, const struct p
 
 /* ---- blocks ---- */
 
-/* Returns the alignment of a unit's columns. Gates and towers stand close together. Other units are aligned and
- * padded, as mixes need it. */
+/* Returns the alignment of a stack's columns among fused first layers. Gates and towers stand close together. Other
+ * stacks are aligned and padded, as mixtures of experts need it. */
 static size_t slot_pad(const struct net_unit *u)
 {
     return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;
 }
 
-/* Those of the columns of a piece whose gradient something needs. */
+/* Returns those columns of `piece` whose gradient an earlier node or an embedding needs. */
 static struct range learning_columns(const struct plan *p, struct plan_piece piece)
 {
     struct range needed = p->outputs[piece.output].learns;
@@ -188,7 +189,7 @@ static struct net_block empty_block(const struct plan *p, const struct plan_node
                               .first_unit = p->m->net.n_units};
 }
 
-/* Places one fused block for all stacks that read the same input as `first`. */
+/* Fuses the first layers of all stacks that read the same input as `first` into one matrix (a net_block). */
 static void place_block(struct plan *p, const struct plan_node *first)
 {
     struct net *net = &p->m->net;
@@ -212,8 +213,8 @@ static void place_block(struct plan *p, const struct plan_node *first)
         if (shares_block(node, first)) place_unit(p, b, node);
 }
 
-/* If an output comes from a relu and has only these reads, gives that layer and leaves its
- * derivative to the reader, which has the output and its gradient in registers. Else gives NULL. */
+/* Hands a ReLU's derivative to the node that reads its output, which has the output and its gradient in registers.
+ * Returns the ReLU's layer, or NULL unless `output` comes from a ReLU and is read exactly `reads` times. */
 static const struct net_layer *hand_over_relu(struct plan *p, size_t output, size_t reads)
 {
     const struct plan_output *o = &p->outputs[output];
@@ -232,8 +233,8 @@ static bool is_mix_of(const struct plan_node *node, size_t level)
     return node->sort == NODE_MIX && node->level == level;
 }
 
-/* Lists the outputs that a level's mixes read, in the order in which they were made. place[output]
- * becomes the number of the expert. */
+/* Lists the experts that the mixtures in one level of the net read, in the order in which they were made.
+ * place[output] becomes the number of the expert. */
 static void list_experts(struct plan *p, size_t level, size_t *place)
 {
     struct net *net = &p->m->net;
@@ -301,7 +302,7 @@ static void place_op(struct plan *p, const struct plan_node *node)
 
 /* ---- the net ---- */
 
-/* `place` is scratch for [n_outputs]. */
+/* Writes the nodes of one level into the net. `place` is scratch for [n_outputs]. */
 static void place_level(struct plan *p, size_t level, size_t *place)
 {
     struct net *net = &p->m->net;
@@ -378,7 +379,7 @@ void layout_net(struct plan *p)
     if (p->status != ST_OK) return;
     for (; net->n_matrices < p->n_matrices; net->n_matrices++)
         net->matrices[net->n_matrices] = p->matrices[net->n_matrices];
-    add_buffer(net, NET_PAD); /* NET_Y, sized by its block */
+    add_buffer(net, NET_PAD); /* NET_Y, the first layer's output, which is sized later */
     net->x_block = NET_NONE;
     net->logits = add_buffer(net, p->m->n_tasks);
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)

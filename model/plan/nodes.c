@@ -1,5 +1,5 @@
-/* The nodes of a plan and the parameters of its ops. A node reads runs of columns, so any other
- * value is first gathered into a part or copied by a join. Each such value is made only once. */
+/* Adds the nodes of a net that is being compiled, and the parameters of its ops. A node reads runs of columns, so
+ * any other input is first gathered from features or copied side by side. Each such input is made only once. */
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -110,7 +110,7 @@ void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece)
 
 /* ---- values as runs of columns ---- */
 
-/* Adds a part or a join, whose output is its inputs side by side. */
+/* Adds a node whose output is its inputs side by side: gathered features, or copies of other nodes' outputs. */
 static struct plan_piece add_side_by_side(struct plan *p, struct plan_node node)
 {
     struct range learns = {0, 0};
@@ -153,7 +153,7 @@ static struct plan_piece part_of(struct plan *p, struct plan_piece *features, si
     return find_or_add(p, (struct plan_node){.sort = NODE_PART, .in = features, .n_in = n});
 }
 
-/* Returns some columns of a feature, as columns of a part that holds all of it. */
+/* Returns some columns of a feature, as columns of a node that gathers the whole feature. */
 static struct plan_piece cut_feature(struct plan *p, struct plan_piece piece)
 {
     struct plan_piece all = piece;
@@ -170,7 +170,8 @@ static bool is_whole_feature(const struct plan *p, struct plan_piece piece)
     return piece.input != NET_NONE && piece.width == p->m->inputs[piece.input].width;
 }
 
-/* Replaces each run of features by a part, in place. Gives the pieces that are left. */
+/* Replaces each run of neighbouring features in `pieces` by the output of a node that gathers them. Returns the new
+ * number of pieces. */
 static size_t gather_features(struct plan *p, struct plan_piece *pieces, size_t n)
 {
     size_t left = 0;
@@ -197,8 +198,8 @@ struct plan_piece node_source(struct plan *p, struct plan_value v)
     return n == 1 ? pieces[0] : find_or_add(p, join_of(pieces, n));
 }
 
-/* Returns a value as one run of columns whose gradient may be written. Ops and mixes always write a gradient, so
- * where it stops they read a copy. */
+/* Returns a block's value as one run of columns whose gradient may be written. Ops and mixtures of experts always
+ * write their inputs' gradients, so behind a stop_gradient they read a copy. */
 static struct plan_piece writable_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = node_source(p, v);
@@ -214,7 +215,8 @@ static size_t task_of_block(const struct plan *p)
     return has_task ? b->task : NET_NONE;
 }
 
-/* The name of the block that a tensor belongs to. A kind of all tasks names them after its siblings. */
+/* Returns the name of the block that a tensor belongs to. A kind with BLOCK_ALL_TASKS plans the blocks of all tasks
+ * at once, so the tensor may belong to another task's block. */
 static const char *owner_of(const struct plan *p, const char *tensor)
 {
     if (p->block == NULL || p->block->kind == NULL) return NULL;
@@ -258,8 +260,8 @@ struct plan_value plan_stack(struct plan *p, const struct plan_stack *s, struct 
     return add_result(p, node, &(size_t){stack_width(s, n - 1)});
 }
 
-/* Returns a value as an expert of a mix. Mixes read aligned rows that are padded with zeros, as the whole output of
- * a node is. */
+/* Returns a block's value in the form in which a mixture reads an expert: aligned rows that are padded with zeros,
+ * as the whole output of a node is. */
 static struct plan_piece expert_source(struct plan *p, struct plan_value v)
 {
     struct plan_piece piece = writable_source(p, v);

@@ -29,8 +29,8 @@ static struct terms list_terms(struct plan *p)
     return t;
 }
 
-/* Whether a piece can serve as a logit in place. A linear layer's backward pass does not read its output, but an
- * op's may. */
+/* Whether these columns can serve as a logit without a copy, although training overwrites a logit. A linear layer's
+ * backward pass does not read its output, but an op's may. */
 static bool can_be_logit(const struct plan *p, struct plan_piece piece)
 {
     const struct plan_node *node = node_of(p, piece);
@@ -40,8 +40,8 @@ static bool can_be_logit(const struct plan *p, struct plan_piece piece)
     return node->sort == NODE_OP && !is_added_to;
 }
 
-/* Whether the logits of two stacks will be neighbours. Deep towers write into one buffer, and so do single layers
- * that follow each other in a block. */
+/* Whether the logits of two towers will be neighbouring columns. Deep towers write into one buffer, and so do single
+ * layers that follow each other in one fused matrix. */
 static bool are_side_by_side(const struct plan_node *a, const struct plan_node *b)
 {
     if (stack_n_layers(&a->stack) > 1) return stack_n_layers(&b->stack) > 1;
@@ -56,7 +56,8 @@ static bool need_no_sum(const struct plan *p, const struct terms *t)
         for (size_t j = 0; j < k; j++)
             if (pieces_are_equal(t->piece[j], t->piece[k])) return false;
     }
-    /* Direct inputs are added to the logits of all tasks at once. */
+    /* The weights of a wide or linear block are added to the logits of all tasks at once, which must then be
+     * neighbours. */
     if (p->m->n_direct == 0) return true;
     for (size_t k = 1; k < t->n; k++)
         if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k]))) return false;
@@ -98,7 +99,7 @@ void outputs_add_logits(struct plan *p)
 
 /* ---- the retrieval task ---- */
 
-/* Returns a block's columns as an input of the softmax, which reads them and writes their gradients. */
+/* Returns a block's columns as an input of retrieval's softmax, which reads them and writes their gradients. */
 static struct plan_piece softmax_input(struct plan *p, const struct block *b)
 {
     const struct plan_piece piece = node_source(p, plan_of(p, b));
@@ -133,7 +134,7 @@ void outputs_add_side(struct plan *p, enum model_side side)
 
 /* ---- the bias tower ---- */
 
-/* Returns the inputs of the bias tower. They are in no list of the model's, so the tower gathers them itself. */
+/* Returns the inputs of the bias tower. No block of the graph reads them, so the tower gathers them itself. */
 static struct plan_value bias_inputs(struct plan *p)
 {
     const struct model *m = p->m;

@@ -1,13 +1,13 @@
-/* When each node runs, and which list of features layer 1 reads. */
+/* Decides when each node of a net runs, and which list of features the model's first layer (layer1.h) reads. */
 #include <stdlib.h>
 
 #include "model/plan/compile.h"
 
 /* ---- levels ---- */
 
-/* Returns the first level at which `reader` can use the output of `maker`. A level runs stacks, then mixes, then ops
- * one by one. An op still waits for the level after a mix, so that the gradients of a level's mixes are complete
- * before its backward pass begins. */
+/* Returns the first level of the net at which `reader` can use the output of `maker`. A level runs dense layers,
+ * then mixtures of experts, then ops one by one. An op still waits for the level after a mixture, so that the
+ * gradients of a level's mixtures are complete before its backward pass begins. */
 static size_t earliest_level(const struct plan_node *reader, const struct plan_node *maker)
 {
     if (maker->sort == NODE_PART) return 0;
@@ -16,8 +16,8 @@ static size_t earliest_level(const struct plan_node *reader, const struct plan_n
     return after_stack || both_ops ? maker->level : maker->level + 1;
 }
 
-/* Gives node i its level, after those of its inputs. Only nodes that a pass has put in between come before their
- * inputs, so the recursion is never deep. */
+/* Schedules node i into a level of the net, after its inputs. Only nodes that the compiler has inserted later come
+ * before their inputs, so the recursion is never deep. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static void visit(struct plan *p, size_t i, size_t *n_ordered)
 {
@@ -33,7 +33,8 @@ static void visit(struct plan *p, size_t i, size_t *n_ordered)
     p->order[(*n_ordered)++] = i;
 }
 
-/* Gives each node the earliest level that it can have, so all stacks that read one value share a level. */
+/* Schedules each node into the earliest possible level of the net, so all stacks of dense layers that read one value
+ * share a level. */
 void schedule_levels(struct plan *p)
 {
     size_t n_ordered = 0, last = 0;
@@ -51,8 +52,9 @@ void schedule_levels(struct plan *p)
 
 /* ---- layer 1 ---- */
 
-/* Whether a stack can use layer 1, which has one place for each feature and trains all of them. The features must be
- * the stack's fields too, because they then find their weights in any order. */
+/* Whether a node's first dense layer can be fused into the model's first layer (layer1.h), which reads each feature
+ * once and trains all of them. The node's input fields must be those features too, because each then finds its
+ * weights by name, in any order. */
 static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;
@@ -74,7 +76,7 @@ static bool repeats_a_feature(const struct plan_node *part)
     return false;
 }
 
-/* The part whose stacks have the most weights in their first layers, or NULL. */
+/* Returns the list of gathered features whose readers have the most weights in their first dense layers, or NULL. */
 static const struct plan_node *best_part(struct plan *p)
 {
     uint64_t *weights = plan_scratch(p, p->n_nodes, sizeof *weights);
@@ -96,8 +98,9 @@ static int compare_sizes(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Lays out the features of layer 1's input x. In the order of the configuration, numbers that are neighbours in a
- * batch are copied together. A list that is a part as well keeps its order. */
+/* Lays out the features of the first layer's input x. They get the order of the configuration, in which numbers that
+ * are neighbours in a batch are copied together. If other nodes read the same list of features too, it keeps its own
+ * order. */
 static void place_x(struct plan *p, const struct plan_node *part)
 {
     struct model *m = p->m;
@@ -110,8 +113,8 @@ static void place_x(struct plan *p, const struct plan_node *part)
     }
 }
 
-/* Chooses the stacks whose first layers layer 1 computes. Each of two towers runs alone for its vectors, so neither
- * gets layer 1. */
+/* Chooses the dense layers that are fused into the model's first layer (layer1.h). In a two-tower model each tower
+ * must run alone for its vectors, so neither is chosen. */
 void schedule_layer1(struct plan *p)
 {
     const struct plan_node *part = p->m->net.vectors.width == 0 ? best_part(p) : NULL;

@@ -1,6 +1,7 @@
-/* Which task each node works for, and where the gradients of several tasks meet
- * (model/train/surgery.h). Tasks meet at a computed value that nodes of several tasks read. Blocks
- * and levels of mixes balance the usual cases without a copy, and a fork all others. */
+/* Finds which task each node works for, and where the gradients of several tasks meet (model/train/surgery.h). Tasks
+ * meet at a computed value that nodes of several tasks read. Fused first layers and mixtures of experts balance the
+ * tasks' gradients in the usual cases, without a copy. All other cases get a *fork*, a node that copies the value
+ * for each task. */
 #include "model/blocks/graph.h"
 #include "model/plan/compile.h"
 #include "model/train/surgery.h"
@@ -17,7 +18,7 @@ static void note_reader(size_t *so_far, size_t task)
     *so_far = *so_far == NO_READER || *so_far == task ? task : NET_NONE;
 }
 
-/* A node works for the task of its block, or else for the only task that gives it a gradient. */
+/* Finds the task that each node works for: that of its block, or else the only task that gives it a gradient. */
 void sharing_find_tasks(struct plan *p)
 {
     size_t *reader = plan_scratch(p, p->n_nodes, sizeof *reader);
@@ -46,7 +47,7 @@ bool sharing_couples_tasks(const struct graph *g)
 struct readers {
     size_t *reads; /* [K] reads by each task */
     size_t n, n_tasks;
-    size_t n_stacks, n_mixes; /* only mixes of the first mix's level count */
+    size_t n_stacks, n_mixes; /* reading stacks of dense layers, and reading mixtures in the same level as the first */
     size_t mix_level;
     bool is_shared; /* some reader works for several tasks */
 };
@@ -68,8 +69,8 @@ static void find_readers(const struct plan *p, struct plan_piece piece, struct r
         }
 }
 
-/* Whether a value with these readers needs a fork, which belongs where the tasks part. If a shared node reads the
- * value too, they part later. */
+/* Whether a value with these readers must be copied for each task (a fork), so that the tasks' gradients can be
+ * balanced. That belongs where the tasks part. If a shared node reads the value too, they part later. */
 static bool needs_fork(const struct readers *r)
 {
     bool one_stack_each = r->n_stacks == r->n && r->n_tasks == r->n;

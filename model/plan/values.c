@@ -1,11 +1,12 @@
-/* Values as lists of pieces. Nothing here adds a node: a value is computed only when one reads it. */
+/* The values of blocks while a net is compiled, as lists of runs of columns (pieces). Nothing here adds a node: a
+ * value is computed only when a node reads it. */
 #include <assert.h>
 
 #include "common/base/smaller.h"
 #include "model/blocks/graph.h"
 #include "model/plan/compile.h"
 
-/* A value that is being written. */
+/* A block's value while its runs of columns and its fields are appended. */
 struct builder {
     struct plan_field *fields;
     struct plan_piece *pieces;
@@ -27,7 +28,7 @@ static void add_field(struct builder *b, struct plan_field field)
     b->v.width += field.width;
 }
 
-/* Appends a piece to the value. Neighbouring pieces of one source become one again. */
+/* Appends a run of columns to the value. Neighbouring runs of one feature or node are merged. */
 static void add_piece(struct builder *b, struct plan_piece piece)
 {
     if (b->v.n_pieces > 0) {
@@ -84,7 +85,7 @@ struct plan_value plan_joined(struct plan *p, const struct block_list *list)
     if (values == NULL) return (struct plan_value){0};
     for (size_t i = 0; i < list->n; i++) values[i] = plan_of(p, list->v[i]);
     struct plan_value v = plan_concat(p, values, list->n);
-    /* The graph has given a name of its own to each field that comes twice. */
+    /* In a block's joined input, the graph has already renamed the fields whose names occur twice. */
     bool is_own_input = list == &p->block->of && (p->block->kind->flags & BLOCK_JOINS) && list->n > 1;
     return is_own_input ? with_fields(p, v, &p->block->in) : v;
 }

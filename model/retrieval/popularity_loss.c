@@ -33,8 +33,8 @@ static double error_of(const struct popularity_loss *l, const struct level_chunk
     return (double)*net_row(net, items->act, net->retrieval->popularity, draw) - (double)l->pool->log_count[draw];
 }
 
-/* Computes the gradients of the predictions. The mean error takes the place of an intercept, so the scores do not
- * rise as a log grows. */
+/* Computes the gradients of the predicted popularities. The mean error is subtracted in place of learning an
+ * intercept, so the scores do not rise as the log and its counts grow. */
 void popularity_loss_backward(const struct popularity_loss *l, struct level_chunk *items, struct range own)
 {
     const struct net *net = &l->side->m.net;

@@ -12,17 +12,17 @@
 struct popularity_loss {
     const struct side *side;
     const struct batch_pool *pool;
-    double n_items; /* items that the pool stands for */
+    double n_items; /* the number of items that the pool of negatives stands for */
     double factor;  /* multiplies all gradients */
 };
 
-/* Sets up a lane's loss on a pool that is not empty. All lanes have the same pool, so each takes the fraction
- * `share` of the loss. */
+/* Sets up a lane's popularity loss on a pool of negatives that is not empty. All lanes have the same pool, so each
+ * takes the fraction `share` of the loss. */
 struct popularity_loss popularity_loss_of(const struct side *side, const struct batch_pool *pool, double share);
-/* Sets the whole gradient of the side's parameters to that of the penalty. */
+/* Overwrites the gradient of all the item tower's parameters with that of the ridge penalty. */
 void popularity_loss_penalty(const struct popularity_loss *l, const float *params, float *grad);
-/* Writes the gradients of the predictions for the draws `own`. `items` has the values of all draws.
- * Threads may call it at once, for different draws. */
+/* Writes the gradients of the predicted popularities for the negatives `own`. `items` has the activations of all
+ * negatives. Threads may call it at once, for different negatives. */
 void popularity_loss_backward(const struct popularity_loss *l, struct level_chunk *items, struct range own);
 
 #endif

@@ -22,8 +22,8 @@ void side_take_params(const struct side *s, const float *whole, float *own);
 /* Adds this thread's part of the side's gradients to sums->grad, which has the whole model's. */
 void side_add_gradients(const struct side *s, const float *own, struct sums *sums);
 
-/* Computes rows [first, first + c->n) of the batch. The results stand where s->m.net.retrieval
- * says. */
+/* Runs the user's or the item's tower on rows [first, first + c->n) of the batch. The results are in the columns of
+ * c that s->m.net.retrieval names. */
 void side_forward(const struct side *s, const float *params, enum product kind, const struct batch *b,
                   const struct model_rows *rows, size_t first, struct level_chunk *c);
 

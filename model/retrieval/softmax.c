@@ -26,9 +26,10 @@ struct task {
     size_t k;                /* its index among all tasks */
     struct net_columns user; /* the columns of the user's vector, in the whole model */
     struct net_columns bias; /* the column of the item's bias, in the item's side */
-    float *offset;           /* [M] what is added to a score: the bias, less log_q */
+    float *offset;           /* [M] what is added to a negative's score: its bias, less its log sampling probability */
     float *d_bias;           /* [M] */
-    uint32_t *rank;          /* [B + 1] the positive rows before a row, and those of the earlier tasks */
+    uint32_t
+        *rank; /* [B + 1] each row's index among the positive rows of all retrieval tasks, one task after another */
 };
 
 struct softmax {
@@ -195,7 +196,8 @@ void softmax_pack_weights(const struct softmax *s, struct share *share)
     weights_pack(s->weights, s->params, share);
 }
 
-/* Returns a thread's range of the negatives. It consists of whole blocks, as a thread's examples do. */
+/* Returns a thread's range of the negatives. It consists of whole blocks of NET_BLOCK rows, as a thread's examples
+ * do. */
 static struct range own_items(const struct softmax *s, size_t thread)
 {
     const size_t n = s->v.in;
@@ -203,7 +205,7 @@ static struct range own_items(const struct softmax *s, size_t thread)
     return (struct range){smaller(blocks.first * NET_BLOCK, n), smaller(blocks.end * NET_BLOCK, n)};
 }
 
-/* The thread's view of the chunk with which these negatives begin. */
+/* Returns the thread's view of the activations for the first chunk of the negatives `items`. */
 static struct level_chunk *chunk_of(const struct softmax *s, size_t thread, struct range items)
 {
     struct item_thread *t = &s->thread[thread];
@@ -215,7 +217,7 @@ static struct level_chunk *chunk_of(const struct softmax *s, size_t thread, stru
     return t->view;
 }
 
-/* Computes t->offset for the chunk's negatives, which begin at `first`. */
+/* Computes t->offset, which is added to the scores, for the chunk's negatives. They begin at `first`. */
 static void take_offsets(const struct softmax *s, const struct task *t, size_t first, const struct level_chunk *c)
 {
     for (size_t i = 0; i < c->n; i++) {
@@ -267,8 +269,8 @@ static double row_loss(const struct softmax *s, const struct task *t, size_t row
     return fmath_log(all) - below;
 }
 
-/* Runs g with V, or with V transposed, as its right operand. The positive rows of a chunk are not a
- * whole number of blocks, so the bits of BLAS would depend on the threads. */
+/* Runs the product g with the negatives' vectors V, or V transposed, as its right operand. It avoids BLAS, whose
+ * bits would depend on the threads because a chunk may have any number of positive rows. */
 static void multiply(const struct softmax *s, bool transposed, struct gemm g)
 {
     const float *v = s->items->act[vector_buffer(s)];
@@ -297,8 +299,9 @@ static void compute_scores(const struct softmax *s, const struct task *t, size_t
     multiply(s, true, scores);
 }
 
-/* Computes dU = P V for a chunk. The product gives the positive rows one after the other. They then move to their
- * places, from the last one on. */
+/* Computes the gradients of a chunk's user vectors, from those of the scores P and the negatives' vectors V: dU = P
+ * V. The product gives the positive rows one after the other. They then move to their own rows of the chunk, from
+ * the last one on. */
 static void compute_user_gradients(const struct softmax *s, const struct task *t, size_t first, struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
@@ -347,7 +350,7 @@ void softmax_losses(const struct softmax *s, size_t first, const double *scale, 
 
 /* ---- the negatives, backward ---- */
 
-/* Returns a copy of `sums` that writes into another vector, and sums all rows at once. */
+/* Returns a copy of `sums` that writes the gradients to `grad`, and sums all rows in one round. */
 static struct sums sums_into(const struct sums *sums, float *grad)
 {
     struct sums own = *sums;

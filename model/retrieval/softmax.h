@@ -19,8 +19,8 @@
 
 struct softmax;
 
-/* Allocates the memory for lanes of up to max_rows rows and pools of up to max_items. It makes the negatives a
- * source of `row_grads`, in place of any earlier ones. */
+/* Allocates the memory for lanes of up to max_rows rows with up to max_items negatives. It registers the negatives'
+ * gradients with `row_grads`, in place of any that an earlier call has registered. */
 enum status softmax_create(const struct model *m, size_t max_rows, size_t max_items, size_t n_threads,
                            struct row_grads *row_grads, struct softmax **out, struct error *err) MUST_USE;
 void softmax_destroy(struct softmax *s);
@@ -49,9 +49,10 @@ void softmax_losses(const struct softmax *s, size_t first, const double *scale, 
 void softmax_item_sums(const struct softmax *s, struct sums *sums);
 /* 7. Takes the gradients of a thread's negatives back through the item's side. */
 void softmax_items_backward(const struct softmax *s, size_t thread);
-/* 8. Sums the gradients of the side's parameters. The source of row gradients is then ready, too. */
+/* 8. Sums the gradients of the item tower's parameters. Those of the negatives' embedding rows can then be computed,
+ * too. */
 void softmax_weight_sums(const struct softmax *s, struct sums *sums);
-/* 9. Adds the side's gradients to those of the model, which must be complete. */
+/* 9. Adds the item tower's gradients from the negatives to those of the whole model, which must be complete. */
 void softmax_add_gradients(const struct softmax *s, struct sums *sums);
 
 #endif

@@ -1,8 +1,8 @@
 /* Attention with several heads (heads.h).
  *
- * Queries are transposed, so that they lie along the vectors. Then even narrow heads fill the
- * vectors, and a softmax needs no sum across one. One head takes a group of queries at a time,
- * whose weights stay in the first-level cache from the first product to the last. */
+ * Queries are transposed, so that each SIMD lane has one query. Then even narrow heads fill the registers, and a
+ * softmax needs no sum across one. One head takes a group of queries at a time, whose weights stay in the
+ * first-level cache from the first product to the last. */
 #include "model/sequence/heads.h"
 
 #include <assert.h>
@@ -21,7 +21,7 @@ static size_t padded(size_t n)
     return (n + SQUARE - 1) / SQUARE * SQUARE;
 }
 
-/* Sets to[j, i] = from[i, j] for from[rows, n]. The last squares overlap their neighbours. */
+/* Sets to[j, i] = from[i, j] for from[rows, n], in square tiles. The last tiles overlap their neighbours. */
 VECTOR_CLONES static void transpose(size_t rows, size_t n, const float *from, size_t ld_from, float *to, size_t ld_to)
 {
     if (rows < SQUARE || n < SQUARE) {
@@ -36,7 +36,7 @@ VECTOR_CLONES static void transpose(size_t rows, size_t n, const float *from, si
         }
 }
 
-/* A group of queries. Its matrices have a column for each, and then zeros up to `ld`. */
+/* Queries that are computed together. The matrices here have a column for each query, and then zeros up to `ld`. */
 struct group {
     size_t first, n, ld;
     size_t first_key, n_keys; /* the keys that any of the queries sees */
@@ -44,7 +44,7 @@ struct group {
     float scale;
     float *q, *dq, *result; /* [width, ld]; q is scaled, and result may hold its gradient */
     float *p, *dp;          /* [n_keys, ld] the weights of one head */
-    float *dk, *dv;         /* [width, ld_keys] the gradients of keys and values, summed over all groups */
+    float *dk, *dv;         /* [width, ld_keys] the gradients of keys and values, summed over all queries */
     size_t ld_keys;
 };
 
@@ -115,7 +115,7 @@ static void sum_over_keys(const struct heads *h, const struct group *g, size_t c
                               .ldc = g->ld});
 }
 
-/* out[:, key] = the sum of weights[key, query] columns[:, query], over this and earlier groups */
+/* out[:, key] = the sum of weights[key, query] columns[:, query], over these and all earlier queries */
 static void sum_over_queries(const struct group *g, size_t col, const float *weights, const float *columns, float *out)
 {
     float *sums = out + col * g->ld_keys + g->first_key;

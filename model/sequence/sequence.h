@@ -59,10 +59,10 @@ struct items {
 struct items sequence_items(struct sequence s, struct op_rows x, size_t row);
 /* Gives a row of an op's result n items, which the caller fills. */
 struct items sequence_set_length(struct sequence s, struct op_rows y, size_t row, size_t n);
-/* Gives the gradients of all items of a row of an op's input: d[length, width]. */
+/* Passes d[length, width], the gradients of one row's items, back to the sequence x that an op reads. */
 void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row, const float *d);
-/* Unless another reader has written the gradient of a row of an op's input, sets that of its items
- * to 0 from item `first` on. */
+/* Sets the gradients of one row's items to 0 from item `first` on, in the sequence x that an op reads. It does
+ * nothing if another reader of x has written them already. */
 void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row, size_t first);
 
 /* ---- for traces ---- */
@@ -72,7 +72,7 @@ struct traced_sequence {
     op_value length; /* [rows, 1] each row's number of items, at most n */
 };
 
-/* The newest n items of input i, with zeros after the oldest. n may exceed s.max_len. */
+/* Traces, for export, the newest n items of the op's input i, with zeros after the oldest. n may exceed s.max_len. */
 struct traced_sequence sequence_trace_in(const struct op_trace *t, const struct net_op *op, size_t i, struct sequence s,
                                          size_t n);
 /* Makes x the op's result, with zeros in place of the items beyond its length. */

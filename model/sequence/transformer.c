@@ -24,7 +24,7 @@ struct layer {
     size_t norm[N_SUBLAYERS]; /* where each norm's gain lies, followed by its bias */
     struct dropout dropout[N_SUBLAYERS];
     struct range params;
-    size_t packed_words; /* the most that a product in bf16 packs its dy into */
+    size_t packed_words; /* 32-bit words of scratch for the largest gradient dy that is packed as bf16 */
 };
 
 /* ---- an example's memory ---- */
@@ -36,7 +36,7 @@ struct example {
     size_t row, n, m, width;
     const float *x;  /* [n, width] the layer's input */
     float *attended; /* [m, width] the result of the heads */
-    float *grads;    /* its block's partial sums of the parameters' gradients */
+    float *grads;    /* the parameters' gradients, summed over the example's block of rows */
 
     float *normed[N_SUBLAYERS]; /* [n, width] a sublayer's input, if the norm comes before it */
     float *norm[N_SUBLAYERS];   /* what each norm keeps for the backward pass (norm.h) */
@@ -149,7 +149,7 @@ static void dense_backward(const struct example *e, const struct op_matrix *w, c
     matrix_backward(&packed, e->r->params, g, (struct bf16_operands){0});
 }
 
-/* Applies a sublayer's norm to y. It keeps what the backward pass needs only once there is a place for gradients. */
+/* Applies a sublayer's norm to y. It keeps what the backward pass needs only if e->grads is set. */
 static void normalise(const struct example *e, enum sublayer s, size_t rows, float *y)
 {
     const float *gain = e->r->params + e->l->norm[s];
@@ -164,7 +164,8 @@ static void normalise_backward(const struct example *e, enum sublayer s, size_t 
 
 /* ---- residual connections ---- */
 
-/* What a sublayer reads of the x that its connection carries, once open_residual() has run. */
+/* Returns a sublayer's input, once open_residual() has run: the residual stream x, or its normalised copy if the
+ * norm comes first. */
 static const float *input_of(const struct example *e, enum sublayer s, const float *x)
 {
     return norm_is_before(e) ? e->normed[s] : x;
@@ -176,7 +177,8 @@ static const float *open_residual(const struct example *e, enum sublayer s, size
     return input_of(e, s, x);
 }
 
-/* Computes the connection's result y from x, and from the input of the sublayer's last matrix. */
+/* Ends a residual connection: computes its result y from its input x, and from `inner`, the input of the sublayer's
+ * last matrix. */
 static void close_residual(const struct example *e, enum sublayer s, const float *x, const float *inner, float *y)
 {
     const struct op_matrix *last = s == ATTEND ? &e->l->out : &e->l->back;
@@ -188,7 +190,7 @@ static void close_residual(const struct example *e, enum sublayer s, const float
     if (!norm_is_before(e)) normalise(e, s, e->m, y);
 }
 
-/* Turns dy into the gradient of the sum, and gives that of the sublayer's output. */
+/* Turns dy into the gradient of the residual sum, and returns that of the sublayer's output. */
 static const float *close_residual_backward(const struct example *e, enum sublayer s, float *dy)
 {
     if (!norm_is_before(e)) normalise_backward(e, s, e->m, dy);
@@ -220,7 +222,7 @@ static void before_heads(const struct example *e)
     dense(e, &e->l->key_value, x, (struct gemm){.m = e->n, .c = e->kv});
 }
 
-/* Computes the layer from the result of the heads as far as the hidden units. */
+/* Computes the layer from the attention heads' result up to the hidden units of the feed-forward sublayer. */
 static void after_heads(const struct example *e)
 {
     const struct transformer_cfg *cfg = &e->l->cfg;
@@ -246,7 +248,8 @@ static void forward(const struct op_run *r)
 
 /* ---- backward ---- */
 
-/* Turns dy, the gradient of the layer's result, into that of `middle`. */
+/* The backward pass of the feed-forward sublayer. It turns dy from the gradient of the layer's result into that of
+ * e->middle, the sublayer's input. */
 static void feed_backward(const struct example *e, float *dy)
 {
     const struct layer *l = e->l;
@@ -259,7 +262,8 @@ static void feed_backward(const struct example *e, float *dy)
     vec_add(e->m * e->width, e->dx, dy);
 }
 
-/* Goes from dy, the gradient of `middle`, to that of the layer's input in e->dx. */
+/* The backward pass of the attention sublayer. It goes from dy, the gradient of its result e->middle, to that of the
+ * layer's input in e->dx. */
 static void attend_backward(const struct example *e, float *dy)
 {
     const struct layer *l = e->l;
@@ -284,7 +288,7 @@ static void backward(const struct op_run *r)
             float *dy = sequence_items(l->result, op_out(r, RESULT), row).grad;
             e.grads = op_partial(r, PARTIALS, row);
             after_heads(&e);
-            /* Only a norm after the last sum needs that sum again. */
+            /* The backward pass needs the last residual sum again only if a norm follows it. */
             if (!norm_is_before(&e)) close_residual(&e, FEED, e.middle, e.u, e.dx);
             feed_backward(&e, dy);
             attend_backward(&e, dy);
@@ -301,7 +305,7 @@ static void sums(const struct op_run *r, struct sums *s)
 
 /* ---- the trace ---- */
 
-/* A sublayer's norm, if the layer has its norms at this place. */
+/* Traces a sublayer's norm of x for export, if the layer has its norms at `place`: before or after the sublayer. */
 static op_value trace_norm(const struct op_trace *t, const struct layer *l, enum sublayer s,
                            enum transformer_norm place, op_value x)
 {

@@ -34,7 +34,8 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
     }
 }
 
-/* Computes the gradient of the tower's output t for a block of rows, in dt[n], which holds g(z) at first. */
+/* Computes in dt[n] the gradient of the tower's output t for a block of rows. At first dt holds the loss's slope at
+ * the plain logit z, and g its slope at z + t. */
 static void block_gradient(size_t n, struct head_column g, struct head_column dt)
 {
     float change[NET_BLOCK], sum = 0;

@@ -12,14 +12,16 @@
 
 #include "model/level.h"
 
-/* All functions need a model with such a tower, and work on a chunk whose first row is row `first` of the batch.
+/* All functions need a model with a bias tower, and work on a chunk whose first row is row `first` of the batch.
  *
- * Runs the tower forward. Before this call the heads hold z and g(z). Afterwards they hold z + t. */
+ * Runs the tower forward. Before the call, the chunk holds each task's logit z and the loss's slope g(z). Afterwards
+ * it holds z + t, where t is the tower's output. */
 void bias_tower_forward(const struct model *m, const float *params, const struct batch *b, size_t first,
                         struct level_chunk *c);
-/* Runs the tower backward, once the heads hold the loss's slope g(z + t). */
+/* Runs the bias tower backward, once the gradient of each logit is the loss's slope at z + t, the logit plus the
+ * tower's output. */
 void bias_tower_backward(const struct model *m, const float *params, struct level_chunk *c);
-/* Sums the gradients of the tower's parameters, as level_sums() does for a level. */
+/* Sums the gradients of the bias tower's parameters over the rows in `round`, as level_sums() does for other layers. */
 void bias_tower_sums(const struct model *m, const struct level_chunk *round, struct sums *s);
 
 #endif

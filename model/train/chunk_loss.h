@@ -5,7 +5,8 @@
 #include "model/level.h"
 
 /* Computes the losses of rows [first, first + c->n) of the batch, whose logits are in the chunk. loss[blocks, K]
- * gets the sums of each NET_BLOCK rows, times scale[K]. The logits' gradients go to the chunk, times factor[K] too. */
+ * gets each task's sum over each NET_BLOCK rows, times scale[K]. The logits' gradients go to the chunk, times
+ * scale[K] and factor[K]. */
 void chunk_losses(const struct model *m, const struct batch *b, size_t first, const double *scale, const double *factor,
                   struct level_chunk *c, double *loss);
 

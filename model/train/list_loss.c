@@ -106,8 +106,8 @@ static void add_list(const struct list_loss_lane *lane, size_t first, size_t n)
         exponentiate(lane, &list);
         differentiate(lane, &list);
         add_to_head(lane, &list, m->net.heads[k]);
-        /* The tower's head holds g(z) now (bias_tower.h). Adding to it too keeps this loss out
-         * of g(z + t) - g(z), which is about calibration alone. */
+        /* The bias tower learns from the difference of the loss's slopes with and without its output, which is about
+         * calibration alone (bias_tower.h). Adding this gradient to both slopes keeps it out of that difference. */
         if (m->net.bias.heads != NULL) add_to_head(lane, &list, m->net.bias.heads[k]);
     }
 }

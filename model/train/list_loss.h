@@ -23,16 +23,16 @@ bool list_loss_is_used(const struct model *m);
 struct list_loss_lane {
     const struct model *m;
     const struct batch *b;
-    /* All rows of the lane. The heads hold the logits, with the bias tower's output added, and the gradients of the
-     * tasks' own losses. */
+    /* The activations of all rows of the lane. They hold the logits, with the bias tower's output added, and the
+     * logits' gradients from the tasks' own losses. */
     const struct level_chunk *rows;
     const double *scale, *factor; /* [K] as for chunk_losses() */
     float *scratch;               /* [LIST_LOSS_SCRATCH * B], which all threads share */
 };
 enum { LIST_LOSS_SCRATCH = 3 };
 
-/* Adds the gradients of the lists that begin in `starts`, wherever they end. Threads may
- * call it at the same time for ranges that do not overlap. */
+/* Adds the listwise loss's gradients for the lists (runs of rows with one group) whose first row is in `starts`,
+ * wherever they end. Threads may call it at the same time for ranges that do not overlap. */
 void list_loss_add_gradients(const struct list_loss_lane *lane, struct range starts);
 
 #endif

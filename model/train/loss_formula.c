@@ -14,8 +14,8 @@ struct dual {
     double v, rest, slope;
 };
 
-/* Beyond this logit, a prediction and its slope stay as they are here. Its square and its
- * reciprocal's are then still doubles, and a row that is so wrong keeps its gradient. */
+/* Larger logits get the prediction and the slope of this one. The squares of a prediction and of its reciprocal then
+ * still fit a double, and a badly wrong row keeps its gradient. */
 static const double LARGEST_LOGIT = 300;
 static const double LN2 = 0.6931471805599453;
 
@@ -206,8 +206,8 @@ static struct dual listed(const struct loss_formula *f, const struct loss_step *
     return isnan(a.v) ? a : constant(found == (s->op == OP_IN));
 }
 
-/* Tells whether a test jumps, and leaves the stack as the expression's code expects it. NaN stands
- * for a missing value. */
+/* Tells whether a conditional instruction jumps, and leaves the stack as the expression's code expects it. NaN
+ * stands for a missing value. */
 static bool jumps(enum expr_op op, struct dual *stack, size_t *n)
 {
     struct dual *top = &stack[*n - 1];

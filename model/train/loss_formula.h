@@ -13,7 +13,7 @@ enum loss_variable { LOSS_LABEL, LOSS_PREDICTION, LOSS_LOGIT, N_LOSS_VARIABLES }
 struct loss_step {
     enum expr_op op;
     size_t n_args; /* of OP_IN and OP_NOT_IN: the length of the list */
-    size_t arg;    /* a variable, or the place of a constant, a list or a jump's target */
+    size_t arg;    /* the index of a variable, a constant, a list of constants or a jump's target */
 };
 
 struct loss_formula {
@@ -26,8 +26,9 @@ struct loss_formula {
 /* Copies a formula into the arena, in which a failure shows. NULL stays NULL. */
 const struct loss_formula *loss_formula_copy(struct arena *a, const struct loss_formula *f);
 
-/* The loss of a row with logit z, and its derivative in *dz. `kind` gives the link. The label is
- * the user's, or the share of a completion. Outside a function's domain the result is not finite. */
+/* Returns the loss of a row with logit z, and its derivative in *dz. `kind` gives the link from z to the prediction.
+ * The label is in the user's unit, or for a completion the share of the duration. Outside a function's domain the
+ * result is not finite. */
 double loss_formula_value(const struct loss_formula *f, enum loss_kind kind, double z, double label, double *dz);
 
 #endif

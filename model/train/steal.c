@@ -15,7 +15,7 @@ void steal_init(struct steal *s, size_t n_threads, bool steals, struct arena *ar
     ARENA_ARRAY(arena, s->ranges, n_threads);
 }
 
-/* Returns the units of the next piece. Half of what is left stays for whoever is free first. */
+/* Returns how many units of work a thread takes next. Half of what is left stays for whoever is free first. */
 static size_t piece_size(const struct steal *s, struct steal_job job, size_t left)
 {
     if (s->n_threads == 1 || left < 2 * job.grain) return smaller(left, job.most);

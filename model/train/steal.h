@@ -17,21 +17,23 @@ struct steal {
     size_t n_threads;
     size_t victims; /* how many neighbours a thread steals from */
     struct steal_range {
-        /* The number of units taken from the range's front, and in the upper 32 bits from its back. */
+        /* The number of units of work taken from the front of a thread's range, and in the upper 32 bits from its
+         * back. */
         _Alignas(64) _Atomic uint64_t taken;
     } * ranges; /* [n_threads] */
 };
 
 struct steal_job {
     size_t units;
-    size_t grain; /* a piece has a multiple of so many units, except the last of a range */
-    size_t most;  /* the most units of a piece; at least `grain` */
+    size_t grain; /* a thread takes a multiple of so many units at once, except at the end of a range */
+    size_t most;  /* the most units that a thread takes at once; at least `grain` */
 };
 
-/* Sets up the threads' ranges. Without `steals`, every thread keeps to its own. Failures show in arena_status(). */
+/* Sets up each thread's range of work. Without `steals`, every thread keeps to its own. Failures show in
+ * arena_status(). */
 void steal_init(struct steal *s, size_t n_threads, bool steals, struct arena *arena);
 
-/* Gives the thread its next piece, or returns false if none is left for it. All threads pass the
+/* Gives the thread its next range of the job's units, or returns false if none is left for it. All threads pass the
  * same job, and call this until it returns false. */
 bool steal_next(const struct steal *s, size_t thread, struct steal_job job, struct range *piece);
 

@@ -1,14 +1,14 @@
-/* Tries every size of a wave (waves.h). */
+/* Chooses how many lanes a worker computes at the same time, by trying every number (waves.h). */
 #include "model/train/waves.h"
 
 #include <assert.h>
 
 #include "model/train/work.h"
 
-enum { MOST_EXTRA_BYTES = 200 << 20 }; /* bytes allowed beyond those of one lane on all threads */
+enum { MOST_EXTRA_BYTES = 200 << 20 }; /* the memory allowed beyond what computing one lane at a time takes */
 
-/* The time of a wave, in blocks of examples of its busiest thread. Passing the barriers and fetching
- * the weights takes about as long as another block. */
+/* Estimates the time to compute so many lanes at once, in blocks of examples of the busiest thread. Passing the
+ * barriers and fetching the weights takes about as long as another block. */
 static size_t wave_time(size_t lanes, size_t rows, size_t n_threads)
 {
     if (lanes == 0) return 0;
@@ -34,7 +34,7 @@ struct waves waves_choose(const struct model *m, const struct model_caps *caps, 
         const struct waves waves = {n, n_lanes % n};
         const size_t time =
             n_lanes / n * wave_time(n, caps->max_rows, n_threads) + wave_time(waves.rest, caps->max_rows, n_threads);
-        /* In a tie, the larger wave has smaller groups, which share a lane more evenly. */
+        /* In a tie, more lanes at once are better: each then has fewer threads, which share it more evenly. */
         if (time > least || (time == least && waves.rest && !best.rest)) continue;
         if (waves_bytes(m, caps, waves, n_threads, 0) + (n - 1) * gradient > most) continue;
         least = time;

@@ -8,15 +8,16 @@
 #include "model/model.h"
 
 struct waves {
-    size_t full; /* the lanes of a wave */
+    size_t full; /* the lanes that are computed at the same time, as one wave */
     size_t rest; /* the lanes of a last, smaller wave, which has its own buffers; 0: none */
 };
 
-/* The fastest waves that fit into a limit of memory. Each lane of a wave takes buffers and a dense
- * gradient, so a large model gets smaller waves. */
+/* Chooses how many lanes a worker computes at the same time (a wave): the fastest number that fits into a limit of
+ * memory. Each such lane takes buffers and a dense gradient, so a large model gets fewer. */
 struct waves waves_choose(const struct model *m, const struct model_caps *caps, size_t n_lanes, size_t n_threads);
 
-/* Estimates the bytes of the buffers for both sizes of wave, as work_bytes() does for one. */
+/* Estimates the bytes of the buffers for computing waves.full lanes at once, and for the last waves.rest, as
+ * work_bytes() does for one such number. */
 uint64_t waves_bytes(const struct model *m, const struct model_caps *caps, struct waves waves, size_t n_threads,
                      size_t negatives);
 

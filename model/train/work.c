@@ -13,17 +13,17 @@
 
 static const char WHAT[] = "a lane's buffers";
 
-/* A thread's rows in a round. Fewer cost more barriers and more passes over the gradients of the weights; more cost
- * only memory. */
+/* The rows for which a thread keeps activations before the weights' gradients are summed (a round). Fewer cost more
+ * barriers and more passes over those gradients; more cost only memory. */
 enum { THREAD_ROWS = 2 * SUMS_ROUND };
-/* A model with more weights than this does not fit into the second-level cache. It gets long chunks, so
- * that the weights are fetched less often. */
+/* A model with more weights than this does not fit into the second-level cache. It runs more rows through the net at
+ * once (a chunk), so that the weights are fetched less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
-/* The rows of a chunk in a model without weights, which gains nothing from long chunks. */
+/* The rows that go through the net at once in a model without weights, which gains nothing from more. */
 enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
-/* Whether a round must be the whole lane. Surgery compares the gradients of a whole lane, and a list may be as long
- * as one. */
+/* Whether the activations of the whole lane must be kept at once. Gradient surgery compares the gradients of a whole
+ * lane, and a list of the listwise loss may be as long as one. */
 static bool needs_whole_lane(const struct model *m)
 {
     return model_has_surgery(m) || list_loss_is_used(m);
@@ -42,7 +42,8 @@ static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
     return needs_whole_lane(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
 }
 
-/* Chooses the rows of a round and of a chunk. With surgery, each thread has one chunk of the round. */
+/* Chooses how many rows have their activations kept at once (a round), and how many go through the net together (a
+ * chunk). With gradient surgery, each thread has one chunk of the round. */
 static void choose_rows(struct lane_work *w)
 {
     w->round_rows = round_rows(w->m, w->max_rows, w->group.n);
@@ -58,7 +59,7 @@ static void choose_rows(struct lane_work *w)
     w->chunk_rows = SHORT_CHUNK;
 }
 
-/* The rows of w->round. */
+/* Returns the number of rows for which w->round keeps activations. */
 static size_t kept_rows(const struct lane_work *w)
 {
     return w->reuses_chunks ? w->group.n * w->chunk_rows : w->round_rows;
@@ -121,8 +122,8 @@ static enum status make_threads(struct lane_work *w, struct error *err)
                                           .group = w->group};
         TRY(surgery_create(&m->net, &spec, &w->surgery, err));
     }
-    /* Threads that take turns on a core would steal all the work of those that wait for it, and
-     * the account of the phases would not show what each does on a core of its own. */
+    /* There is no work stealing with more threads than cores. A running thread would steal all the work of those
+     * that wait for its core, and the times of the phases would not show what each does on a core of its own. */
     bool steals = w->group.n > 1 && threads_size(w->group.pool) <= allowed_cores();
     steal_init(&w->tiles, w->group.n, steals, &w->arena);
     steal_init(&w->examples, w->group.n, steals, &w->arena);
@@ -199,7 +200,7 @@ static void lane_work_close(struct lane_work *w)
     arena_close(&w->arena);
 }
 
-/* The most groups that have equal numbers of lanes. */
+/* Returns the most groups into which the threads can be divided so that each group computes equally many lanes. */
 static size_t count_groups(size_t threads, size_t lanes)
 {
     assert(threads > 0 && lanes > 0);
@@ -257,7 +258,8 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     return ST_OK;
 }
 
-/* Makes room for so many negatives. A catalogue that grows gets an eighth to spare, so that this seldom allocates. */
+/* Makes room for so many retrieval negatives. If their number grows with the catalogue, an eighth is added to spare,
+ * so that this seldom allocates. */
 enum status model_work_reserve(struct model_work *w, size_t negatives, struct error *err)
 {
     for (struct lane_work *g = w->groups; g < w->groups + w->n_groups; g++) {

@@ -24,15 +24,18 @@ struct lane_work {
     const struct model *m; /* the model, or an ensemble's first member; all members use this memory */
     struct arena arena;
     struct thread_group group;
-    struct work_thread *thread;              /* [group.n] */
-    struct steal tiles, examples, by_id;     /* the jobs in which threads help each other */
-    size_t max_rows, round_rows, chunk_rows; /* the most rows of a lane, a round and a chunk */
-    /* Activations and their gradients are kept for one round. The gradients that reach the
-     * model's inputs are kept for the whole lane, and take their place. So is the output of
-     * layer 1 if the project form begins it. */
+    struct work_thread *thread; /* [group.n] */
+    struct steal tiles, examples,
+        by_id; /* work stealing for the first layer's tiles, the examples and the distinct ids */
+    size_t max_rows, round_rows,
+        chunk_rows; /* the most rows of a lane, kept as activations at once, and run through the net at once */
+    /* `round` has the activations and their gradients for the rows that are computed between two barriers. `lane`
+     * has the gradients of the model's inputs for the whole lane, which overwrite those inputs. It also has the
+     * first layer's output, if projected embedding rows begin its sums. */
     struct level_chunk *round, *lane;
-    /* Whether `round` has just one chunk for each thread, which stays in its cache. That holds without dense
-     * parameters, when nothing reads the activations after their chunk. The round is then the whole lane. */
+    /* Whether each thread reuses one small set of activations for all its rows, so that it stays in the cache. That
+     * holds without dense parameters, when nothing reads the activations later. The lane is then computed in one
+     * round. */
     bool reuses_chunks;
     struct weights *weights;
     struct layer1_work *layer1;    /* the memory of layer 1, or NULL */
@@ -59,7 +62,7 @@ struct member_step {
     const struct batch *b;
     struct model_rows rows; /* the member's columns of the lane's embedding rows */
     size_t rounds;
-    bool packs; /* the packed weights are out of date */
+    bool packs; /* the packed copies of the weights are out of date, and this step renews them */
 };
 
 struct model_work {
@@ -68,7 +71,7 @@ struct model_work {
     size_t n_lanes;
     size_t n_groups;                    /* lanes that are computed at the same time */
     struct lane_work *groups;           /* [n_groups] */
-    struct member_step *steps;          /* [n_groups] what each group is working on */
+    struct member_step *steps;          /* [n_groups] what each group of threads is working on */
     const struct member_step **step_of; /* [threads] the step of each thread's group; NULL if it is in none */
 };
 

@@ -74,8 +74,8 @@ static size_t target_input(const struct net_op *op)
     return op->n_in - 1;
 }
 
-/* Passes the gradients d of n targets to the op's input. This follows the items' gradients, since a target may be an
- * item. */
+/* Passes the gradients d of n attention targets back to the op's input. It runs after the items' gradients are
+ * written, since a target may be one of the items. */
 static void give_target_gradients(const struct op_run *r, size_t first, size_t n, float *d)
 {
     struct op_rows target = op_in(r, target_input(r->op));
@@ -175,7 +175,7 @@ static struct attention_network *begin_network(const struct op_run *r, bool back
     return t;
 }
 
-/* The rows of a chunk from `first` on, which go through the network together. */
+/* The examples from row `first` on that go through the attention network together. */
 struct examples {
     const struct op_run *r;
     size_t first;
@@ -270,7 +270,8 @@ static void network_sums(const struct op_run *r, struct sums *s)
     op_partials_sums(r, PARTIALS, attention_mlp_params(&a->mlp), s);
 }
 
-/* The weight of each item of e. The target q is one item for each row, or as many as e has. */
+/* Traces, for export, the attention weight of each item of the sequence e. The target q is one item for each row, or
+ * as many as e has. */
 static op_value trace_weights(const struct op_trace *t, const struct attention_mlp *mlp, op_value e, op_value q)
 {
     const op_value terms[] = {e, trace_step(t, STEP_SUB, e, q), trace_step(t, STEP_MUL, e, q)};

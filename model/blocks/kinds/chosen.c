@@ -131,8 +131,9 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* Applies the chain rule to the summed gradients of row i. Until the last round, the gradient of each level's
- * factors holds the sum of x_i dy over the rows of that level, and that of w the sum over the rows without a level. */
+/* Turns the sums for weight row i into the gradients of w and of the factors, by the chain rule. Until all examples
+ * are summed, the gradient of each level's factors holds the sum of x_i dy over the examples of that level, and that
+ * of w the sum over the examples without a level. */
 static void finish_sums(const struct op_run *r, size_t i, struct sums *s)
 {
     const struct chosen_layer *l = r->op->spec;
@@ -211,7 +212,8 @@ static void plan_layer_tensors(struct plan *p, const char *name, const struct ch
     offsets.of_cols = levels;
     bool has_block = false;
     for (const struct plan_field *f = x.fields; f < x.fields + x.n_fields; f++) {
-        /* As in an mlp, the first field that is no feature needs no name. */
+        /* Tensors are named after the input's fields. As in an mlp, the first field that is not a feature gets no
+         * suffix. */
         bool is_first_block = f->input == NET_NONE && !has_block;
         has_block |= is_first_block;
         const char *suffix = is_first_block ? "" : plan_text(p, "/%s", f->name);

@@ -39,8 +39,8 @@ struct cross_layer {
 enum { IN_X0, IN_X, N_IN };
 enum { OUT_X, OUT_U, OUT_V };
 
-/* The floats of a cache line. Each product drives the other arrays out of the cache. So the passes between the
- * products go through a row by cache lines, and prefetch the same line of the next row. */
+/* The floats of a cache line. Each matrix product drives the other arrays out of the cache. So the elementwise loops
+ * between the products go through a row by cache lines, and prefetch the same line of the next row. */
 enum { LINE = 16 };
 
 ALWAYS_INLINE void cross_values(size_t n, const float *restrict x0, const float *restrict u, const float *restrict x,
@@ -135,8 +135,9 @@ static const struct op_kind op_cross = {"cross", forward, backward, sums, trace}
 
 /* ---- the plan ---- */
 
-/* Declares a layer's tensors. Rows of W and V and columns of W, U and b belong to fields, so each is one tensor per
- * field, and W one per pair of fields. Neither the order nor the number of the other fields moves them. */
+/* Declares a cross layer's tensors. Rows of W and V and columns of W, U and b belong to the input's fields, such as
+ * features, so each is one tensor per field, and W one per pair of fields. A field's tensors thus do not depend on
+ * the order or number of the other fields. */
 static void add_tensors(struct plan *p, const struct cross_layer *s, const char *name, struct plan_value x)
 {
     for (size_t i = 0; i < x.n_fields; i++) {

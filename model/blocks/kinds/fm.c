@@ -13,7 +13,7 @@
 
 struct fm_options {
     bool bias;
-    const char *vectors; /* prefix of the vectors of numbers and levels; NULL: NAME/vector */
+    const char *vectors; /* prefix of the tensors that embed numeric and one-hot fields; NULL: NAME/vector */
     size_t dim;          /* filled in: floats of a field's vector */
 };
 
@@ -24,7 +24,7 @@ static const struct option rows[] = {
 };
 static const struct option_group options = {ROWS(rows), .size = sizeof(struct fm_options)};
 
-/* Whether the field is a vector itself. Numbers and levels are not, and get learned vectors. */
+/* Whether a field of the input is an embedding already. Numeric and one-hot fields are not, and get learned vectors. */
 static bool is_vector(const struct graph *g, const struct shape_field *field)
 {
     return field->feature == BLOCK_NONE || g->features[field->feature].kind == FEATURE_ID;
@@ -64,11 +64,11 @@ static enum status shape(struct shaping *s)
 
 /* Where a field's vector stands in a row. */
 struct fm_vector {
-    bool made; /* the vector is in the op's memory; else in x */
+    bool made; /* the op computes the vector in its own memory; else it lies in the input x */
     size_t at;
 };
 
-/* A field that is not a vector itself: numbers or levels. */
+/* A numeric or one-hot field of the input, which a learned matrix turns into a vector. */
 struct fm_numbers {
     size_t col;
     struct op_matrix v; /* the matrix V, [the field's width, d] */
@@ -84,8 +84,12 @@ struct fm_spec {
     size_t b;       /* biases [K]; NET_NONE: none */
 };
 
-enum { OUT_Z, OUT_SUMS, OUT_MADE }; /* results; s and p; vectors of numbers and levels */
-enum { TILE = 8 };                  /* floats that are summed in a register */
+enum {
+    OUT_Z,
+    OUT_SUMS,
+    OUT_MADE
+};                 /* the results; the sums s and pair terms p; the vectors of numeric and one-hot fields */
+enum { TILE = 8 }; /* floats that are summed in a register */
 
 /* Computes one row's sums s_j and pair terms p_j. A field's vector begins at base[made] + at. */
 VECTOR_CLONES
@@ -227,7 +231,7 @@ static const struct op_kind op_fm = {"fm", forward, backward, parameter_sums, tr
 
 /* ---- the plan ---- */
 
-/* Finds where each field's vector stands, and makes the parameters of those that need some. */
+/* Finds where each input field's vector lies, and makes the parameters that embed numeric and one-hot fields. */
 static void plan_fields(struct plan *p, const struct block *b, struct plan_value x, struct fm_spec *f)
 {
     const struct fm_options *o = b->options;

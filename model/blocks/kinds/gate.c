@@ -7,7 +7,7 @@ struct gate_options {
     struct mlp_cfg mlp;
     struct block_list by;
     enum gate_start init;
-    struct shape joined; /* filled in: `by` side by side */
+    struct shape joined; /* computed: the shape of the inputs in `by`, side by side */
 };
 
 static const struct option rows[] = {

@@ -13,8 +13,9 @@ static enum status shape(struct shaping *s)
 
 /* ---- the op ---- */
 
-/* The op's spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k. Its memory holds the
- * slopes of the steps, and then their carries. */
+/* The outputs of the op. Its spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k.
+ * Its memory holds the derivatives for the backward pass: each step's joint logit by its own input (slope), and then
+ * by the step before (carry). */
 enum { OUT_Z, OUT_SLOPES, N_OUT };
 
 static void forward(const struct op_run *r)
@@ -52,7 +53,8 @@ static void backward(const struct op_run *r)
     for (size_t k = 0; k < out.width; k++) op_copy_backward(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
 }
 
-/* Traces the joint logits as log P - log(1 - P). Where P is near 0 or 1 as a float, so is what users see of it. */
+/* Traces the joint logits for export, as log P - log(1 - P). This is imprecise where the joint probability P is near
+ * 0 or 1 as a float, but so is the score that users see. */
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct sizes_cfg *steps = op->spec;
@@ -82,7 +84,8 @@ static enum status plan(struct plan *p, const struct block *b)
     struct plan_value *in = plan_take(p, K, sizeof *in);
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
-    /* After the product, such a term could make a step likelier than the one before. */
+    /* The term from a task's own embeddings is added before the probabilities are multiplied. Added afterwards, it
+     * could make a step likelier than the one before. */
     for (const size_t *k = steps->v; k < steps->v + steps->n; k++) in[*k] = plan_add_own_term(p, *k, in[*k]);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
     return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT, false}));

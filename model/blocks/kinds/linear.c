@@ -10,7 +10,8 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, 1, false);
 }
 
-/* Plans the block. Its ids are direct inputs (model/layers/gather.h), and numbers and levels go through one layer. */
+/* Plans the block. The weights of its ids are added directly to the logits (model/layers/gather.h), and numeric and
+ * one-hot features go through one layer. */
 static enum status plan(struct plan *p, const struct block *b)
 {
     const struct model *m = plan_model(p);

@@ -75,7 +75,8 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, layers->v[layers->n - 1], false);
 }
 
-/* Returns the initial value of the last layer's bias. A base rate is a logit, which only a linear layer gives. */
+/* Returns the initial value of the last layer's bias. It starts at a task's base rate only if the layer is linear,
+ * since that value is a logit. */
 static double first_bias(const struct plan *p, const struct block *b)
 {
     const struct mlp_options *o = b->options;

@@ -96,8 +96,8 @@ static const struct op_kind op_norm = {"norm", forward, backward, parameter_sums
 
 /* ---- the plan ---- */
 
-/* Declares a group's gains and biases. Each field has tensors of its own, so that a hot start which adds a feature
- * keeps the others. */
+/* Declares the gains and biases of columns that are normalised together. Each field of the input has tensors of its
+ * own, so that a hot start which adds a feature keeps those of the other features. */
 static void plan_group_tensors(struct plan *p, const struct block *b, const struct norm_group *g,
                                const struct plan_field *fields, size_t n_fields, bool is_only_field)
 {

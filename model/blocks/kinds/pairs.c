@@ -6,7 +6,7 @@
 #include "model/ops/pairs_kernels.h"
 #include "model/plan/plan.h"
 
-enum { MOST_FIELDS = 362 }; /* their pairs are as many as the units of the widest layer */
+enum { MOST_FIELDS = 362 }; /* so many fields have about as many pairs as a layer may have units */
 
 static bool are_embeddings(const struct graph *g, const struct shape *in)
 {

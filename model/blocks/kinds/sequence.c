@@ -73,7 +73,7 @@ struct zip {
     struct sequence result;
 };
 
-/* Those items of a list that the result has room for. */
+/* Returns the items of one row's list that fit into the block's output sequence. */
 static struct items kept_items(const struct op_run *r, size_t list, size_t row)
 {
     const struct zip *z = r->op->spec;

@@ -89,10 +89,12 @@ struct transfer_step {
 };
 
 enum { IN_OWN, IN_BEFORE, N_IN };
-/* The op's outputs: the result; u beside g; value, query and key of u beside those of g; the two weights. */
+/* The op's outputs: the result; u, handed on from the previous funnel step, beside this step's input g; value, query
+ * and key of u beside those of g; the two attention weights. */
 enum { OUT_TOLD, OUT_PAIR, OUT_PARTS, OUT_WEIGHTS, N_OUT };
 
-/* Views n rows of u beside g as 2 n rows of one matrix. They share their weights, so one product serves both. */
+/* Views n rows that each hold two vectors side by side as 2 n rows of one matrix. Both vectors use the same weights,
+ * so one product serves both. */
 static struct op_rows halves(struct op_rows x)
 {
     x.width = x.ld /= 2;
